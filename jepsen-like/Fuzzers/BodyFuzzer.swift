@@ -4,16 +4,17 @@ import JSON
 import Operations
 import StateMachine
 
-/// Requests to every route: bodies with wrong types, missing and doubled members, depths and lengths around the limits,
-/// cut JSON, wrong content types, queries and headers of all kinds.
+/// Fuzzes every HTTP route with malformed requests.
 ///
-/// Every answer must have a status that the contract knows, never 500, and a refusal must change nothing. Requests that
-/// the HTTP library would refuse before a handler runs are not sent.
+/// It generates wrong types, missing and duplicate members, depths and lengths near the limits, truncated JSON, wrong
+/// content types, and arbitrary queries and headers. Every response must have a status that the API contract defines,
+/// never 500, and a rejected request must change nothing. Requests that the HTTP library would reject before a handler
+/// runs are not sent.
 public struct BodyFuzzer: Fuzzer {
     private let service: FuzzStore
     private let api: MemoryAPI
     private var ids = ["nobody"]
-    /// Refusals so far that must have changed nothing; looking is done now and then.
+    /// The status codes that the API contract defines.
     private static let statuses: Set<Int> = [
         200, 201, 202, 400, 401, 403, 404, 405, 409, 413, 415, 422, 501, 503,
     ]
@@ -38,9 +39,9 @@ public struct BodyFuzzer: Fuzzer {
             return "\(words(request)) is answered \(response.status): \(String(decoding: response.body, as: UTF8.self))"
         }
         let after = service.store.applied()
-        // A refusal before the log leaves the index; one decided in the log leaves no more than its entry.
+        // A request rejected by validation must not reach the log. One rejected during apply adds only its own entry.
         if response.status == 400 || response.status == 422 || response.status == 415 || response.status == 413 {
-            // Whether a key was used before is found out in the log as well.
+            // Reuse of an idempotency key is also detected during apply.
             let isDecidedInLog = route.decidesInLog || request.headers["idempotency-key"] != nil
             let isSame = after.index == before.index || isDecidedInLog
             if !isSame { return "\(words(request)) is refused with \(response.status) and yet in the log" }
@@ -110,7 +111,7 @@ public struct BodyFuzzer: Fuzzer {
         case 2: bytes += Array("{}".utf8)
         case 3: bytes = Array(String(repeating: "[", count: random.pick([31, 128, 5_000])).utf8)
         case 4:
-            // The first member twice.
+            // Duplicate the first member.
             if let first = object.members.first {
                 bytes = Array("{".utf8) + JSONValue.string(first.key).encoded() + Array(":1,".utf8) + bytes.dropFirst()
             }

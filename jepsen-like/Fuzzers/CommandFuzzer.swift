@@ -2,10 +2,10 @@ import Raft
 import StateMachine
 import StoreSimulation
 
-/// Bytes of commands and outcomes: cut, turned, spliced, or made up.
+/// Fuzzes the command and outcome decoders with truncated, bit-flipped, spliced and random bytes.
 ///
-/// A decoder must either throw or return a value that encodes to exactly the bytes it read; otherwise two nodes could
-/// read one entry differently. The fuzzer does nothing to keep a decoder's allocations small.
+/// A decoder must either throw or return a value that encodes to exactly the input. Otherwise two nodes could read the
+/// same entry differently. The fuzzer does not limit the sizes that a decoder may try to allocate.
 public struct CommandFuzzer: Fuzzer {
     private var workload: StoreWorkload
     private var known: [[UInt8]] = []
@@ -23,7 +23,7 @@ public struct CommandFuzzer: Fuzzer {
             let envelope = try CommandCodec.decode(bytes)
             if CommandCodec.encode(envelope) != bytes { return "a command reads as one with other bytes: \(bytes)" }
         } catch {
-            // Refused, which is fine.
+            // Rejecting the input is a valid result.
         }
         do throws(CodecError) {
             let outcome = try OutcomeCodec.decode(bytes)
@@ -44,7 +44,7 @@ public struct CommandFuzzer: Fuzzer {
             case 2 where !bytes.isEmpty: bytes.remove(at: random.below(bytes.count))
             case 3: bytes.insert(UInt8(truncatingIfNeeded: random.next()), at: random.below(bytes.count + 1))
             case 4:
-                // A length that promises more than there is.
+                // Insert a length prefix that exceeds the remaining input.
                 bytes.insert(
                     contentsOf: [0xFF, 0xFF, 0xFF, 0xFF, UInt8(random.below(128))], at: random.below(bytes.count + 1))
             default:

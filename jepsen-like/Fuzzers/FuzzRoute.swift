@@ -1,6 +1,7 @@
-/// The routes of the contract with what they take, roughly: near enough to get past the first check most of the time.
+/// An API route and the approximate shape of its input, accurate enough that most generated requests pass the first
+/// validation.
 ///
-/// Do not take this table for the contract.
+/// This table is not a specification of the API.
 struct FuzzRoute: Sendable {
     indirect enum Kind: Sendable {
         case text, plain, id, ids, texts, number, object
@@ -8,12 +9,12 @@ struct FuzzRoute: Sendable {
         case nested([(String, Kind)])
     }
     var method: String
-    /// `{}` is an id.
+    /// The path, with `{}` as a placeholder for an ID.
     var path: String
     var query: [String] = []
     var body: [(String, Kind)] = []
     var isArray = false
-    /// Some of its refusals are decided when the command is applied.
+    /// Whether the route can reject a request during apply, after its command has been logged.
     var decidesInLog = false
 
     private static let tiers = Kind.choice(["short", "mid", "long", "x"])
@@ -107,7 +108,7 @@ struct FuzzRoute: Sendable {
         FuzzRoute(method: "POST", path: "/api/v1/pending/{}/approve"),
         FuzzRoute(method: "POST", path: "/api/v1/pending/{}/reject"),
     ]
-    /// A push with a list of each kind, and a page of what changed.
+    /// The federation routes: a push with every kind of list, and a page of changes.
     private static let sync = [
         FuzzRoute(
             method: "POST", path: "/api/v1/sync/push",

@@ -3,14 +3,15 @@ import Service
 import StateMachine
 import Synchronization
 
-/// A cluster of one without consensus: commands are applied at once to a real store in a directory of its own.
+/// A single-node `MemoryService` without consensus, which applies commands immediately to a real store in a temporary
+/// directory.
 ///
-/// Every answer comes from that store.
+/// Every response comes from that store.
 public final class FuzzStore: MemoryService {
     public let store: MemoryStore
     private let directory: String
     private let index = Mutex<UInt64>(1)
-    /// Why the store refused a command that the API let through; that must not happen.
+    /// The error from a command that the API accepted but the store failed on. Any such error is a bug.
     private let failure = Mutex<String?>(nil)
 
     public init(featureLevel: UInt16 = FeatureLevel.max) throws {

@@ -1,23 +1,26 @@
-/// Hostile input by the million, the same for the same seed.
+/// Generates adversarial inputs deterministically and checks how the system handles each.
 ///
-/// An input depends only on the seed and its number, so that a failing one can be reproduced alone.
-///
-/// Makes inputs and judges what became of them.
+/// An input depends only on the seed and its number, so that a failing input can be reproduced on its own.
 public protocol Fuzzer {
-    /// - Returns: what went wrong, in words; nil when all is well. A crash needs no words.
+    /// Generates and runs one input. Returns a description of the failure, or nil if the input was handled correctly.
     mutating func attempt(_ random: inout FuzzRandom) async -> String?
 }
 
+/// The result of a fuzzing run.
 public struct FuzzReport: Sendable {
     public var attempts = 0
-    /// Number and words of each input that failed.
+    /// The number and failure description of each input that failed.
     public var failures: [(number: UInt64, problem: String)] = []
 }
 
 extension Fuzzer {
+    /// Runs a range of inputs.
     /// - Parameters:
-    ///   - numbers: of the inputs; each is made from `seed` and its number alone.
-    ///   - begin: told before each input, so that a crash can be blamed on it.
+    ///   - seed: The seed from which all inputs are derived.
+    ///   - numbers: The input numbers. Each input is generated from only `seed` and its number.
+    ///   - failuresMax: The number of failures after which the run stops.
+    ///   - begin: Called before each input, so that a crash can be attributed to it.
+    /// - Returns: The number of inputs tried, and the failures.
     public mutating func run(
         seed: UInt64, numbers: ClosedRange<UInt64>, failuresMax: Int = 10, begin: (UInt64) -> Void = { _ in }
     ) async -> FuzzReport {
@@ -35,7 +38,8 @@ extension Fuzzer {
     }
 }
 
-/// Steele, Lea, Flood: "Fast splittable pseudorandom number generators" (2014); one stream for each input.
+/// A SplitMix64 generator with one stream per input (Steele, Lea, Flood: "Fast splittable pseudorandom number
+/// generators", 2014).
 public struct FuzzRandom: RandomNumberGenerator, Sendable {
     private var state: UInt64
 

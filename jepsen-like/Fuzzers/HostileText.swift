@@ -1,5 +1,5 @@
-/// Texts that break things: syntax of full-text search, JSON and SQL, invisible and astral characters, blanks of every
-/// kind, lengths around the limits.
+/// Generates adversarial strings: full-text search, JSON and SQL syntax, invisible and non-BMP characters, all kinds of
+/// whitespace, and lengths near the limits.
 enum HostileText {
     private static let pieces = [
         "raft", "lantern", "empty", "AND", "or", "NOT", "NEAR(", "\"", "*", "^", "{", "}", "(", ")", ":", "|", "+", "-",

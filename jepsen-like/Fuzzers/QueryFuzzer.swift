@@ -1,8 +1,8 @@
 import StateMachine
 
-/// Free text into every full-text query there is: whatever is asked, SQLite must be able to answer.
+/// Fuzzes every full-text query with arbitrary text.
 ///
-/// An error does not count as an answer.
+/// SQLite must be able to run the query for any input, so every error counts as a failure.
 public struct QueryFuzzer: Fuzzer {
     private let service: FuzzStore
 

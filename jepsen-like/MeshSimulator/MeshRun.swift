@@ -2,30 +2,30 @@ import Federation
 import HistoryCheckers
 import JSON
 import LegacyPeer
-/// Two Mneme stores and two v0.6.3 nodes on virtual time, under the title workload, with delay, outages, lost responses
-/// and rejected pushes.
-///
-/// The Mneme stores run the product's own sender, catch-up, routes and apply. Everything happens in one task: while a
-/// request is under way, other events run inside its transport. A seed therefore repeats its schedule.
 import MnemeHTTPClient
 import NIOCore
 import RaftCore
 import Service
 import StateMachine
 
+/// Simulates a federation of two Mneme stores and two v0.6.3 nodes on virtual time.
+///
+/// It runs the title workload with delays, outages, lost responses and rejected pushes. The Mneme stores use the real
+/// sender, catch-up, routes and apply. Everything runs in one task: while a request is in flight, other events run
+/// inside its transport. A seed therefore always produces the same schedule.
 public actor MeshRun {
     private struct Link: Hashable {
         var from: Int
         var to: Int
     }
     private enum Fault: CaseIterable { case cut, losesResponses, rejectsPushes }
-    /// A push of a v0.6.3 node that is under way.
+    /// An in-flight push from a v0.6.3 node.
     private struct Push {
         var link: Link
         var body: JSONValue
-        /// Index of its write in `writes`.
+        /// The index of the pushed write in `writes`.
         var write: Int
-        /// v0.6.3 gives up after two attempts.
+        /// The time at which v0.6.3 gives up, after two attempts.
         var deadline: Int64
     }
 
@@ -55,7 +55,7 @@ public actor MeshRun {
     private var nesting = 0
     private var isSettling = false
 
-    /// - Parameter level: the feature level of the Mneme stores.
+    /// Creates the mesh for one seed. `level` is the feature level of the Mneme stores.
     public init(seed: UInt64, level: UInt16 = FeatureLevel.max, trace: (@Sendable (String) -> Void)? = nil) throws {
         var random = SplitMix64(seed: seed)
         let clock = clock
@@ -72,12 +72,13 @@ public actor MeshRun {
         self.trace = trace
     }
 
+    /// Runs the workload, lets the stores converge without faults, and checks their final rows.
     public func perform() async throws -> Judgement {
         for link in Self.links { try await note(.init(address: address(link)), on: link) }
         while !stories.isEmpty { await step() }
         faults = [:]
         isSettling = true
-        var held = await allRows()
+        var previousRows = await allRows()
         var quietRounds = 0
         for _ in 0..<Self.settleRoundsMax where quietRounds < 2 {
             clock.advance(milliseconds: 3_000)
@@ -85,12 +86,12 @@ public actor MeshRun {
             for link in Self.links { await send(on: link, retriesParked: true) }
             for link in Self.links { await fetch(on: link) }
             let now = await allRows()
-            quietRounds = now == held ? quietRounds + 1 : 0
-            held = now
+            quietRounds = now == previousRows ? quietRounds + 1 : 0
+            previousRows = now
         }
-        var judgement = TitleJudge.judge(writes, finally: held.mapValues { $0.map(TitleRow.init) })
-        if quietRounds < 2 { judgement.violated("the stores still change after \(Self.settleRoundsMax) rounds") }
-        return judgement
+        var result = TitleJudge.judge(writes, finally: previousRows.mapValues { $0.map(TitleRow.init) })
+        if quietRounds < 2 { result.violated("the stores still change after \(Self.settleRoundsMax) rounds") }
+        return result
     }
 
     private func allRows() async -> [String: [JSONValue]] {
@@ -126,12 +127,12 @@ public actor MeshRun {
 
     private func write() async {
         guard !stories.isEmpty else { return }
-        let place = random.next(below: stories.count)
-        guard var write = stories[place].next(using: &random) else {
-            stories.remove(at: place)
+        let index = random.next(below: stories.count)
+        guard var write = stories[index].next(using: &random) else {
+            stories.remove(at: index)
             return
         }
-        // A v0.6.3 node answers when all peers have the previous write, or at its deadline.
+        // A v0.6.3 node responds once all peers have received the previous write, or at its deadline.
         let isWaitedOut = random.next(below: 8) > 0
         while isWaitedOut,
             let push = pushes.firstIndex(where: { writes[$0.write].row.namespace == write.row.namespace })
@@ -148,7 +149,7 @@ public actor MeshRun {
             return (response.status < 300 ? .replicated : .refused, response.json)
         }
         trace?("CLIENT \(write.store) \(write.kind) \(write.row) \(write.outcome)")
-        stories[place].record(write)
+        stories[index].record(write)
         writes.append(write)
         guard case .legacy = store, write.outcome == .replicated, let body = await legacyPush(for: write, by: from)
         else { return }
@@ -158,18 +159,18 @@ public actor MeshRun {
         }
     }
 
-    // MARK: What v0.6.3 sends and fetches
+    // MARK: Pushes and fetches by v0.6.3
 
-    private func legacyPush(for write: TitleWrite, by place: Int) async -> JSONValue? {
-        var body = JSONObject([("sender_agent_id", .string("host:\(Self.names[place])")), ("memories", [])])
+    private func legacyPush(for write: TitleWrite, by index: Int) async -> JSONValue? {
+        var body = JSONObject([("sender_agent_id", .string("host:\(Self.names[index])")), ("memories", [])])
         switch write.kind {
         case .delete: body["deletions"] = [.string(write.row.id)]
         case .archive: body["archives"] = [.string(write.row.id)]
         case .restore: body["restores"] = [.string(write.row.id)]
         case .store, .edit, .rename:
-            let response = await stores[place].json("GET", "/api/v1/memories/\(write.row.id)")
+            let response = await stores[index].json("GET", "/api/v1/memories/\(write.row.id)")
             guard var row = response.json["memory"]?.objectValue else { return nil }
-            // A store is pushed as it was requested, also where it was merged into an older row.
+            // v0.6.3 pushes a stored memory as it was requested, even if it was merged into an older row.
             if write.kind == .store { row["created_at"] = row["updated_at"] }
             body["memories"] = [.object(row)]
         case .import, .export, .move: return nil
@@ -177,9 +178,9 @@ public actor MeshRun {
         return .object(body)
     }
 
-    private func deliverLegacyPush(at place: Int? = nil) async {
+    private func deliverLegacyPush(at index: Int? = nil) async {
         guard !pushes.isEmpty else { return }
-        let push = pushes.remove(at: place ?? random.next(below: pushes.count))
+        let push = pushes.remove(at: index ?? random.next(below: pushes.count))
         let fault = faults[push.link]
         if fault != nil || clock.now() > push.deadline { writes[push.write].outcome = .committed }
         guard fault == nil || fault == .losesResponses else { return }
@@ -199,17 +200,18 @@ public actor MeshRun {
         _ = await stores[link.from].json("POST", "/api/v1/sync/push", body)
     }
 
-    // MARK: What Mneme sends and fetches
+    // MARK: Pushes and fetches by Mneme
 
     private func fetch(on link: Link) async {
         guard fetching.insert(link).inserted else { return }
         defer { fetching.remove(link) }
         guard let peer = context(link) else { return await fetchAsLegacy(on: link) }
-        // A failed pass is repeated by the next one.
+        // A failure can be ignored, because the next pass fetches the same rows again.
         _ = try? await PeerCatchUp(peer).pass(fromBeginning: true)
     }
 
-    /// One step of a leader's sender: a page of changes, or the changes that the peer refused earlier.
+    /// Runs one step of the leader's sender. It pushes a page of changes, and optionally retries the changes that the
+    /// peer rejected earlier.
     private func send(on link: Link, retriesParked: Bool) async {
         guard case .mneme(let service, _) = stores[link.from], let peer = context(link), sending.insert(link).inserted
         else { return }
@@ -261,7 +263,7 @@ public actor MeshRun {
             nowNanoseconds: clock.now)
     }
 
-    /// - Returns: nil if the request or its response is lost.
+    /// Delivers a request over a link. Returns nil if the request or its response is lost.
     private func carry(_ request: PeerRequest, on link: Link) async -> HTTPResponse? {
         await delay()
         let fault = faults[link]
@@ -270,7 +272,7 @@ public actor MeshRun {
         if fault != .rejectsPushes || request.method != "POST" {
             response = await stores[link.to].respond(request.method, request.target, body: request.body)
         }
-        // The trace shows whatever can be read.
+        // A body that is not JSON is left out of the trace.
         if let trace, let body = try? JSONValue.parse(request.method == "POST" ? request.body : response.body) {
             trace("\(name(link)) \(request.method) \(response.status) \(Self.summary(body))")
         }

@@ -9,7 +9,7 @@ import Operations
 import RaftCore
 import Synchronization
 
-/// Virtual time. Every reading is later than the one before, as on a clock with nanoseconds.
+/// A virtual clock. Every reading is later than the previous one, as with a real nanosecond clock.
 final class MeshClock: Sendable {
     private let nanoseconds = Atomic<Int64>(1_767_323_045_000_000_000)
 
@@ -48,11 +48,11 @@ enum SimulatedStore: Sendable {
 
     func json(_ method: String, _ target: String, _ body: JSONValue? = nil) async -> (status: Int, json: JSONValue) {
         let response = await respond(method, target, body: body?.encoded() ?? [])
-        // Some errors are plain text, and their status says enough.
+        // Some error bodies are plain text, and the status code is enough for those.
         return (response.status, (try? JSONValue.parse(response.body)) ?? .null)
     }
 
-    /// - Parameter since: empty for all live rows.
+    /// Returns the rows updated after the timestamp `since`, or all live rows if it is empty.
     func rows(since: String = "") async -> [JSONValue] {
         let escaped = since.map { $0 == "+" ? "%2B" : String($0) }.joined()
         return await json("GET", "/api/v1/sync/since?limit=10000&since=\(escaped)").json["memories"]?.arrayValue ?? []

@@ -1,24 +1,25 @@
 import RaftCore
 
-/// Consensus values as words, under any renaming of the nodes: what the exhaustive check tells states apart by.
+/// Encodes Raft values as 64-bit words under a permutation of node IDs. The model checker distinguishes states by this
+/// encoding.
 ///
-/// Two values have the same encoding exactly when they are equal. It must include everything that the next step could
-/// depend on, and hide the order of any list that is really a set.
+/// Two values have the same encoding exactly when they are equal. The encoding must include everything that the next
+/// step could depend on, and must not depend on the order of a list that represents a set.
 public struct ExplorationEncoder {
     public private(set) var words: [UInt64] = []
-    /// `names[id]` is what node `id` is called; beyond the end every id keeps its name.
+    /// `names[id]` is the permuted ID of node `id`. IDs beyond the end of the array are unchanged.
     private let names: [UInt64]
 
-    /// False where no node ever starts again: only a start reads the hint.
+    /// Whether to encode the commit hint. It can be omitted if nodes never restart, because it is read only at startup.
     public var tellsCommitHint = true
-    /// False where no leader ever asks itself who still answers.
+    /// Whether to encode follower activity. It can be omitted if leaders never check which followers still respond.
     public var tellsActivity = true
 
     public init(names: [UInt64] = []) { self.names = names }
 
     public mutating func removeAll() { words.removeAll(keepingCapacity: true) }
 
-    // MARK: Pieces
+    // MARK: Primitives
 
     public mutating func number(_ value: UInt64) { words.append(value) }
     public mutating func count(_ value: Int) { words.append(UInt64(bitPattern: Int64(value))) }
@@ -41,13 +42,13 @@ public struct ExplorationEncoder {
         if let value { node(value) }
     }
 
-    /// A set of nodes: the order they are given in does not show.
+    /// Encodes a set of nodes, independently of their order.
     public mutating func nodes(_ values: [NodeID]) {
         count(values.count)
         for name in values.map({ name($0) }).sorted() { words.append(name) }
     }
 
-    /// `values` in the order of their nodes' names.
+    /// Encodes `values` in the order of their permuted node IDs.
     public mutating func each<Value>(
         _ values: [Value], by node: (Value) -> NodeID, _ encode: (inout ExplorationEncoder, Value) -> Void
     ) {
@@ -58,9 +59,9 @@ public struct ExplorationEncoder {
     public mutating func bytes(_ values: [UInt8]) {
         count(values.count)
         var word: UInt64 = 0
-        for (place, byte) in values.enumerated() {
+        for (offset, byte) in values.enumerated() {
             word = word << 8 | UInt64(byte)
-            if place % 8 == 7 {
+            if offset % 8 == 7 {
                 words.append(word)
                 word = 0
             }
@@ -68,7 +69,8 @@ public struct ExplorationEncoder {
         if values.count % 8 != 0 { words.append(word) }
     }
 
-    /// The name of a read request. In explorations its upper half is the node that asks (`RaftCore.nameReads`).
+    /// Encodes the ID of a read request. During exploration its upper 32 bits are the requesting node
+    /// (`RaftCore.seedReadContexts`).
     public mutating func readContext(_ value: UInt64) {
         words.append(name(NodeID(value >> 32)) << 32 | value & 0xFFFF_FFFF)
     }
@@ -85,7 +87,7 @@ public struct ExplorationEncoder {
         position(value.position)
         number(UInt64(value.kind.rawValue))
         proposalID(value.proposal)
-        // try? because bytes that are no configuration are told apart as bytes.
+        // A payload that does not decode as a configuration is encoded as raw bytes.
         if value.kind == .configuration, let decoded = try? Configuration.decode(value.payload) {
             configuration(decoded)
         } else {
@@ -102,7 +104,7 @@ public struct ExplorationEncoder {
         each(value.members, by: \.id) { $0.member($1) }
         nodes(value.voters)
         nodes(value.outgoing)
-        // A bound, not a node: nodes that may be renamed into each other are all on the same side of it.
+        // This is a bound, not a node ID. Interchangeable nodes are all on the same side of it, so it is not permuted.
         number(value.usedThrough.rawValue)
         number(UInt64(value.featureLevel))
     }
@@ -124,7 +126,7 @@ public struct ExplorationEncoder {
     private mutating func proposal(_ value: Proposal) {
         proposalID(value.id)
         number(UInt64(value.kind.rawValue))
-        // try? because bytes that are no change are told apart as bytes.
+        // A payload that does not decode as a membership change is encoded as raw bytes.
         if value.kind == .membershipChange, let change = try? MembershipChange.decode(value.payload) {
             each(change.add, by: \.id) { $0.member($1) }
             nodes(change.promote)
@@ -226,7 +228,7 @@ public struct ExplorationEncoder {
             node(target)
         case .preVoteRequest, .preVoteReply, .voteRequest, .voteReply, .append, .appendReply, .heartbeat,
             .heartbeatReply:
-            break  // `message` has them.
+            break  // Handled by `message(_:)`.
         }
     }
 }

@@ -1,17 +1,18 @@
-// What an exploration found, and the proof that it went anywhere at all.
+// The result of an exploration, with coverage figures that show that it reached non-trivial states.
 
 import RaftCore
 
-/// The furthest that any state of an exploration got. A setting whose bounds cut everything interesting off shows here.
+/// The extremes that the explored states reached. They reveal a setting whose bounds exclude all interesting behaviour.
 public struct ExplorationCoverage: Hashable, Sendable {
     public var committedMax = 0
-    /// Terms that had a leader in one and the same behaviour.
+    /// The highest number of terms that had a leader within a single execution.
     public var leadersMax = 0
     public var jointSeen = false
     public var votersMin = Int.max
     public var votersMax = 0
     public var readsAnswered = false
-    /// States whose messages did not all fit, so that every choice of which to lose was followed.
+    /// The number of states with more in-flight messages than the bound. For these, every choice of messages to drop
+    /// was explored.
     public var overflows = 0
 
     mutating func note(_ history: History) {
@@ -22,30 +23,31 @@ public struct ExplorationCoverage: Hashable, Sendable {
         if history.readFloors.contains(nil) { readsAnswered = true }
     }
 
-    mutating func note(_ facts: NodeFacts) {
-        guard facts.role == .leader else { return }
-        if facts.configuration.isJoint { jointSeen = true }
-        votersMin = min(votersMin, facts.configuration.voters.count)
-        votersMax = max(votersMax, facts.configuration.voters.count)
+    mutating func note(_ info: NodeFacts) {
+        guard info.role == .leader else { return }
+        if info.configuration.isJoint { jointSeen = true }
+        votersMin = min(votersMin, info.configuration.voters.count)
+        votersMax = max(votersMax, info.configuration.voters.count)
     }
 }
 
+/// The statistics of an exploration, and its counterexample if it found a violation.
 public struct ExplorationReport: Sendable {
     public var setting: ModelSetting
-    /// Distinct states, counting those that differ only by a renaming of interchangeable nodes once.
+    /// The number of distinct states. States that differ only by a permutation of interchangeable nodes count once.
     public var states: Int
     public var transitions: Int
-    /// Events of the longest shortest way to a state; with a violation, of the way to it.
+    /// The depth of the breadth-first search in events. After a violation, the length of the counterexample.
     public var depth: Int
     public var nodeStates: Int
     public var messages: Int
     public var histories: Int
-    /// Every reachable state within the bounds was seen and kept every promise.
+    /// Whether every reachable state within the bounds was visited and satisfied all invariants.
     public var isComplete: Bool
     public var time: Duration
     public var coverage: ExplorationCoverage
     public var violation: Violation?
-    /// The shortest way to the violation, one event a line.
+    /// The shortest trace that leads to the violation, with one event per element.
     public var trace: [String]
 
     public var secondsTaken: Double {
@@ -55,7 +57,10 @@ public struct ExplorationReport: Sendable {
     public var lines: [String] {
         let tenths = Int(secondsTaken * 10)
         var result = [
-            "\(setting.name): \(states) states, \(transitions) transitions, depth \(depth), \(tenths / 10).\(tenths % 10) s",
+            """
+            \(setting.name): \(states) states, \(transitions) transitions, depth \(depth), \
+            \(tenths / 10).\(tenths % 10) s
+            """,
             "  \(nodeStates) node states, \(messages) messages, \(histories) histories; up to "
                 + "\(coverage.leadersMax) leaders and \(coverage.committedMax) committed entries in one behaviour",
         ]

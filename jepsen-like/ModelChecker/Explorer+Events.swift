@@ -1,16 +1,16 @@
 import RaftCore
 
-/// Which events are possible in a state, and what each of them makes of it.
+/// Enumerates the events that are enabled in a state and computes their successor states.
 extension Explorer {
-    /// Follows every possible event of `row`.
+    /// Explores every event that is enabled in `row`.
     mutating func expand() throws(Violation) {
-        for place in 0..<nodeCount {
-            let glance = nodes.glances[Int(row[place])]
-            try deliveries(to: place)
-            try timeouts(place, glance)
-            if glance.role == .leader { try leaderTimers(place, glance) }
-            try requests(place, glance)
-            try storage(place, glance)
+        for nodeIndex in 0..<nodeCount {
+            let summary = nodes.glances[Int(row[nodeIndex])]
+            try deliveries(to: nodeIndex)
+            try timeouts(nodeIndex, summary)
+            if summary.role == .leader { try leaderTimers(nodeIndex, summary) }
+            try requests(nodeIndex, summary)
+            try storage(nodeIndex, summary)
         }
     }
 
@@ -18,129 +18,131 @@ extension Explorer {
         event = newEvent
         next = row
         network.removeAll(keepingCapacity: true)
-        for place in (nodeCount + 2)..<stride where row[place] != .max && row[place] != message {
-            network.append(row[place])
+        for slot in (nodeCount + 2)..<stride where row[slot] != .max && row[slot] != message {
+            network.append(row[slot])
         }
     }
 
-    /// An event that is one step of one node, and is not worth following when nothing comes of it.
-    private mutating func follow(_ newEvent: ClusterEvent, uses allowance: Allowance? = nil) throws(Violation) {
+    /// Explores an event that is a single step of one node, unless the step has no effect.
+    private mutating func follow(_ newEvent: ClusterEvent, uses budget: Allowance? = nil) throws(Violation) {
         begin(newEvent)
         guard try advance(newEvent.place, newEvent.event, newEvent.parameter) else { return }
-        if let allowance { use(allowance) }
+        if let budget { use(budget) }
         emit()
     }
 
-    private mutating func deliveries(to place: Int) throws(Violation) {
-        for slot in (nodeCount + 2)..<stride where row[slot] != .max && nodes.messages.glance(row[slot]).to == place {
+    private mutating func deliveries(to nodeIndex: Int) throws(Violation) {
+        for slot in (nodeCount + 2)..<stride where row[slot] != .max && nodes.messages.glance(row[slot]).to == nodeIndex
+        {
             let message = row[slot]
-            begin(ClusterEvent(place: place, event: .deliver, parameter: message), without: message)
-            // A delivery that changes nothing is the same as a loss, and loss is no event.
-            guard try advance(place, .deliver, message) else { continue }
+            begin(ClusterEvent(place: nodeIndex, event: .deliver, parameter: message), without: message)
+            // A delivery that changes nothing is equivalent to a loss, which needs no event.
+            guard try advance(nodeIndex, .deliver, message) else { continue }
             emit()
             guard used(.duplicates) < setting.duplicatesMax else { continue }
-            begin(ClusterEvent(place: place, event: .deliver, parameter: message, isDuplicate: true))
-            _ = try advance(place, .deliver, message)
+            begin(ClusterEvent(place: nodeIndex, event: .deliver, parameter: message, isDuplicate: true))
+            _ = try advance(nodeIndex, .deliver, message)
             use(.duplicates)
             emit()
         }
     }
 
-    private mutating func timeouts(_ place: Int, _ glance: NodeGlance) throws(Violation) {
-        guard glance.role != .leader else { return }
-        if glance.leader != 0 && glance.hearsLeader && !setting.electionsAreAtomic {
-            try follow(ClusterEvent(place: place, event: .leaderSilence))
+    private mutating func timeouts(_ nodeIndex: Int, _ summary: NodeGlance) throws(Violation) {
+        guard summary.role != .leader else { return }
+        if summary.leader != 0 && summary.hearsLeader && !setting.electionsAreAtomic {
+            try follow(ClusterEvent(place: nodeIndex, event: .leaderSilence))
         }
-        guard glance.mayCampaign, glance.term.rawValue < setting.termMax else { return }
+        guard summary.mayCampaign, summary.term.rawValue < setting.termMax else { return }
         if setting.electionsAreAtomic {
-            let others = (1 << UInt32(nodeCount)) - 1 - (1 << UInt32(place))
+            let others = (1 << UInt32(nodeCount)) - 1 - (1 << UInt32(nodeIndex))
             for helpers in 1..<UInt32(1 << nodeCount) where helpers & UInt32(others) == helpers {
-                try elect(place, helpers: helpers)
+                try elect(nodeIndex, helpers: helpers)
             }
-        } else if !glance.hearsLeader {
-            try follow(ClusterEvent(place: place, event: .electionTimeout))
+        } else if !summary.hearsLeader {
+            try follow(ClusterEvent(place: nodeIndex, event: .electionTimeout))
         }
     }
 
-    private mutating func leaderTimers(_ place: Int, _ glance: NodeGlance) throws(Violation) {
-        if setting.heartbeats && glance.round < setting.roundsMax {
-            try follow(ClusterEvent(place: place, event: .heartbeat))
+    private mutating func leaderTimers(_ nodeIndex: Int, _ summary: NodeGlance) throws(Violation) {
+        if setting.heartbeats && summary.round < setting.roundsMax {
+            try follow(ClusterEvent(place: nodeIndex, event: .heartbeat))
         }
-        if !setting.changes.isEmpty { try follow(ClusterEvent(place: place, event: .leaderTick)) }
-        if glance.isTransferring { try follow(ClusterEvent(place: place, event: .transferDeadline)) }
-        if glance.awaitsProbes && !setting.losesAppends {
-            try follow(ClusterEvent(place: place, event: .probeAgain))
+        if !setting.changes.isEmpty { try follow(ClusterEvent(place: nodeIndex, event: .leaderTick)) }
+        if summary.isTransferring { try follow(ClusterEvent(place: nodeIndex, event: .transferDeadline)) }
+        if summary.awaitsProbes && !setting.losesAppends {
+            try follow(ClusterEvent(place: nodeIndex, event: .probeAgain))
         }
-        if setting.quorumChecks { try follow(ClusterEvent(place: place, event: .quorumCheck)) }
-        if setting.givesUp && glance.awaitsAnswers { try follow(ClusterEvent(place: place, event: .giveUp)) }
+        if setting.quorumChecks { try follow(ClusterEvent(place: nodeIndex, event: .quorumCheck)) }
+        if setting.givesUp && summary.awaitsAnswers { try follow(ClusterEvent(place: nodeIndex, event: .giveUp)) }
     }
 
-    private mutating func requests(_ place: Int, _ glance: NodeGlance) throws(Violation) {
-        let leads = glance.role == .leader
-        guard leads || (setting.forwards && glance.leader != 0) else { return }
+    private mutating func requests(_ nodeIndex: Int, _ summary: NodeGlance) throws(Violation) {
+        let leads = summary.role == .leader
+        guard leads || (setting.forwards && summary.leader != 0) else { return }
         if used(.proposals) < setting.proposalsMax {
             let number = UInt32(used(.proposals))
-            try follow(ClusterEvent(place: place, event: .propose, parameter: number), uses: .proposals)
+            try follow(ClusterEvent(place: nodeIndex, event: .propose, parameter: number), uses: .proposals)
         }
         if leads && used(.changes) < setting.changes.count {
             let number = UInt32(used(.changes))
-            try follow(ClusterEvent(place: place, event: .change, parameter: number), uses: .changes)
+            try follow(ClusterEvent(place: nodeIndex, event: .change, parameter: number), uses: .changes)
         }
         if used(.reads) < setting.readsMax {
             let number = UInt32(used(.reads))
-            begin(ClusterEvent(place: place, event: .read, parameter: number))
+            begin(ClusterEvent(place: nodeIndex, event: .read, parameter: number))
             next[historyPlace] = histories.asking(next[historyPlace], nodes.entries)
-            if try advance(place, .read, number) {
+            if try advance(nodeIndex, .read, number) {
                 use(.reads)
                 emit()
             }
         }
         if leads && used(.transfers) < setting.transfersMax {
-            for target in 0..<nodeCount where target != place && glance.voters >> UInt32(target) & 1 == 1 {
+            for target in 0..<nodeCount where target != nodeIndex && summary.voters >> UInt32(target) & 1 == 1 {
                 let number = UInt32(target) + 1
-                try follow(ClusterEvent(place: place, event: .transfer, parameter: number), uses: .transfers)
+                try follow(ClusterEvent(place: nodeIndex, event: .transfer, parameter: number), uses: .transfers)
             }
         }
     }
 
-    private mutating func storage(_ place: Int, _ glance: NodeGlance) throws(Violation) {
-        if glance.writesWaiting > 0 { try follow(ClusterEvent(place: place, event: .write)) }
+    private mutating func storage(_ nodeIndex: Int, _ summary: NodeGlance) throws(Violation) {
+        if summary.writesWaiting > 0 { try follow(ClusterEvent(place: nodeIndex, event: .write)) }
         guard used(.restarts) < setting.restartsMax else { return }
-        for kept in 0...glance.writesWaiting {
-            try follow(ClusterEvent(place: place, event: .restart, parameter: UInt32(kept)), uses: .restarts)
+        for kept in 0...summary.writesWaiting {
+            try follow(ClusterEvent(place: nodeIndex, event: .restart, parameter: UInt32(kept)), uses: .restarts)
         }
     }
 
-    // MARK: Elections as one event
+    // MARK: Atomic elections
 
-    /// `place` stands, and only the `helpers` hear of it. Followed only if it wins.
-    private mutating func elect(_ place: Int, helpers: UInt32) throws(Violation) {
-        begin(ClusterEvent(place: place, event: .electionTimeout, helpers: helpers))
+    /// Runs a whole election in which the node campaigns and only `helpers` receive its messages. The result is
+    /// explored only if the node wins.
+    private mutating func elect(_ nodeIndex: Int, helpers: UInt32) throws(Violation) {
+        begin(ClusterEvent(place: nodeIndex, event: .electionTimeout, helpers: helpers))
         let inFlight = network
         network.removeAll(keepingCapacity: true)
-        _ = try advance(place, .electionTimeout, 0)
-        var waiting = takeElectionMessages(place, helpers)
+        _ = try advance(nodeIndex, .electionTimeout, 0)
+        var waiting = takeElectionMessages(nodeIndex, helpers)
         while !waiting.isEmpty {
             let message = waiting.removeFirst()
             let receiver = nodes.messages.glance(message).to
-            let glance = nodes.glances[Int(next[receiver])]
-            if glance.role != .leader && glance.hearsLeader && glance.leader != UInt64(place) + 1 {
+            let summary = nodes.glances[Int(next[receiver])]
+            if summary.role != .leader && summary.hearsLeader && summary.leader != UInt64(nodeIndex) + 1 {
                 _ = try advance(receiver, .leaderSilence, 0)
             }
             _ = try advance(receiver, .deliver, message)
-            waiting.append(contentsOf: takeElectionMessages(place, helpers))
+            waiting.append(contentsOf: takeElectionMessages(nodeIndex, helpers))
         }
-        guard nodes.glances[Int(next[place])].role == .leader else { return }
+        guard nodes.glances[Int(next[nodeIndex])].role == .leader else { return }
         for message in inFlight where !network.contains(message) { network.append(message) }
         emit()
     }
 
-    /// Takes the messages of the election out of `network`, and returns those that reach somebody.
-    private mutating func takeElectionMessages(_ place: Int, _ helpers: UInt32) -> [UInt32] {
+    /// Removes all election messages from `network`, and returns those addressed to the candidate or a helper.
+    private mutating func takeElectionMessages(_ nodeIndex: Int, _ helpers: UInt32) -> [UInt32] {
         var result: [UInt32] = []
         for message in network where nodes.messages.glance(message).isElection {
             let receiver = nodes.messages.glance(message).to
-            if receiver == place || helpers >> UInt32(receiver) & 1 == 1 { result.append(message) }
+            if receiver == nodeIndex || helpers >> UInt32(receiver) & 1 == 1 { result.append(message) }
         }
         var kept: [UInt32] = []
         for message in network where !nodes.messages.glance(message).isElection { kept.append(message) }

@@ -1,16 +1,16 @@
 import RaftCore
 
-/// The shortest way to a state, told event by event.
+/// Reconstructs the shortest trace to a state, event by event.
 ///
-/// A state's number leads to its parent's, and expanding each parent again shows the event.
+/// Only the parent of each state is stored, so each event is recovered by expanding the parent again.
 extension Explorer {
-    /// The events up to state `number` and then `lastEvent`, which broke a promise.
+    /// Returns the events that lead to state `number`, followed by `lastEvent`, which violated an invariant.
     mutating func trace(to number: UInt32, lastEvent: ClusterEvent) -> [String] {
         var path: [UInt32] = []
-        var place = number
-        while place != 0 {
-            path.append(place)
-            place = visited.parents[Int(place)]
+        var current = number
+        while current != 0 {
+            path.append(current)
+            current = visited.parents[Int(current)]
         }
         var lines: [String] = []
         do {
@@ -19,7 +19,7 @@ extension Explorer {
             for (step, wantedNumber) in path.reversed().enumerated() {
                 wanted = visited.keys[Int(wantedNumber)]
                 found = nil
-                // A violation beside the way is of no interest here; the state looked for comes before or after it.
+                // Ignore a violation on another branch. The wanted successor is generated either before or after it.
                 do { try expand() } catch { _ = error }
                 guard let (nextRow, event) = found else {
                     lines.append("\(step + 1). (the event is beyond a violation; the state cannot be shown)")
@@ -38,10 +38,10 @@ extension Explorer {
 
     public var statesSoFar: Int { visited.count }
 
-    /// The way to where the exploration stands at this moment, for use when the core itself stops the process.
+    /// Returns the trace to the state being expanded, for use when the Raft core aborts the process.
     public mutating func traceToHere() -> [String] { trace(to: rowNumber, lastEvent: event) }
 
-    // MARK: Words
+    // MARK: Formatting
 
     private func text(of event: ClusterEvent) -> String {
         let node = "n\(event.place + 1)"
@@ -88,8 +88,8 @@ extension Explorer {
     }
 
     private func nodeText(_ number: UInt32) -> String {
-        let facts = nodes.facts[Int(number)]
-        let log = facts.log.map { number in
+        let info = nodes.facts[Int(number)]
+        let log = info.log.map { number in
             let entry = nodes.entries[number]
             switch entry.kind {
             case .noop: return "\(entry.term)"
@@ -97,12 +97,12 @@ extension Explorer {
             case .configuration: return "\(entry.term)C"
             }
         }
-        let durable = facts.durableLog == facts.log ? "" : ", on disk \(facts.durableLog.count) entries"
-        var text = "\(facts.id) \(facts.role.rawValue) \(facts.term) log [\(log.joined(separator: " "))]"
-        text += " commit \(facts.commit)\(durable)"
+        let durable = info.durableLog == info.log ? "" : ", on disk \(info.durableLog.count) entries"
+        var text = "\(info.id) \(info.role.rawValue) \(info.term) log [\(log.joined(separator: " "))]"
+        text += " commit \(info.commit)\(durable)"
         if !setting.changes.isEmpty {
-            let voters = facts.configuration.voters.map { "\($0.rawValue)" }.joined(separator: ",")
-            let outgoing = facts.configuration.outgoing.map { "\($0.rawValue)" }.joined(separator: ",")
+            let voters = info.configuration.voters.map { "\($0.rawValue)" }.joined(separator: ",")
+            let outgoing = info.configuration.outgoing.map { "\($0.rawValue)" }.joined(separator: ",")
             text += " voters {\(voters)}" + (outgoing.isEmpty ? "" : " and {\(outgoing)}")
         }
         return text

@@ -1,14 +1,14 @@
-// Breadth-first exploration of every reachable state of a setting.
+// Breadth-first exploration of every reachable state of a model setting.
 //
-// The promises are checked in each state. The same setting always explores the same states in the same order.
+// The invariants are checked in each state. A given setting always explores the same states in the same order.
 //
-// A cluster state is a row of numbers: one node state each, the history, what was used of each allowance, and the
-// messages in flight as an ascending set. A message that is never delivered is lost, so loss needs no event; when
-// there are more than `messagesMax`, every choice of which to keep is followed.
+// A cluster state is a row of numbers: one interned state per node, the history, the used part of each event budget,
+// and the in-flight messages as a sorted set. A message that is never delivered is lost, so loss needs no event. When
+// there are more than `messagesMax` messages, every choice of which to keep is explored.
 
 import RaftCore
 
-/// What was used up of the allowances; four bits each.
+/// A kind of event whose count is bounded. The raw value is the bit offset of its four-bit counter in the row.
 enum Allowance: UInt32, CaseIterable {
     case proposals = 0
     case restarts = 4
@@ -18,17 +18,18 @@ enum Allowance: UInt32, CaseIterable {
     case transfers = 20
 }
 
-/// One event of the cluster, as a trace tells it.
+/// One event in the cluster, as shown in a trace.
 struct ClusterEvent {
     var place: Int
     var event: LocalEvent
     var parameter: UInt32 = 0
-    /// The message stays in flight, to be delivered once more.
+    /// Whether the message stays in flight, so that it can be delivered again.
     var isDuplicate = false
-    /// Places (bits) of those who help in an election that is one event; zero otherwise.
+    /// For an atomic election, a bit mask of the other nodes that take part. Otherwise zero.
     var helpers: UInt32 = 0
 }
 
+/// An explicit-state model checker that explores all reachable states of the real Raft core within a setting's bounds.
 public struct Explorer {
     let setting: ModelSetting
     let renamingCount: Int
@@ -39,7 +40,7 @@ public struct Explorer {
     let nodeCount: Int
     let stride: Int
 
-    /// The row being expanded, its number, and the row being made from it.
+    /// The row being expanded, its state number, and the successor row being built.
     var row: [UInt32] = []
     var rowNumber: UInt32 = 0
     var next: [UInt32] = []
@@ -51,7 +52,7 @@ public struct Explorer {
     private var overflows = 0
     private var checkedLeaders: Set<UInt64> = []
     var violation: Violation?
-    /// While a trace is rebuilt: the state looked for, and the row found.
+    /// While a trace is being reconstructed: the successor to look for, and the row and event that produced it.
     var wanted: StateKey?
     var found: (row: [UInt32], event: ClusterEvent)?
 
@@ -66,8 +67,9 @@ public struct Explorer {
         network.reserveCapacity(64)
     }
 
-    /// Explores until nothing new is found, a promise is broken, or `statesMax` is reached.
-    /// - Parameter progress: told after every depth: depth, states so far, states of that depth.
+    /// Explores until no new state is found, an invariant is violated, or `statesMax` is reached.
+    /// - Parameter progress: Called after each level with the depth, the total number of states, and the number of
+    ///   states at that depth.
     public mutating func explore(progress: (Int, Int, Int) -> Void = { _, _, _ in }) -> ExplorationReport {
         let clock = ContinuousClock()
         let start = clock.now
@@ -98,7 +100,7 @@ public struct Explorer {
     private func report(depth: Int, isComplete: Bool, time: Duration, trace: [String]) -> ExplorationReport {
         var coverage = histories.coverage
         coverage.overflows = overflows
-        for facts in nodes.facts { coverage.note(facts) }
+        for info in nodes.facts { coverage.note(info) }
         return ExplorationReport(
             setting: setting, states: visited.count, transitions: transitions, depth: depth,
             nodeStates: nodes.count, messages: nodes.messages.count, histories: histories.histories.count,
@@ -106,8 +108,8 @@ public struct Explorer {
     }
 
     private mutating func expandLevel(_ level: [UInt32], _ numbers: [UInt32]) throws(Violation) {
-        for (place, number) in numbers.enumerated() {
-            row = Array(level[(place * stride)..<((place + 1) * stride)])
+        for (offset, number) in numbers.enumerated() {
+            row = Array(level[(offset * stride)..<((offset + 1) * stride)])
             rowNumber = number
             try expand()
             if visited.count >= setting.statesMax { return }
@@ -116,8 +118,8 @@ public struct Explorer {
 
     mutating func firstRow() throws(Violation) -> [UInt32] {
         var result: [UInt32] = []
-        for place in 0..<nodeCount {
-            let id = NodeID(UInt64(place) + 1)
+        for nodeIndex in 0..<nodeCount {
+            let id = NodeID(UInt64(nodeIndex) + 1)
             result.append(
                 try nodes.number(of: ModelNode(id: id, disk: setting.startingDisk(of: id), setting: setting)))
         }
@@ -128,22 +130,22 @@ public struct Explorer {
         return result
     }
 
-    // MARK: One row
+    // MARK: Row layout
 
     var historyPlace: Int { nodeCount }
     var usedPlace: Int { nodeCount + 1 }
 
-    func used(_ allowance: Allowance) -> Int { Int(row[usedPlace] >> allowance.rawValue & 15) }
+    func used(_ budget: Allowance) -> Int { Int(row[usedPlace] >> budget.rawValue & 15) }
 
     func key(of row: [UInt32]) -> StateKey {
         var best = StateKey()
         for renaming in 0..<renamingCount {
             var sum = histories.keys[Int(row[historyPlace]) * renamingCount + renaming]
-            for place in 0..<nodeCount {
-                sum = sum + nodes.keys[Int(row[place]) * renamingCount + renaming]
+            for nodeIndex in 0..<nodeCount {
+                sum = sum + nodes.keys[Int(row[nodeIndex]) * renamingCount + renaming]
             }
-            for place in (nodeCount + 2)..<stride where row[place] != .max {
-                sum = sum + nodes.messages.keys[Int(row[place]) * renamingCount + renaming]
+            for slot in (nodeCount + 2)..<stride where row[slot] != .max {
+                sum = sum + nodes.messages.keys[Int(row[slot]) * renamingCount + renaming]
             }
             if renaming == 0 || sum < best { best = sum }
         }
@@ -152,43 +154,43 @@ public struct Explorer {
         return best
     }
 
-    // MARK: Making the next row
+    // MARK: Building the next row
 
-    /// One node takes one step in `next`: what it does to the node and to the history, and every promise checked.
-    /// The messages it sends are added to `network`. False when nothing at all happened.
-    mutating func advance(_ place: Int, _ local: LocalEvent, _ parameter: UInt32) throws(Violation) -> Bool {
-        let before = next[place]
+    /// Applies one step of one node to `next`, updates the history and checks all invariants. Sent messages are added
+    /// to `network`. Returns false if the step had no effect.
+    mutating func advance(_ nodeIndex: Int, _ local: LocalEvent, _ parameter: UInt32) throws(Violation) -> Bool {
+        let before = next[nodeIndex]
         let step = nodes.step(before, local, parameter)
-        let glance = nodes.stepGlances[Int(step)]
-        if glance.isViolation, let problem = nodes.steps[Int(step)].violation { throw problem }
+        let summary = nodes.stepGlances[Int(step)]
+        if summary.isViolation, let problem = nodes.steps[Int(step)].violation { throw problem }
         let history = try histories.after(next[historyPlace], step: step, nodes)
-        let changed = glance.node != before || history != next[historyPlace]
+        let changed = summary.node != before || history != next[historyPlace]
         let historyChanged = history != next[historyPlace]
-        next[place] = glance.node
+        next[nodeIndex] = summary.node
         next[historyPlace] = history
-        if changed { try checkCluster(place, historyChanged: historyChanged, before: before) }
-        for sent in glance.sentStart..<glance.sentEnd {
+        if changed { try checkCluster(nodeIndex, historyChanged: historyChanged, before: before) }
+        for sent in summary.sentStart..<summary.sentEnd {
             let message = nodes.sentMessages[sent]
             if !network.contains(message) { network.append(message) }
         }
-        return changed || glance.sentEnd > glance.sentStart
+        return changed || summary.sentEnd > summary.sentStart
     }
 
-    private mutating func checkCluster(_ place: Int, historyChanged: Bool, before: UInt32) throws(Violation) {
-        let logNumber = nodes.glances[Int(next[place])].logNumber
+    private mutating func checkCluster(_ nodeIndex: Int, historyChanged: Bool, before: UInt32) throws(Violation) {
+        let logNumber = nodes.glances[Int(next[nodeIndex])].logNumber
         if logNumber != nodes.glances[Int(before)].logNumber {
-            for other in 0..<nodeCount where other != place {
+            for other in 0..<nodeCount where other != nodeIndex {
                 let otherNumber = nodes.glances[Int(next[other])].logNumber
                 let pair = UInt64(min(logNumber, otherNumber)) << 32 | UInt64(max(logNumber, otherNumber))
                 if matchingLogs.contains(pair) { continue }
-                try checkLogsMatch(nodes.facts[Int(next[place])], nodes.facts[Int(next[other])])
+                try checkLogsMatch(nodes.facts[Int(next[nodeIndex])], nodes.facts[Int(next[other])])
                 matchingLogs.insert(pair)
             }
         }
         let history = histories.glances[Int(next[historyPlace])]
         if history.committedCount == 0 { return }
         for other in 0..<nodeCount
-        where (historyChanged || other == place) && nodes.glances[Int(next[other])].role == .leader {
+        where (historyChanged || other == nodeIndex) && nodes.glances[Int(next[other])].role == .leader {
             let name = UInt64(next[historyPlace]) << 32 | UInt64(next[other])
             if checkedLeaders.contains(name) { continue }
             try histories[next[historyPlace]].check(leader: nodes.facts[Int(next[other])])
@@ -197,49 +199,51 @@ public struct Explorer {
         try checkDurability(history)
     }
 
-    /// Log Matching (paper §5.3).
+    /// Checks the Log Matching property (Raft paper §5.3).
     private func checkLogsMatch(_ one: NodeFacts, _ other: NodeFacts) throws(Violation) {
         var equalThrough = 0
         while equalThrough < min(one.log.count, other.log.count) && one.log[equalThrough] == other.log[equalThrough] {
             equalThrough += 1
         }
-        for place in equalThrough..<max(equalThrough, min(one.log.count, other.log.count))
-        where nodes.entries[one.log[place]].term == nodes.entries[other.log[place]].term {
+        for offset in equalThrough..<max(equalThrough, min(one.log.count, other.log.count))
+        where nodes.entries[one.log[offset]].term == nodes.entries[other.log[offset]].term {
             throw Violation(
-                .logMatching, "\(one.id) and \(other.id) differ at or before \(nodes.entries[one.log[place]].position)")
+                .logMatching, "\(one.id) and \(other.id) differ at or before \(nodes.entries[one.log[offset]].position)"
+            )
         }
     }
 
-    /// The newest committed entry (and so, by log matching, all before it) is on the disks of a quorum of some
-    /// configuration that is in force.
+    /// Checks that the newest committed entry (and by Log Matching, every earlier one) is durable on a quorum of some
+    /// configuration in effect.
     private func checkDurability(_ history: HistoryGlance) throws(Violation) {
         var holders: UInt32 = 0
-        for place in 0..<nodeCount {
-            let glance = nodes.glances[Int(next[place])]
-            if glance.durableCount >= history.committedCount,
-                nodes.durableEntries[glance.durableStart + history.committedCount - 1] == history.lastCommitted
+        for nodeIndex in 0..<nodeCount {
+            let summary = nodes.glances[Int(next[nodeIndex])]
+            if summary.durableCount >= history.committedCount,
+                nodes.durableEntries[summary.durableStart + history.committedCount - 1] == history.lastCommitted
             {
-                holders |= 1 << UInt32(place)
+                holders |= 1 << UInt32(nodeIndex)
             }
         }
-        for place in 0..<nodeCount where nodes.glances[Int(next[place])].isQuorum(holders) { return }
+        for nodeIndex in 0..<nodeCount where nodes.glances[Int(next[nodeIndex])].isQuorum(holders) { return }
         throw Violation(
             .committedOnceForEver,
             "i\(history.committedCount) of \(nodes.entries[history.lastCommitted].term) is on no quorum of disks")
     }
 
-    // MARK: Handing the next row on
+    // MARK: Emitting the next row
 
-    /// Uses one of an allowance in the row being made.
-    mutating func use(_ allowance: Allowance) { next[usedPlace] += 1 << allowance.rawValue }
+    /// Consumes one unit of a budget in the row being built.
+    mutating func use(_ budget: Allowance) { next[usedPlace] += 1 << budget.rawValue }
 
-    /// Takes away what nobody listens to any more, and follows every choice of messages that fit.
+    /// Drops the messages that their receivers would ignore as obsolete, then emits a successor for every choice of
+    /// messages within the bound.
     mutating func emit() {
         var kept = 0
-        for place in network.indices {
-            let message = nodes.messages.glance(network[place])
+        for index in network.indices {
+            let message = nodes.messages.glance(network[index])
             if nodes.glances[Int(next[message.to])].durableTerm >= message.deadFrom { continue }
-            network[kept] = network[place]
+            network[kept] = network[index]
             kept += 1
         }
         network.removeSubrange(kept...)
@@ -266,8 +270,8 @@ public struct Explorer {
     }
 
     private mutating func writeNetwork(_ messages: [UInt32]) {
-        for place in 0..<setting.messagesMax {
-            next[nodeCount + 2 + place] = place < messages.count ? messages[place] : .max
+        for index in 0..<setting.messagesMax {
+            next[nodeCount + 2 + index] = index < messages.count ? messages[index] : .max
         }
         transitions += 1
         let key = key(of: next)

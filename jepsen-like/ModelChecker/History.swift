@@ -1,14 +1,14 @@
 import RaftCore
 
-/// What an exploration remembers of the past, as TLA+ specifications do with history variables: part of the state, as
-/// small as the promises allow.
+/// The facts about the past that the invariants need, like history variables in a TLA+ specification.
 ///
-/// It records who led which term, what was committed, who was promised which vote, and what a read must at least see.
-/// It leaves out what the present state shows anyway.
+/// It records the leader of each term, the committed entries, the votes sent, and the minimum index of each read. It is
+/// part of the explored state, so it is kept as small as possible and omits anything that the current state already
+/// shows.
 struct History: Hashable {
     struct Committed: Hashable {
         var entry: UInt32
-        /// The term in which it became known as committed; every leader of a later term must have it.
+        /// The term in which the entry became known as committed. Every leader of a later term must have the entry.
         var knownIn: Term
     }
     struct Promise: Hashable {
@@ -16,12 +16,12 @@ struct History: Hashable {
         var vote: NodeID?
     }
 
-    /// By term; nil where nobody has led yet.
+    /// The leader of each term, or nil if the term has had none.
     var leaders: [NodeID?]
     var committed: [Committed] = []
-    /// By node: the newest term it told a vote in, and for whom.
+    /// For each node, the latest term in which it sent a vote, and the candidate it voted for.
     var promises: [Promise]
-    /// By read: the least index it may be answered with; nil once it was.
+    /// For each read, the minimum index at which it may be served, or nil once it has been served.
     var readFloors: [LogIndex?] = []
 
     init(nodeCount: Int, termMax: UInt64) {
@@ -37,75 +37,75 @@ struct History: Hashable {
         }
         let nodes = promises.indices.map { NodeID(UInt64($0) + 1) }
         encoder.each(nodes, by: { $0 }) { encoder, node in
-            let promise = promises[Int(node.rawValue) - 1]
+            let sent = promises[Int(node.rawValue) - 1]
             encoder.node(node)
-            encoder.number(promise.term.rawValue)
-            encoder.node(promise.vote)
+            encoder.number(sent.term.rawValue)
+            encoder.node(sent.vote)
         }
         for floor in readFloors { encoder.number(floor?.rawValue ?? .max) }
     }
 
-    // MARK: What an event adds
+    // MARK: Recording an event
 
-    /// Takes in what `facts` show of the node that has just moved, and the votes and reads it answered.
-    mutating func take(_ facts: NodeFacts, _ output: StepFacts) throws(Violation) {
-        for vote in output.votes { try promise(vote, from: facts.id) }
-        if facts.role == .leader { try lead(facts) }
-        try commit(facts)
+    /// Records the new state of the node that just took a step, and the votes and reads that the step produced.
+    mutating func take(_ state: NodeFacts, _ output: StepFacts) throws(Violation) {
+        for vote in output.votes { try promise(vote, from: state.id) }
+        if state.role == .leader { try lead(state) }
+        try commit(state)
         for answer in output.ready { try answerRead(answer.read, at: answer.index) }
     }
 
     private mutating func promise(_ vote: Promise, from node: NodeID) throws(Violation) {
-        let place = Int(node.rawValue) - 1
-        let before = promises[place]
+        let nodeIndex = Int(node.rawValue) - 1
+        let before = promises[nodeIndex]
         if vote.term < before.term {
             throw Violation(.termNeverDecreases, "\(node) votes in \(vote.term) after it voted in \(before.term)")
         }
         if vote.term == before.term, let known = before.vote, known != vote.vote {
             throw Violation(.oneVotePerTerm, "\(node) votes for \(known), then for another in \(vote.term)")
         }
-        promises[place] = vote
+        promises[nodeIndex] = vote
     }
 
-    private mutating func lead(_ facts: NodeFacts) throws(Violation) {
-        let place = Int(facts.term.rawValue)
-        guard place < leaders.count else { return }
-        if let known = leaders[place], known != facts.id {
-            throw Violation(.electionSafety, "\(known) and \(facts.id) both lead \(facts.term)")
+    private mutating func lead(_ state: NodeFacts) throws(Violation) {
+        let term = Int(state.term.rawValue)
+        guard term < leaders.count else { return }
+        if let known = leaders[term], known != state.id {
+            throw Violation(.electionSafety, "\(known) and \(state.id) both lead \(state.term)")
         }
-        leaders[place] = facts.id
+        leaders[term] = state.id
     }
 
-    private mutating func commit(_ facts: NodeFacts) throws(Violation) {
-        for place in 0..<Int(facts.commit.rawValue) {
-            let entry = facts.log[place]
-            if place < committed.count {
-                guard committed[place].entry == entry else {
-                    throw Violation(.committedOnceForEver, "\(facts.id) commits another entry at i\(place + 1)")
+    private mutating func commit(_ state: NodeFacts) throws(Violation) {
+        for offset in 0..<Int(state.commit.rawValue) {
+            let entry = state.log[offset]
+            if offset < committed.count {
+                guard committed[offset].entry == entry else {
+                    throw Violation(.committedOnceForEver, "\(state.id) commits another entry at i\(offset + 1)")
                 }
             } else {
-                committed.append(Committed(entry: entry, knownIn: facts.term))
+                committed.append(Committed(entry: entry, knownIn: state.term))
             }
         }
     }
 
     private mutating func answerRead(_ read: ReadID, at index: LogIndex) throws(Violation) {
-        let place = Int(read.rawValue)
-        guard place < readFloors.count, let floor = readFloors[place] else { return }
+        let offset = Int(read.rawValue)
+        guard offset < readFloors.count, let floor = readFloors[offset] else { return }
         if index < floor {
             throw Violation(.readsAreConfirmed, "a read is answered at \(index), \(floor) was committed before it came")
         }
-        readFloors[place] = nil
+        readFloors[offset] = nil
     }
 
-    // MARK: What must hold in every state
+    // MARK: State invariants
 
-    /// Leader completeness (paper §5.4.3): whoever leads a later term has everything committed.
-    func check(leader facts: NodeFacts) throws(Violation) {
-        guard facts.role == .leader else { return }
-        for (place, item) in committed.enumerated() where item.knownIn < facts.term {
-            guard place < facts.log.count, facts.log[place] == item.entry else {
-                throw Violation(.leaderCompleteness, "\(facts.id), leader of \(facts.term), lacks i\(place + 1)")
+    /// Checks Leader Completeness (Raft paper §5.4.3): the leader of a later term has every committed entry.
+    func check(leader state: NodeFacts) throws(Violation) {
+        guard state.role == .leader else { return }
+        for (offset, item) in committed.enumerated() where item.knownIn < state.term {
+            guard offset < state.log.count, state.log[offset] == item.entry else {
+                throw Violation(.leaderCompleteness, "\(state.id), leader of \(state.term), lacks i\(offset + 1)")
             }
         }
     }

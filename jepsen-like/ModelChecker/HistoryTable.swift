@@ -1,11 +1,11 @@
-// Histories by number, and what each step adds to each of them, computed once.
+// Interns histories by number, and memoizes the effect of each step on each history.
 
 import RaftCore
 
-/// What the exploration looks at for every state.
+/// The fields of a history that the explorer reads for every state.
 struct HistoryGlance {
     var committedCount: Int
-    /// The newest committed entry; meaningless when there is none.
+    /// The newest committed entry. Only valid if `committedCount` is positive.
     var lastCommitted: UInt32
 }
 
@@ -15,7 +15,7 @@ struct HistoryTable {
     private(set) var histories: [History] = []
     private(set) var glances: ContiguousArray<HistoryGlance> = []
     private(set) var coverage = ExplorationCoverage()
-    /// Names of history `n` under each renaming, from `n × renamings` on.
+    /// The key of history `n` under each permutation, starting at index `n × renamings.count`.
     private(set) var keys: ContiguousArray<StateKey> = []
     private var successors: [UInt64: UInt32] = [:]
 
@@ -39,19 +39,19 @@ struct HistoryTable {
         return number
     }
 
-    /// The history after step number `step`.
+    /// Returns the number of the history that results from applying step number `step`.
     mutating func after(_ history: UInt32, step: UInt32, _ nodes: borrowing NodeTable) throws(Violation) -> UInt32 {
-        let name = UInt64(history) << 32 | UInt64(step)
-        if let known = successors[name] { return known }
-        let facts = nodes.steps[Int(step)]
+        let cacheKey = UInt64(history) << 32 | UInt64(step)
+        if let known = successors[cacheKey] { return known }
+        let stepResult = nodes.steps[Int(step)]
         var next = histories[Int(history)]
-        try next.take(nodes.facts[Int(facts.node)], facts)
+        try next.take(nodes.facts[Int(stepResult.node)], stepResult)
         let result = number(of: next, nodes.entries)
-        successors[name] = result
+        successors[cacheKey] = result
         return result
     }
 
-    /// The history in which a read is asked now; numbers are given in the order of asking.
+    /// Returns the number of the history after a new read request. Reads are numbered in request order.
     mutating func asking(_ history: UInt32, _ entries: EntryTable) -> UInt32 {
         var next = histories[Int(history)]
         next.readFloors.append(LogIndex(UInt64(next.committed.count)))

@@ -1,17 +1,17 @@
 import RaftCore
 
-/// What one node has on its disk, and the writes still under way to it.
+/// A node's durable state, and the writes to it that are still in flight.
 ///
-/// A `PersistRequest` is carried out literally. A wrong one is reported, not repaired.
+/// A `PersistRequest` is executed exactly as given. An invalid one is reported, not repaired.
 struct ModelDisk {
     var hardState = HardState()
-    /// From index 1 on: explorations are too short for snapshots.
+    /// The whole log from index 1. Explorations are too short to need snapshots.
     var entries: [Entry] = []
     var waiting: [PersistRequest] = []
 
     var lastIndex: LogIndex { LogIndex(UInt64(entries.count)) }
 
-    /// Carries the oldest waiting request out; returns what is wrong with it.
+    /// Executes the oldest waiting request. Returns a violation if the request is invalid.
     mutating func writeOldest() -> Violation? {
         apply(waiting.removeFirst())
     }
@@ -40,8 +40,8 @@ struct ModelDisk {
         return nil
     }
 
-    /// What a process finds that starts with this disk. Its state machine starts empty, so all that is known of the
-    /// commit index is the hint.
+    /// The state that a process recovers from this disk. Its state machine starts empty, so the commit hint is its only
+    /// source for the commit index.
     var recovered: RecoveredState {
         var runs: [TermRun] = []
         for entry in entries where runs.last?.term != entry.term {

@@ -1,38 +1,38 @@
-// One node of an exploration: the real core by value, its disk, and what happens to them in one event.
+// One node of an exploration: the real Raft core as a value, its disk, and the effect of one event on them.
 //
-// A step depends only on the node's own value and the event.
+// A step depends only on the node's own state and the event.
 
 import RaftCore
 
-/// An event at one node. Which message, proposal or change is meant stands beside it as a number.
+/// An event at one node. A separate numeric parameter identifies the message, proposal or membership change.
 enum LocalEvent: UInt32 {
     case deliver = 1
-    /// The wait for a leader or for votes is over.
+    /// The election timer expires.
     case electionTimeout
-    /// The leader has been quiet for the shortest election timeout: others may now be voted for.
+    /// The leader has been silent for the minimum election timeout, so the node may now vote for another candidate.
     case leaderSilence
     case heartbeat
-    /// The leader repeats the probes that were not answered.
+    /// The leader resends its unanswered probes.
     case probeAgain
-    /// One tick of a leader in which no timer ends: it looks after its configuration.
+    /// A leader tick in which no timer expires. The leader uses it to advance membership changes.
     case leaderTick
-    /// A leader's time for handing over is up.
+    /// A leadership transfer times out.
     case transferDeadline
-    /// The leader asks itself whether a quorum still answers.
+    /// The leader checks whether a quorum still responds (CheckQuorum).
     case quorumCheck
-    /// The leader gives up on what was not answered and goes back to probing.
+    /// The leader gives up on unacknowledged appends and returns to probing.
     case giveUp
     case propose
     case change
     case read
     case transfer
-    /// The oldest write under way is durable.
+    /// The oldest in-flight write becomes durable.
     case write
-    /// The process ends, keeping as many of the writes under way as the number says, and starts again.
+    /// The process crashes and restarts. The parameter is the number of in-flight writes that survive.
     case restart
 }
 
-/// What an event made a node do, beside changing its state.
+/// The outputs of one step, apart from the node's new state.
 struct StepOutput {
     var sent: [Message] = []
     var ready: [(read: ReadID, index: LogIndex)] = []
@@ -43,7 +43,8 @@ struct ModelNode {
     let id: NodeID
     var core: RaftCore
     var disk: ModelDisk
-    /// Starts of the process; only counted where read requests have names that must not come twice.
+    /// The number of restarts. It is counted only in settings with reads, whose request IDs must be unique across
+    /// restarts.
     var starts: UInt64 = 0
 
     init(id: NodeID, disk: ModelDisk, setting: ModelSetting) {
@@ -70,7 +71,8 @@ struct ModelNode {
         core = ModelNode.makeCore(id: id, disk: disk, starts: starts, setting: setting)
     }
 
-    /// One input and, unless writes take time, everything the disk answers to it.
+    /// Feeds one input to the core, followed by the resulting completions. Disk completions are deferred if
+    /// `writesTakeTime` is set.
     mutating func step(_ input: Input, setting: ModelSetting, output: inout StepOutput) {
         var inputs = [input]
         while !inputs.isEmpty && output.violation == nil {
@@ -107,7 +109,7 @@ struct ModelNode {
         }
     }
 
-    /// The promises a message makes about its sender's disk (invariants 3 and 9).
+    /// Checks that the state a message acknowledges is durable on the sender's disk (invariants 3 and 9).
     private func problemOfSending(_ message: Message) -> Violation? {
         switch message.body {
         case .preVoteRequest, .preVoteReply: return nil

@@ -1,59 +1,61 @@
 import RaftCore
 
-/// One bounded world to explore completely: who is there, what may happen, and how often.
+/// A bounded model to explore exhaustively: the nodes, the enabled events, and how often each may occur.
 ///
-/// All bounds are stated here, and nothing else limits the behaviour that is explored.
+/// All bounds are stated here. Nothing else limits the explored behaviour.
 public struct ModelSetting: Sendable {
     public var name: String
-    /// What it is for, in one line.
+    /// A one-line description of the behaviour that the setting covers.
     public var purpose: String
-    /// Voters of the founding configuration.
+    /// The voters of the initial configuration.
     public var voters: [UInt64] = [1, 2, 3]
-    /// Members of the founding configuration that do not vote.
+    /// The non-voting members of the initial configuration.
     public var learners: [UInt64] = []
-    /// Nodes that exist but belong to no configuration yet.
+    /// Nodes that exist but are not yet in any configuration.
     public var strangers: [UInt64] = []
-    /// Nodes that nothing but their names tells apart: states that differ only by a renaming of these count once.
+    /// Nodes that differ only in their IDs. States that differ only by a permutation of these count once (symmetry
+    /// reduction).
     public var interchangeable: [UInt64] = [1, 2, 3]
-    /// Terms of the entries on each node's disk at the start, for explorations that begin in the middle of a story.
+    /// The terms of the entries on each node's disk at the start, for explorations that begin with existing logs.
     public var startingLogs: [UInt64: [UInt64]] = [:]
 
-    // What may happen, and how often.
+    // The enabled events and their bounds.
     public var termMax: UInt64 = 3
     public var messagesMax = 4
     public var proposalsMax = 0
     public var restartsMax = 0
-    /// How many messages may be delivered a second time.
+    /// The number of messages that may be delivered a second time.
     public var duplicatesMax = 0
     public var readsMax = 0
     public var transfersMax = 0
-    /// Asked for in this order, each once.
+    /// The membership changes to request, in this order and once each.
     public var changes: [MembershipChange] = []
     public var heartbeats = false
     public var quorumChecks = false
     public var givesUp = false
-    /// Writes complete in events of their own, and a restart loses any suffix of those under way.
+    /// Whether writes complete in separate events, so that a restart can lose any suffix of the in-flight writes.
     public var writesTakeTime = false
-    /// A candidate and any set of helpers hold an election in one event; message by message otherwise. What elections
-    /// do to each other half-way is then left to the settings that have them message by message.
+    /// Whether an election between a candidate and any subset of the other nodes is a single event, instead of one
+    /// event per message. Interleaved elections are then covered only by the settings that leave this off.
     public var electionsAreAtomic = false
-    /// Requests of terms that their receiver has left are lost: they could only teach their sender the new term, which
-    /// other messages do as well.
+    /// Whether to drop requests from a term that their receiver has left. Their only effect would be to inform the
+    /// sender of the new term, which other messages also do.
     public var losesStaleRequests = true
-    /// Appends never arrive, so that logs differ only by what each node began with and its own no-ops.
+    /// Whether to drop all appends, so that logs differ only in their initial entries and each node's own no-ops.
     public var losesAppends = false
-    /// Proposals are also made at followers, which forward them.
+    /// Whether proposals are also made at followers, which forward them.
     public var forwards = false
 
-    /// Rounds of heartbeats that carry a number.
+    /// The maximum number of numbered heartbeat rounds.
     public var roundsMax: UInt64 = 3
     public var preVote = true
     public var checkQuorum = true
-    /// One entry per append when 1.
+    /// A value of 1 limits each append to one entry.
     public var appendBytesMax = 1
-    /// The promises of single messages are checked too; without it only what whole clusters show.
+    /// Whether each sent message is checked against the sender's disk. Otherwise only cluster-level invariants are
+    /// checked.
     public var checksLocally = true
-    /// Ends the exploration with the report "not complete".
+    /// The number of states at which the exploration stops and is reported as incomplete.
     public var statesMax = 60_000_000
 
     public init(name: String, purpose: String) {
@@ -61,7 +63,7 @@ public struct ModelSetting: Sendable {
         self.purpose = purpose
     }
 
-    /// The states of a node that this setting tells apart.
+    /// Returns an encoder that includes only the node state that matters in this setting.
     func encoder(names: [UInt64] = []) -> ExplorationEncoder {
         var encoder = ExplorationEncoder(names: names)
         encoder.tellsCommitHint = restartsMax > 0
@@ -91,7 +93,7 @@ public struct ModelSetting: Sendable {
         return Configuration(members: members, voters: voters.map { NodeID($0) })
     }
 
-    /// Every disk knows the newest term of the story so far.
+    /// Returns a node's initial disk. Every node starts in the highest term of any initial log.
     func startingDisk(of node: NodeID) -> ModelDisk {
         var disk = ModelDisk()
         for terms in startingLogs.values {
@@ -103,11 +105,11 @@ public struct ModelSetting: Sendable {
         return disk
     }
 
-    /// Every renaming of the interchangeable nodes, the identity first: `names[id]` is the new name.
+    /// All permutations of the interchangeable nodes, starting with the identity. In each, `names[id]` is the new ID.
     var renamings: [[UInt64]] {
         let identity = (0...UInt64(nodeCount)).map { $0 }
         var result: [[UInt64]] = []
-        func place(_ remaining: [UInt64], _ names: [UInt64], _ position: Int) {
+        func permute(_ remaining: [UInt64], _ names: [UInt64], _ position: Int) {
             guard position < interchangeable.count else {
                 result.append(names)
                 return
@@ -115,10 +117,10 @@ public struct ModelSetting: Sendable {
             for choice in remaining {
                 var next = names
                 next[Int(interchangeable[position])] = choice
-                place(remaining.filter { $0 != choice }, next, position + 1)
+                permute(remaining.filter { $0 != choice }, next, position + 1)
             }
         }
-        place(interchangeable, identity, 0)
+        permute(interchangeable, identity, 0)
         return result
     }
 }

@@ -1,11 +1,13 @@
-// Whether the exhaustive check can fail: the setting that must find each bug that can be injected into the core.
+// Mutation tests for the model checker: each bug that can be injected into the core, and the setting that must find it.
 //
-// Bugs that are missing here need what no setting has: leases, snapshots, lost directories, several builds, or a node
-// around the core. The local assertions are off, so that every bug must show in what the cluster does.
+// Mutants that are not listed need features that no setting has: leader leases, snapshots, lost directories, mixed
+// builds, or the node around the core. The core's own assertions are off, so each bug must show in the cluster's
+// behaviour.
 
 #if MUTANTS
 import RaftCore
 
+/// A mutant paired with the model setting that must detect it.
 public struct MutantHunt: Sendable {
     public var mutant: Int
     public var setting: ModelSetting
@@ -25,12 +27,14 @@ public struct MutantHunt: Sendable {
         MutantHunt(mutant: 56, setting: .joint), MutantHunt(mutant: 57, setting: .readsTwice),
     ]
 
-    /// Settings that only bugs are looked for in. They must be clean without one, or what they find proves nothing.
+    /// Runs without a mutant for the settings that only mutation tests use. They must be clean, or their findings prove
+    /// nothing.
     public static let controls: [MutantHunt] = [
         MutantHunt(mutant: 0, setting: .readsTwice), MutantHunt(mutant: 0, setting: .fourVoters),
     ]
 
-    /// Explores with the bug in (zero: with none); the process must run nothing else meanwhile.
+    /// Explores the setting with the mutant enabled (zero means none). The mutant is global, so the process must run
+    /// nothing else meanwhile.
     public func run() -> ExplorationReport {
         let before = (Mutant.chosen, Mutant.assertionsAreOn)
         defer { (Mutant.chosen, Mutant.assertionsAreOn) = before }
@@ -41,7 +45,7 @@ public struct MutantHunt: Sendable {
     }
 }
 
-// Worlds that are only worth their time when a certain bug is looked for.
+// Settings that are worth their run time only for finding a specific mutant.
 extension ModelSetting {
     static let readsTwice = {
         var setting = reads
@@ -52,7 +56,7 @@ extension ModelSetting {
         return setting
     }()
 
-    /// Two votes are no majority of four, but one that is counted twice would make one.
+    /// Two votes are not a majority of four, but they would appear to be one if a vote were counted twice.
     static let fourVoters = {
         var setting = elections
         setting.name = "four voters"

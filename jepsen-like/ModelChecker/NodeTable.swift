@@ -1,11 +1,11 @@
-// The states of single nodes by number, and what each event does to each of them, computed once.
+// Interns the states of single nodes by number, and memoizes the effect of each event on each state.
 //
-// A cluster has millions of states, its nodes only thousands: so the core itself runs once per node state and event,
-// and the exploration of clusters is arithmetic on numbers.
+// A cluster has millions of states, but its nodes have only thousands. The core therefore runs once per node state and
+// event, and exploring the cluster needs only table lookups.
 
 import RaftCore
 
-/// What a history and a trace need to see of a node state.
+/// The parts of a node state that histories and traces need.
 struct NodeFacts {
     var id: NodeID
     var role: Role
@@ -16,18 +16,18 @@ struct NodeFacts {
     var configuration: Configuration
 }
 
-/// What the exploration looks at for every state: nothing that needs a reference count.
+/// The fields of a node state that the explorer reads for every state. None of them is reference counted.
 struct NodeGlance {
     var role: Role
     var term: Term
-    /// Term on disk: nothing of an earlier one ever concerns this node again.
+    /// The durable term. Messages from earlier terms can never affect this node again.
     var durableTerm: Term
     var logNumber: UInt32
-    /// Entry `i` of the log on disk is `durableEntries[durableStart + i]`.
+    /// Entry `i` of the durable log is `durableEntries[durableStart + i]`.
     var durableStart: Int
     var durableCount: Int
     var writesWaiting: Int
-    /// Zero: none known.
+    /// The ID of the known leader, or zero if there is none.
     var leader: UInt64
     var mayCampaign: Bool
     var hearsLeader: Bool
@@ -35,7 +35,8 @@ struct NodeGlance {
     var awaitsProbes: Bool
     var isTransferring: Bool
     var round: UInt64
-    /// Voters as bits by place. Counted here once more, apart from `Configuration`, whose arithmetic is under test.
+    /// The voters as a bit mask by node index. Quorums are computed independently of `Configuration`, which is under
+    /// test.
     var voters: UInt32
     var outgoing: UInt32
 
@@ -47,7 +48,7 @@ struct NodeGlance {
     }
 }
 
-/// What an event at a node did, beside the new state.
+/// The result of one event at one node: the new state number and the outputs.
 struct StepFacts {
     var node: UInt32
     var sent: [UInt32] = []
@@ -56,10 +57,10 @@ struct StepFacts {
     var violation: Violation?
 }
 
-/// The same at a glance.
+/// The fields of a `StepResult` that the explorer reads for every transition.
 struct StepGlance {
     var node: UInt32
-    /// `sentMessages[sentStart..<sentEnd]`.
+    /// The sent messages are `sentMessages[sentStart..<sentEnd]`.
     var sentStart: Int
     var sentEnd: Int
     var isViolation: Bool
@@ -73,7 +74,7 @@ struct NodeTable {
     private(set) var facts: [NodeFacts] = []
     private(set) var glances: ContiguousArray<NodeGlance> = []
     private(set) var durableEntries: ContiguousArray<UInt32> = []
-    /// Names of node state `n` under each renaming, from `n × renamings` on.
+    /// The key of node state `n` under each permutation, starting at index `n × renamings.count`.
     private(set) var keys: ContiguousArray<StateKey> = []
     private var logNumbers: [[UInt32]: UInt32] = [:]
     private var stepNumbers: [UInt64: UInt32] = [:]
@@ -92,19 +93,19 @@ struct NodeTable {
 
     var count: Int { nodes.count }
 
-    /// Number in `steps` of what `event` does to node state `node`.
+    /// Returns the index in `steps` of the result of `event` on node state `node`.
     mutating func step(_ node: UInt32, _ event: LocalEvent, _ parameter: UInt32) -> UInt32 {
-        let name = UInt64(node) << 32 | UInt64(event.rawValue) << 24 | UInt64(parameter)
-        if let known = stepNumbers[name] { return known }
+        let cacheKey = UInt64(node) << 32 | UInt64(event.rawValue) << 24 | UInt64(parameter)
+        if let known = stepNumbers[cacheKey] { return known }
         let number = UInt32(steps.count)
-        let facts = run(node, event, parameter)
-        steps.append(facts)
+        let result = run(node, event, parameter)
+        steps.append(result)
         let start = sentMessages.count
-        sentMessages.append(contentsOf: facts.sent)
+        sentMessages.append(contentsOf: result.sent)
         stepGlances.append(
             StepGlance(
-                node: facts.node, sentStart: start, sentEnd: sentMessages.count, isViolation: facts.violation != nil))
-        stepNumbers[name] = number
+                node: result.node, sentStart: start, sentEnd: sentMessages.count, isViolation: result.violation != nil))
+        stepNumbers[cacheKey] = number
         return number
     }
 
@@ -123,8 +124,8 @@ struct NodeTable {
             result.violation = error
         }
         for message in output.sent {
-            let place = Int(message.to.rawValue) - 1
-            guard place >= 0, place < setting.nodeCount, !setting.isLost(message.body) else { continue }
+            let receiver = Int(message.to.rawValue) - 1
+            guard receiver >= 0, receiver < setting.nodeCount, !setting.isLost(message.body) else { continue }
             let sent = messages.number(of: message)
             if !result.sent.contains(sent) { result.sent.append(sent) }
             switch message.body {
@@ -156,7 +157,8 @@ struct NodeTable {
         return number
     }
 
-    /// The configuration in force must be the newest in the log (thesis §4.1), whatever came and went there.
+    /// Extracts a node state's info, and checks that its configuration is the newest one in its log (thesis §4.1), even
+    /// after truncations.
     private mutating func makeFacts(_ node: ModelNode) throws(Violation) -> NodeFacts {
         let view = node.core.clusterView(applied: .zero)
         var log: [UInt32] = []
@@ -172,31 +174,31 @@ struct NodeTable {
         }
         var durable: [UInt32] = []
         for entry in node.disk.entries { durable.append(entries.number(of: entry)) }
-        let facts = NodeFacts(
+        let info = NodeFacts(
             id: node.id, role: view.role, term: view.term, commit: view.commit, log: log, durableLog: durable,
             configuration: view.configuration)
-        glances.append(makeGlance(node, facts))
+        glances.append(makeGlance(node, info))
         durableEntries.append(contentsOf: durable)
-        return facts
+        return info
     }
 
-    private mutating func makeGlance(_ node: ModelNode, _ facts: NodeFacts) -> NodeGlance {
+    private mutating func makeGlance(_ node: ModelNode, _ info: NodeFacts) -> NodeGlance {
         let next = UInt32(logNumbers.count)
-        let logNumber = logNumbers[facts.log, default: next]
-        logNumbers[facts.log] = logNumber
+        let logNumber = logNumbers[info.log, default: next]
+        logNumbers[info.log] = logNumber
         let view = node.core.explorationView
         func bits(_ nodes: [NodeID]) -> UInt32 { nodes.reduce(0) { $0 | 1 << UInt32($1.rawValue - 1) } }
         return NodeGlance(
-            role: facts.role, term: facts.term, durableTerm: node.disk.hardState.term, logNumber: logNumber,
-            durableStart: durableEntries.count, durableCount: facts.durableLog.count,
+            role: info.role, term: info.term, durableTerm: node.disk.hardState.term, logNumber: logNumber,
+            durableStart: durableEntries.count, durableCount: info.durableLog.count,
             writesWaiting: node.disk.waiting.count, leader: view.leader?.rawValue ?? 0,
             mayCampaign: view.mayCampaign, hearsLeader: view.hearsLeader, awaitsAnswers: view.awaitsAnswers,
             awaitsProbes: view.awaitsProbes, isTransferring: view.isTransferring, round: view.round,
-            voters: bits(facts.configuration.voters),
-            outgoing: bits(facts.configuration.outgoing))
+            voters: bits(info.configuration.voters),
+            outgoing: bits(info.configuration.outgoing))
     }
 
-    /// Invariant 11: every quorum of a configuration meets every quorum of the one before it.
+    /// Checks invariant 11: every quorum of a configuration intersects every quorum of the previous one.
     private mutating func checkConfiguration(
         _ entry: Entry, after before: Configuration
     ) throws(Violation) -> Configuration {

@@ -1,24 +1,25 @@
-// The model checker reads the state of a core as words, so that equal states are known as equal.
+// Encodes the state of a Raft core as 64-bit words, so that the model checker can recognize equal states.
 //
-// This file only reads. What sets the clocks of a core is in its own module, in `RaftCore+Ageing.swift`.
+// This file only reads the core. The functions that advance its timers are in the core's own module, in
+// `RaftCore+Ageing.swift`.
 
 import RaftCore
 
-/// What an explorer looks at beside `ClusterView`.
+/// The core state that the explorer needs in addition to `ClusterView`.
 public struct ExplorationView: Sendable {
     public var leader: NodeID?
-    /// May stand when its time is over.
+    /// Whether the node may campaign when its election timer expires.
     public var mayCampaign: Bool
-    /// Heard its leader within the shortest election timeout.
+    /// Whether the node heard from its leader within the minimum election timeout.
     public var hearsLeader: Bool
-    /// A leader that sent entries nobody has acknowledged.
+    /// Whether the node is a leader with unacknowledged entries in flight.
     public var awaitsAnswers: Bool
-    /// A leader that probes somebody and waits for the answer.
+    /// Whether the node is a leader that is waiting for the reply to a probe.
     public var awaitsProbes: Bool
     public var writesPending: Int
-    /// A leader that is handing over.
+    /// Whether the node is a leader with a leadership transfer in progress.
     public var isTransferring: Bool
-    /// The last round of heartbeats that was numbered.
+    /// The latest numbered heartbeat round.
     public var round: UInt64
 }
 
@@ -33,8 +34,9 @@ extension RaftCore {
 
     // MARK: State
 
-    /// Everything that a later step can depend on, except what `forgetElapsedTime` fixed. Sequence numbers count from
-    /// the last durable write, lists that are sets are sorted, and what a role leaves behind unused is left out.
+    /// Encodes all state that a later step can depend on, except the timers that `resetElapsedTime` resets. Sequence
+    /// numbers are relative to the last durable write, lists that represent sets are sorted, and state left over from a
+    /// previous role is omitted.
     public func encode(into encoder: inout ExplorationEncoder) {
         encoder.node(nodeID)
         encodeConfigurations(into: &encoder)
@@ -161,7 +163,7 @@ extension Progress {
         encoder.flag(probeOutstanding)
         encoder.flag(isLearner)
         if isLearner {
-            // Nobody but a learner is asked how far it has caught up.
+            // Catch-up progress is read only for learners.
             encoder.index(catchUp.target)
             encoder.flag(catchUp.isCaughtUp)
         }
@@ -175,16 +177,16 @@ extension Progress {
         encoder.flag(hasNoRoom)
         encoder.flag(storageIsLow)
         var window = inflight
-        var place = LogIndex.zero
-        while place < next {
-            if window.free(through: place) { encoder.index(place) }
-            place = place.next
+        var index = LogIndex.zero
+        while index < next {
+            if window.free(through: index) { encoder.index(index) }
+            index = index.next
         }
     }
 }
 
 extension SeenProposals {
-    /// One bit for each of the first nonces, set when it was seen; explorations have no more.
+    /// A bit mask of the nonces from 1 to 15 that have been seen. Explorations use no higher ones.
     fileprivate var explorationBits: UInt64 {
         var bits: UInt64 = 0
         for nonce in 1..<UInt64(16) {

@@ -1,14 +1,14 @@
 import RaftCore
 
-/// The settings that are explored, with their bounds: together they cover elections, replication, storage, membership,
-/// reads and transfers, each deep in its own matter and shallow in the others'.
+/// The settings that the model checker explores. Together they cover elections, replication, storage, membership, reads
+/// and leadership transfers. Each has wide bounds for its own topic and tight bounds for the others.
 extension ModelSetting {
     public static let all: [ModelSetting] = [
         elections, electionsPlain, replication, divergence, silence, storage, overlap, joint, joining, joiningPair,
         reads, transfer,
     ]
 
-    /// Votes, terms and leaders, message by message, with pre-votes, heartbeats and a restart.
+    /// Elections message by message, with pre-votes, heartbeats and one restart.
     public static let elections = {
         var setting = ModelSetting(name: "elections", purpose: "pre-votes, votes and heartbeats, message by message")
         setting.losesAppends = true
@@ -19,7 +19,7 @@ extension ModelSetting {
         return setting
     }()
 
-    /// Logs of different length and age from the start, no pre-votes: every vote is a real one.
+    /// Elections between nodes whose initial logs differ in length. Pre-votes are off, so every vote is a real one.
     public static let electionsPlain = {
         var setting = ModelSetting(name: "elections-plain", purpose: "votes over unequal logs, without pre-votes")
         setting.preVote = false
@@ -42,9 +42,10 @@ extension ModelSetting {
         return setting
     }()
 
-    /// Figure 8 of the paper from its second picture on: two leaders have each left entries on their own disk only.
+    /// Figure 8 of the Raft paper from its second step on: two leaders have each written entries to their own disk
+    /// only.
     public static let divergence = {
-        var setting = ModelSetting(name: "divergence", purpose: "leaders over logs that contradict each other")
+        var setting = ModelSetting(name: "divergence", purpose: "elections and replication with conflicting logs")
         setting.electionsAreAtomic = true
         setting.startingLogs = [1: [1, 1], 2: [2, 2]]
         setting.interchangeable = []
@@ -53,11 +54,12 @@ extension ModelSetting {
         return setting
     }()
 
-    /// A follower that seems gone is probed without entries; what it holds beyond the probe may be anything.
+    /// A follower that seems unreachable is probed with empty appends. Its log beyond the probed index may contain
+    /// anything.
     public static let silence = {
         var setting = divergence
         setting.name = "silence"
-        setting.purpose = "probes without entries, and leaders that give up on answers"
+        setting.purpose = "probes without entries, and leaders that give up on appends"
         setting.startingLogs = [1: [1], 2: [1, 2]]
         setting.givesUp = true
         setting.termMax = 3
@@ -74,7 +76,7 @@ extension ModelSetting {
         return setting
     }()
 
-    /// Two leaders one after the other: entries are cut and replaced while their writes are still under way.
+    /// Two successive leaders, so that entries are truncated and replaced while their writes are still in flight.
     public static let overlap = {
         var setting = ModelSetting(name: "overlap", purpose: "writes of entries that are replaced meanwhile")
         setting.preVote = false
@@ -84,7 +86,7 @@ extension ModelSetting {
         return setting
     }()
 
-    /// From voters {1,2,3} to {3,4}: the old majority {1,2} and the new one {3,4} have nobody in common.
+    /// A change from voters {1,2,3} to {3,4}, in which the old majority {1,2} and the new majority {3,4} are disjoint.
     public static let joint = {
         var setting = ModelSetting(name: "joint", purpose: "a change of voters with disjoint majorities")
         setting.learners = [4]
@@ -96,7 +98,7 @@ extension ModelSetting {
         return setting
     }()
 
-    /// A new node is added as a learner, catches up, and takes the place of a voter by itself.
+    /// A new node is added as a learner, catches up, and automatically replaces a voter.
     public static let joining = {
         var setting = ModelSetting(name: "joining", purpose: "a new node joins and replaces a voter")
         setting.strangers = [4]
@@ -108,7 +110,7 @@ extension ModelSetting {
         return setting
     }()
 
-    /// The same with two voters only, and more messages at once.
+    /// Like `joining`, but with only two voters and more messages in flight.
     public static let joiningPair = {
         var setting = joining
         setting.name = "joining-pair"
@@ -132,7 +134,7 @@ extension ModelSetting {
     }()
 
     public static let transfer = {
-        var setting = ModelSetting(name: "transfer", purpose: "leadership handed over, in time and too late")
+        var setting = ModelSetting(name: "transfer", purpose: "leadership transfers that succeed or time out")
         setting.termMax = 3
         setting.transfersMax = 1
         setting.messagesMax = 2

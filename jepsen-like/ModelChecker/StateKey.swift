@@ -1,8 +1,8 @@
-/// 128-bit names of states. Two different states of one exploration get the same name with a chance of about n²/2¹²⁹ for
-/// n states: below 10⁻²⁴ for ten million.
+/// A 128-bit hash that identifies a state.
 ///
-/// A state's name is the sum of the names of its parts, so a part is hashed once, and the order of the parts does not
-/// show, which is right for a set of messages and, as every part carries its place, for everything else.
+/// With n states, the probability of any collision is about n²/2¹²⁹, which is below 10⁻²⁴ for ten million. A state's
+/// key is the sum of the keys of its parts, so each part is hashed only once. The sum ignores the order of the parts.
+/// That is correct for the set of messages, and for the other parts because each encodes its own identity.
 struct StateKey: Hashable {
     var low: UInt64 = 0
     var high: UInt64 = 0

@@ -1,6 +1,4 @@
-// Everything an exploration meets is kept once and goes by its number from then on.
-//
-// Each log entry and each message has exactly one number.
+// Intern tables that store each distinct log entry and message once and identify it by a unique number.
 
 import RaftCore
 
@@ -20,20 +18,20 @@ struct EntryTable {
 }
 
 struct MessageTable {
-    /// What the exploration looks at for every state.
+    /// The fields of a message that the explorer reads for every state.
     struct Glance {
-        /// Place of the receiver.
+        /// The index of the receiving node.
         var to: Int
-        /// Once the receiver's disk knows this term, the message changes nothing any more and is taken away.
+        /// Once the receiver's durable term reaches this term, the message can have no effect and is dropped.
         var deadFrom: Term
-        /// Part of an election.
+        /// Whether this is a vote or pre-vote message.
         var isElection: Bool
     }
 
     private var numbers: [Message: UInt32] = [:]
     private(set) var messages: [Message] = []
     private(set) var glances: ContiguousArray<Glance> = []
-    /// Names of message `n` under each renaming, from `n × renamings` on.
+    /// The key of message `n` under each permutation, starting at index `n × renamings.count`.
     private(set) var keys: ContiguousArray<StateKey> = []
     private let renamings: [[UInt64]]
 
@@ -65,8 +63,9 @@ struct MessageTable {
         return number
     }
 
-    /// Answers of a term are not listened to in a later one. Requests are, but only to tell the sender of that term;
-    /// a setting says whether that counts.
+    /// Returns the term from which a message is obsolete. Replies are ignored in any later term. Requests from an
+    /// earlier term only prompt a reply with the new term, and `losesStaleRequests` determines whether that is
+    /// explored.
     private func endOfLife(of message: Message) -> Term {
         switch message.body {
         case .preVoteReply(let reply) where reply.granted: message.term

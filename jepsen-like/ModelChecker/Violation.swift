@@ -1,6 +1,6 @@
 import RaftCore
 
-/// A broken promise, with the number of the invariant it breaks.
+/// A violated invariant, with a description of the violation.
 public struct Violation: Error, Hashable, Sendable, CustomStringConvertible {
     public var invariant: Invariant
     public var detail: String

@@ -1,6 +1,7 @@
-/// The states seen so far by name, each with the number of the state it was first reached from.
+/// The keys of all visited states, each with the number of the state from which it was first reached.
 ///
-/// States are numbered in order of discovery. The table is open-addressed over flat arrays and takes 28 bytes a state.
+/// States are numbered in order of discovery. The table uses open addressing over flat arrays and takes 28 bytes per
+/// state.
 struct VisitedSet {
     private(set) var keys: ContiguousArray<StateKey> = []
     private(set) var parents: ContiguousArray<UInt32> = []
@@ -8,7 +9,7 @@ struct VisitedSet {
 
     var count: Int { keys.count }
 
-    /// The number of the state if it is new; nil when it was seen before.
+    /// Inserts a state and returns its number, or nil if it was already visited.
     mutating func insert(_ key: StateKey, parent: UInt32) -> UInt32? {
         if keys.count * 2 >= slots.count { grow() }
         let mask = slots.count - 1

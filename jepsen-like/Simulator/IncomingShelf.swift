@@ -1,11 +1,11 @@
 import Raft
 
-/// Incoming snapshots of the machines that live in memory: durable in steps, as on a disk, so that a transfer goes on
-/// behind what an earlier one, or an earlier process, made durable.
+/// Stores incoming snapshots for the in-memory state machines.
 ///
-/// It never returns a byte that a power cut would have taken.
+/// As on a disk, data becomes durable in steps, so a transfer can resume from the bytes that an earlier transfer or
+/// process made durable. It never returns a byte that a power loss would have discarded.
 public final class IncomingShelf: @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
     private struct Arrival {
         var content: IncomingSnapshot?
         var bytes: [UInt8]
@@ -18,7 +18,7 @@ public final class IncomingShelf: @unchecked Sendable {
 
     public init() {}
 
-    /// A new process: only what is durable is left.
+    /// Simulates a restart, which keeps only the durable data.
     func restart() { arrivals.removeAll() }
 
     func begin(identifier: UInt64, content: IncomingSnapshot) -> UInt64 {
@@ -30,24 +30,24 @@ public final class IncomingShelf: @unchecked Sendable {
     }
 
     func write(identifier: UInt64, atBytes offset: UInt64, bytes: [UInt8]) throws(StateMachineError) {
-        var arrival = arrivals[identifier] ?? Arrival(content: nil, bytes: [])
+        var transfer = arrivals[identifier] ?? Arrival(content: nil, bytes: [])
         if offset == 0 {
-            arrival.bytes = []
-            arrival.syncedCount = 0
+            transfer.bytes = []
+            transfer.syncedCount = 0
         }
-        guard arrival.bytes.count == Int(offset) else { throw StateMachineError("piece out of order") }
-        arrival.bytes += bytes
-        if let content = arrival.content,
-            arrival.bytes.count >= arrival.syncedCount + Self.syncBytes
-                || arrival.bytes.count == Int(content.totalBytes)
+        guard transfer.bytes.count == Int(offset) else { throw StateMachineError("piece out of order") }
+        transfer.bytes += bytes
+        if let content = transfer.content,
+            transfer.bytes.count >= transfer.syncedCount + Self.syncBytes
+                || transfer.bytes.count == Int(content.totalBytes)
         {
-            arrival.syncedCount = arrival.bytes.count
-            durable = (content, arrival.bytes)
+            transfer.syncedCount = transfer.bytes.count
+            durable = (content, transfer.bytes)
         }
-        arrivals[identifier] = arrival
+        arrivals[identifier] = transfer
     }
 
-    /// The bytes that arrived; they are gone then.
+    /// Removes and returns the bytes received for a transfer.
     func take(identifier: UInt64) -> [UInt8]? {
         defer { discard(identifier: identifier) }
         return arrivals[identifier]?.bytes

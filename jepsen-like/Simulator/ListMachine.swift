@@ -1,19 +1,19 @@
 import Raft
 
-/// The smallest honest state machine: an append-only list of commands, with snapshots and a rolling digest.
+/// A minimal correct state machine: an append-only list of commands, with snapshots and a rolling digest.
 ///
-/// Used where consensus is on trial and SQLite would only slow the search down. Its storage outlives a crash the way a
-/// database without fsync per transaction does: back to the last checkpoint.
+/// It is used to test consensus, where SQLite would only slow the search. After a crash its storage reverts to the last
+/// checkpoint, like a database that does not fsync every transaction.
 public final class ListMachine: ReplicatedStateMachine, @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
 
-    /// What survives a crash.
+    /// The state that survives a crash.
     public final class Storage: @unchecked Sendable {
-        // Sendable: used on the thread that runs virtual time only.
+        // Sendable: only used on the simulation thread.
         fileprivate var durable = State()
         fileprivate let incoming = IncomingShelf()
         public init() {}
-        /// Without what came in of unfinished snapshots.
+        /// Returns a copy that excludes partially received snapshots.
         public func copy() -> Storage {
             let copy = Storage()
             copy.durable = durable
@@ -40,10 +40,10 @@ public final class ListMachine: ReplicatedStateMachine, @unchecked Sendable {
         storage.incoming.restart()
     }
 
-    /// What a database leaves when only its process was killed: everything committed, checkpointed or not.
+    /// Simulates a database after a process kill: all applied entries survive, even those after the last checkpoint.
     public func surviveKill() { storage.durable = state }
 
-    /// Has the effect of applying an entry to a damaged row: this digest and all later ones differ.
+    /// Simulates applying an entry to a corrupted row, so that this digest and all later ones differ from other nodes'.
     public func corruptDigest(bit: Int) { state.digest ^= 1 << bit }
 
     public var commands: [[UInt8]] { state.commands }
@@ -55,7 +55,7 @@ public final class ListMachine: ReplicatedStateMachine, @unchecked Sendable {
             configuration: state.configuration)
     }
 
-    /// The outcome of a command is its place in the list.
+    /// Appends the commands. The outcome of each is its 1-based position in the list.
     public func apply(_ commands: [CommittedCommand]) throws(StateMachineError) -> [[UInt8]] {
         var outcomes: [[UInt8]] = []
         for command in commands {
@@ -128,7 +128,7 @@ public final class ListMachine: ReplicatedStateMachine, @unchecked Sendable {
 
     public func discardIncoming(identifier: UInt64) { storage.incoming.discard(identifier: identifier) }
 
-    // MARK: bytes
+    // MARK: Encoding
 
     private static func encode(_ state: State) -> [UInt8] {
         var image = bytes(of: state.position.index.rawValue) + bytes(of: state.position.term.rawValue)
@@ -182,7 +182,7 @@ public final class ListMachine: ReplicatedStateMachine, @unchecked Sendable {
         return bytes(of: value)
     }
 
-    /// FNV-1a: enough to see any difference between replicas of a test.
+    /// FNV-1a, which is strong enough to detect divergence between replicas in a test.
     private static func fold(_ value: inout UInt64, _ bytes: [UInt8]) {
         for byte in bytes { value = (value ^ UInt64(byte)) &* 0x100_0000_01b3 }
     }

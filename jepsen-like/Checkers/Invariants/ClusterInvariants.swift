@@ -1,17 +1,19 @@
-// The invariants that only show over several nodes at once (15 to 18, and 1 and 2 across restarts), for tests and the
-// simulator: call `check` after every event with a view of every node, the crashed ones' disks included.
-//
-// The check remembers all leaders, votes, entries, commits and digests that it has seen. It reads only the views and
-// never influences the nodes. Work per call is proportional to what is new.
+// The cross-node invariants (15 to 18, and 1 and 2 across restarts), for tests and the simulator.
 
 import RaftCore
 
+/// A violated cluster invariant, with a description of the violation.
 public struct ClusterViolation: Hashable, Sendable, CustomStringConvertible {
     public var invariant: Invariant
     public var detail: String
     public var description: String { "invariant \(invariant.rawValue) (\(invariant.statement)): \(detail)" }
 }
 
+/// Checks the Raft invariants that span several nodes.
+///
+/// Call `check` after every event with a view of every node, including the disks of crashed nodes. The checker
+/// remembers all leaders, votes, entries, commits and digests that it has seen. It only reads the views and never
+/// affects the nodes. The work per call is proportional to the amount of new state.
 public struct ClusterInvariants: Sendable {
     private struct NodeTerm: Hashable { var node: NodeID; var term: Term }
     private struct Fingerprint: Hashable { var entry: Entry; var previous: LogPosition }
@@ -22,9 +24,9 @@ public struct ClusterInvariants: Sendable {
         var checked: LogPosition
     }
 
-    /// The last configuration that was committed; nil until one is known.
+    /// The last committed configuration, or nil until one is known.
     private var committedConfiguration: Configuration?
-    // Looked up by key only, never iterated, so their order decides nothing.
+    // These are only looked up by key and never iterated, so their order cannot affect a run.
     private var leaders: [Term: NodeID] = [:]
     private var votes: [NodeTerm: NodeID] = [:]
     private var entries: [LogPosition: Fingerprint] = [:]
@@ -32,21 +34,22 @@ public struct ClusterInvariants: Sendable {
     private var seen: [NodeID: Seen] = [:]
     private struct Committed {
         var term: Term
-        /// The term in which it was committed, which may be later than its own: only leaders of yet later terms are
-        /// sure to have it (paper §5.4.3). One of a term between the two may still be about, and need not.
+        /// The term in which the entry was committed, which may be later than the entry's own term. Only leaders of
+        /// later terms are guaranteed to have it (Raft paper §5.4.3). A leader of a term between the two may still
+        /// exist without it.
         var inTerm: Term
     }
-    /// Each committed index, from index 1 on; nil where only a snapshot told of it.
+    /// One element per committed index, starting at index 1. Nil if the index is known only from a snapshot.
     private var committed: [Committed?] = []
     private var violations: [ClusterViolation] = []
 
-    /// - Parameter founding: what the cluster began with; without it the first change is not judged.
+    /// Creates a checker. Without the cluster's initial configuration, the first membership change is not checked.
     public init(founding: Configuration? = nil) { committedConfiguration = founding }
 
-    /// The highest index that any node ever knew to be committed.
+    /// The highest index that any node has known to be committed.
     public var committedThrough: LogIndex { LogIndex(UInt64(committed.count)) }
 
-    /// Every violation that this event made visible; empty when all is well.
+    /// Returns the violations that the latest event revealed, or an empty array if there are none.
     public mutating func check(_ views: [ClusterView]) -> [ClusterViolation] {
         violations.removeAll()
         for view in views {
@@ -93,11 +96,13 @@ public struct ClusterInvariants: Sendable {
         for entry in log.entriesInMemory[offset...] {
             let before = entry.index.previous
             let previous = LogPosition(index: before, term: log.term(at: before) ?? .zero)
-            let print = Fingerprint(entry: entry, previous: previous)
+            let fingerprint = Fingerprint(entry: entry, previous: previous)
             if let known = entries[entry.position] {
-                if known != print { report(.logMatching, "\(view.nodeID) holds another entry at \(entry.position)") }
+                if known != fingerprint {
+                    report(.logMatching, "\(view.nodeID) holds another entry at \(entry.position)")
+                }
             } else {
-                entries[entry.position] = print
+                entries[entry.position] = fingerprint
             }
         }
     }
@@ -107,19 +112,20 @@ public struct ClusterInvariants: Sendable {
             report(.appliedCommitLastOrder, "\(view.nodeID): commit \(view.commit), last \(view.log.last)")
             return
         }
-        // A node that was seen before is looked at from its old commit on; its commit itself again every time.
+        // For a node that was seen before, start at its previous commit index, so the commit index itself is rechecked
+        // every time.
         var index = max(seen[view.nodeID].map { min($0.commit, view.commit) } ?? LogIndex(1), LogIndex(1))
         while index <= view.commit {
             let term = view.log.term(at: index)
-            let place = Int(index.rawValue) - 1
-            while committed.count <= place { committed.append(nil) }
-            if let known = committed[place] {
+            let offset = Int(index.rawValue) - 1
+            while committed.count <= offset { committed.append(nil) }
+            if let known = committed[offset] {
                 if let term, term != known.term {
                     report(
                         .committedOnceForEver, "\(view.nodeID): \(index) committed as \(known.term), then as \(term)")
                 }
             } else if let term {
-                committed[place] = Committed(term: term, inTerm: view.term)
+                committed[offset] = Committed(term: term, inTerm: view.term)
                 checkNewCommit(LogPosition(index: index, term: term), view, views)
             }
             index = index.next
@@ -127,7 +133,8 @@ public struct ClusterInvariants: Sendable {
     }
 
     private mutating func checkNewCommit(_ position: LogPosition, _ view: ClusterView, _ views: [ClusterView]) {
-        // By the configuration in force where it was committed, both halves of a joint one; only voters count.
+        // The quorum is that of the committing node's configuration, including both halves of a joint one. Only voters
+        // count.
         let durable = view.configuration.hasQuorum { node in
             views.contains {
                 $0.nodeID == node && $0.durableIndex >= position.index
@@ -145,7 +152,7 @@ public struct ClusterInvariants: Sendable {
         }
     }
 
-    /// Each committed configuration against the one committed before it (invariant 11).
+    /// Checks a committed configuration against the previously committed one (invariant 11).
     private mutating func checkCommittedConfiguration(_ position: LogPosition) {
         guard let entry = entries[position]?.entry, entry.kind == .configuration else { return }
         do {
@@ -168,12 +175,12 @@ public struct ClusterInvariants: Sendable {
             return
         }
         leaders[view.term] = view.nodeID
-        // A leader on its way out may still have to finish what it began, as long as that is not committed.
+        // A node that is being removed may still have to lead until its removal is committed.
         if !view.configuration.isVoter(view.nodeID) && view.configurationIndex <= view.commit {
             report(.onlyVotersCampaign, "\(view.nodeID) won \(view.term) without a vote of its own")
         }
-        for (place, known) in committed.enumerated() {
-            let index = LogIndex(UInt64(place) + 1)
+        for (offset, known) in committed.enumerated() {
+            let index = LogIndex(UInt64(offset) + 1)
             guard let known, known.inTerm < view.term, index > view.log.base.index else { continue }
             if view.log.term(at: index) != known.term {
                 report(.leaderCompleteness, "\(view.nodeID), leader of \(view.term), lacks \(index) of \(known.term)")

@@ -1,13 +1,13 @@
-/// What all clients of one run did and saw, in the order in which it happened.
+/// The operations of all clients in one run, in the order in which they were invoked and completed.
 ///
-/// An unknown outcome must stay unknown.
+/// An operation with an unknown result must never be marked as succeeded or failed.
 public struct History: Sendable {
     public private(set) var operations: [Operation] = []
     private var order: UInt32 = 0
 
     public init() {}
 
-    /// Returns the operation's number, by which it is completed.
+    /// Records an invocation. Returns the number to pass to `succeed` or `fail`.
     public mutating func invoke(_ operation: Operation, atNanoseconds now: UInt64) -> Int {
         var operation = operation
         operation.invokedOrder = order
@@ -29,12 +29,12 @@ public struct History: Sendable {
         operations[number].ageNanoseconds = ageNanoseconds
     }
 
-    /// It certainly did not and will not happen.
+    /// Records that an operation definitely did not and will not take effect.
     public mutating func fail(_ number: Int, atNanoseconds now: UInt64) {
         complete(number, .fail, now)
     }
 
-    // An operation whose end nobody knows is simply never completed.
+    // An operation with an unknown result is never completed.
 
     private mutating func complete(_ number: Int, _ end: Operation.End, _ now: UInt64) {
         precondition(operations[number].end == .open, "an operation ends once")
@@ -44,10 +44,11 @@ public struct History: Sendable {
         order += 1
     }
 
-    // MARK: for readers outside
+    // MARK: Export
 
-    /// One JSON object per line for each invocation (`invoke`) and each end (`ok`, `fail`; what stays open ends with
-    /// `info`), in order; process, time in nanoseconds, function, key, value, index.
+    /// Exports the history as one JSON object per line for each invocation (`invoke`) and completion (`ok`, `fail`), in
+    /// order. Open operations get a final `info` line. The fields are the process, time in nanoseconds, function, key,
+    /// value and index.
     public func jsonLines() -> [String] {
         var lines = [String](repeating: "", count: Int(order))
         var last: [String] = []

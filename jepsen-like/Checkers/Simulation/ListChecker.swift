@@ -1,16 +1,16 @@
-/// Linearizability of append-only lists, in linear time, from what clients saw alone.
+/// Checks the linearizability of append-only lists in linear time, using only the clients' observations.
 ///
-/// Elements are unique and a list only grows, so all that was seen of one must be prefixes of one order (the longest
-/// read, and the places appends were given). A history is linearizable exactly when that order agrees with real time:
-/// an append has its place as level, a read the length it saw. Elle's "incompatible order", phantom, duplicate and
-/// aborted read fall out on the way.
+/// Elements are unique and a list only grows, so every observation of a list must be a prefix of one order. That order
+/// is derived from the longest read and the positions returned by appends. A history is linearizable exactly when the
+/// order agrees with real time, where an append's level is its position and a read's level is the length it saw. The
+/// check also finds Elle's incompatible-order, phantom, duplicate and aborted-read anomalies.
 ///
-/// The check does not use the log indexes that nodes report.
+/// It does not use the log indexes that nodes report.
 public enum ListChecker {
     public static func check(_ history: History) -> Verdict { check(history.operations) }
 
     public static func check(_ operations: [Operation]) -> Verdict {
-        var verdict = Verdict()
+        var result = Verdict()
         var keys: [UInt32: [Int]] = [:]
         for (number, operation) in operations.enumerated() {
             let isSeen = operation.action == .append || operation.action == .read && operation.end == .ok
@@ -18,48 +18,49 @@ public enum ListChecker {
                 keys[operation.key, default: []].append(number)
             }
         }
-        for key in keys.keys.sorted() { check(key, keys[key] ?? [], operations, &verdict) }
-        return verdict
+        for key in keys.keys.sorted() { check(key, keys[key] ?? [], operations, &result) }
+        return result
     }
 
-    private static func check(_ key: UInt32, _ numbers: [Int], _ operations: [Operation], _ verdict: inout Verdict) {
+    private static func check(_ key: UInt32, _ numbers: [Int], _ operations: [Operation], _ result: inout Verdict) {
         var appends: [UInt32: Int] = [:]
         for number in numbers where operations[number].action == .append {
             let operation = operations[number]
             if let other = appends.updateValue(number, forKey: operation.value) {
-                verdict.violated("list \(key): the history appends \(operation.value) twice: \(operations[other])")
+                result.violated("list \(key): the history appends \(operation.value) twice: \(operations[other])")
             }
         }
-        guard let order = versionOrder(key, numbers, operations, &verdict) else { return }
+        guard let order = versionOrder(key, numbers, operations, &result) else { return }
         var items: [RealTimeSweep.Item] = []
-        for (place, value) in order.enumerated() {
-            // A place nobody saw into belongs to an append without an answer.
+        for (position, value) in order.enumerated() {
+            // A position that no client observed belongs to an append with an unknown result.
             guard let value else { continue }
             guard let number = appends[value], isPossible(operations[number]) else {
                 let why = appends[value].map { operations[$0].description } ?? "nobody appended it"
-                verdict.violated("list \(key): \(value) stands at place \(place + 1), but \(why)")
+                result.violated("list \(key): \(value) stands at place \(position + 1), but \(why)")
                 continue
             }
-            items.append(RealTimeSweep.Item(level: UInt64(place + 1), isChange: true, operation: number))
+            items.append(RealTimeSweep.Item(level: UInt64(position + 1), isChange: true, operation: number))
         }
         for number in numbers where operations[number].action == .read && operations[number].isOrdered {
             let level = UInt64(operations[number].list.count)
             items.append(RealTimeSweep.Item(level: level, isChange: false, operation: number))
         }
         RealTimeSweep.check(items, of: operations) { item, earlier in
-            verdict.violated(
+            result.violated(
                 "list \(key): \(operations[item.operation]) belongs at length \(item.level), yet before it began "
                     + "\(operations[earlier.operation]) had ended at length \(earlier.level)")
         }
-        checkGaps(key, order, items, numbers.filter { operations[$0].action == .append }, operations, &verdict)
-        checkStaleReads(key, numbers, appends, operations, &verdict)
+        checkGaps(key, order, items, numbers.filter { operations[$0].action == .append }, operations, &result)
+        checkStaleReads(key, numbers, appends, operations, &result)
     }
 
-    /// A place into which nobody saw was taken by an append without an answer, and that one had begun before anything at
-    /// or above the place ended. Later places have later deadlines, so the earliest open appends suffice if any do.
+    /// Checks that each unobserved position can be filled by an open append that began before any operation at or above
+    /// that position completed. Later positions have later deadlines, so it is enough to try the open appends in
+    /// invocation order.
     private static func checkGaps(
         _ key: UInt32, _ order: [UInt32?], _ items: [RealTimeSweep.Item], _ appends: [Int],
-        _ operations: [Operation], _ verdict: inout Verdict
+        _ operations: [Operation], _ result: inout Verdict
     ) {
         let gaps = order.indices.filter { order[$0] == nil }
         guard !gaps.isEmpty else { return }
@@ -75,23 +76,23 @@ public enum ListChecker {
         }
         for (number, gap) in gaps.enumerated() {
             if number < open.count, operations[open[number]].invokedOrder < deadlines[gap + 1] { continue }
-            verdict.violated(
+            result.violated(
                 "list \(key): nothing can stand at place \(gap + 1): \(gaps.count) places below the last known one, "
                     + "\(order.count), were not seen, and of the appends without an answer \(open.count) are left")
             return
         }
     }
 
-    /// A stale read may be old, but not from the future.
+    /// Checks that no stale read saw an element whose append began after the read completed.
     private static func checkStaleReads(
-        _ key: UInt32, _ numbers: [Int], _ appends: [UInt32: Int], _ operations: [Operation], _ verdict: inout Verdict
+        _ key: UInt32, _ numbers: [Int], _ appends: [UInt32: Int], _ operations: [Operation], _ result: inout Verdict
     ) {
         for number in numbers where operations[number].isStaleRead {
             let read = operations[number]
             for value in read.list {
                 guard let append = appends[value], operations[append].invokedOrder > read.completedOrder
                 else { continue }
-                verdict.violated("list \(key): \(read) saw \(value) before \(operations[append])")
+                result.violated("list \(key): \(read) saw \(value) before \(operations[append])")
             }
         }
     }
@@ -100,9 +101,10 @@ public enum ListChecker {
         append.end == .open || append.end == .ok && append.status == .done
     }
 
-    /// The element at each place, nil where nobody saw; nil as a whole when what was seen contradicts itself.
+    /// Returns the element at each position, with nil for unobserved positions. Returns nil if the observations
+    /// contradict each other.
     private static func versionOrder(
-        _ key: UInt32, _ numbers: [Int], _ operations: [Operation], _ verdict: inout Verdict
+        _ key: UInt32, _ numbers: [Int], _ operations: [Operation], _ result: inout Verdict
     ) -> [UInt32?]? {
         var longest: Int?
         for number in numbers where operations[number].action == .read {
@@ -111,42 +113,42 @@ public enum ListChecker {
         var order: [UInt32?] = longest.map { operations[$0].list } ?? []
         var isConsistent = true
         if let longest, Set(operations[longest].list).count != operations[longest].list.count {
-            verdict.violated("list \(key): \(operations[longest]) has an element twice: \(operations[longest].list)")
+            result.violated("list \(key): \(operations[longest]) has an element twice: \(operations[longest].list)")
             isConsistent = false
         }
         for number in numbers where operations[number].action == .read && number != longest {
             let list = operations[number].list
             guard !list.isEmpty, let longest, !operations[longest].list.starts(with: list) else { continue }
-            verdict.violated(
+            result.violated(
                 "list \(key): incompatible orders: \(operations[number]) is no prefix of \(operations[longest]): "
                     + "\(list) and \(operations[longest].list)")
             isConsistent = false
         }
-        var places: [UInt32: Int] = [:]
+        var positions: [UInt32: Int] = [:]
         if let longest {
-            for (place, value) in operations[longest].list.enumerated() { places[value] = place + 1 }
+            for (position, value) in operations[longest].list.enumerated() { positions[value] = position + 1 }
         }
         for number in numbers {
             let append = operations[number]
             guard append.action == .append, append.end == .ok, append.status == .done else { continue }
-            let place = Int(append.result)
-            // A place beyond everything else is plausible up to the number of appends there were.
-            guard place > 0, place <= numbers.count else {
-                verdict.violated("list \(key): \(append) was given an impossible place")
+            let position = Int(append.result)
+            // A position beyond the longest read is plausible only up to the number of operations on this key.
+            guard position > 0, position <= numbers.count else {
+                result.violated("list \(key): \(append) was given an impossible place")
                 isConsistent = false
                 continue
             }
-            if let seen = places[append.value], seen != place {
-                verdict.violated("list \(key): \(append), yet it was seen at place \(seen)")
+            if let seen = positions[append.value], seen != position {
+                result.violated("list \(key): \(append), yet it was seen at place \(seen)")
                 isConsistent = false
                 continue
             }
-            while order.count < place { order.append(nil) }
-            if let there = order[place - 1], there != append.value {
-                verdict.violated("list \(key): \(append), yet \(there) was seen at that place")
+            while order.count < position { order.append(nil) }
+            if let existing = order[position - 1], existing != append.value {
+                result.violated("list \(key): \(append), yet \(existing) was seen at that place")
                 isConsistent = false
             }
-            order[place - 1] = append.value
+            order[position - 1] = append.value
         }
         return isConsistent ? order : nil
     }

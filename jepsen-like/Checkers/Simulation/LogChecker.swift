@@ -1,12 +1,12 @@
-/// The index-order check: replays the canonical log through the reference model and compares every answer.
+/// Replays the canonical log through the reference model and compares every response with the result.
 ///
-/// Linear time, whatever was open: the log says what became of it. It rests on the indexes nodes report, so it stands
-/// beside the checks that use no index and never replaces them.
+/// It runs in linear time regardless of open operations, because the log shows whether each took effect. It relies on
+/// the indexes that nodes report, so it complements the checkers that use no indexes and never replaces them.
 ///
-/// It also checks acknowledged writes, refused copies, exactly-once execution and real-time order by index. The log
-/// never excuses a wrong answer: both have to fit.
+/// It also checks acknowledged writes, refused attempts, exactly-once execution, and real-time order by index. Both the
+/// log and the responses must be correct.
 public struct LogChecker {
-    /// A copy of a request that a node promised never to apply.
+    /// An attempt that a node refused, and that therefore must never be applied.
     public struct Refused: Hashable, Sendable {
         public var client: UInt32
         public var sequence: UInt32
@@ -26,9 +26,14 @@ public struct LogChecker {
     private let operations: [Operation]
     private var verdict = Verdict()
 
+    /// Checks a history against the canonical log.
     /// - Parameters:
-    ///   - log: entries of kind command, ascending by index.
-    ///   - lastIndex: the last index of the log, whatever stands there.
+    ///   - history: The clients' operations.
+    ///   - log: The command entries, in ascending index order.
+    ///   - lastIndex: The last index of the log, including entries that are not commands.
+    ///   - limits: The limits of the register machine.
+    ///   - refused: The attempts that nodes refused.
+    /// - Returns: The violations found.
     public static func check(
         _ history: History, log: [LoggedRequest], lastIndex: UInt64, limits: RegisterLimits,
         refused: Set<Refused> = []
@@ -46,7 +51,7 @@ public struct LogChecker {
         self.operations = operations
     }
 
-    // MARK: replay
+    // MARK: Replay
 
     private mutating func replay(_ limits: RegisterLimits, lastIndex: UInt64) {
         var model = ReferenceModel(limits: limits)
@@ -83,9 +88,9 @@ public struct LogChecker {
         }
     }
 
-    // MARK: answers
+    // MARK: Responses
 
-    /// Every acknowledged write stands in the log, with the answer that was given (invariant 16).
+    /// Checks that every acknowledged write is in the log with the outcome that the client received (invariant 16).
     private mutating func checkAnswers() {
         for operation in operations where operation.action != .read && operation.end == .ok {
             guard let logged = entry(at: operation.index) else {
@@ -114,9 +119,10 @@ public struct LogChecker {
         return low < log.count && log[low].index == index ? log[low] : nil
     }
 
-    // MARK: copies
+    // MARK: Attempts
 
-    /// Each (client, sequence) is decided at most once, a refused copy never, and no copy is in the log twice.
+    /// Checks that each (client, sequence) takes effect at most once, that no refused attempt is in the log, and that
+    /// no attempt is logged twice.
     private mutating func checkCopies(_ refused: Set<Refused>) {
         var decided: [RequestName: UInt64] = [:]
         var copies: [Refused: UInt64] = [:]
@@ -146,7 +152,7 @@ public struct LogChecker {
         }
     }
 
-    // MARK: real time
+    // MARK: Real-time order
 
     private mutating func checkRealTime() {
         var items: [RealTimeSweep.Item] = []

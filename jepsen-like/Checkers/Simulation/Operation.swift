@@ -1,22 +1,24 @@
-// One operation of one client, from its invocation to its end, if that was seen.
+// One client operation, from its invocation to its completion, if the client observed one.
 //
-// It holds only what a client can know, which includes the indexes and ages that a node reported.
+// It holds only information available to a client, which includes the indexes and ages that a node reported.
 
-/// What a read was promised.
+/// The consistency level of a read.
 public enum ReadConsistency: UInt8, Sendable, Hashable {
     case linearizable
-    /// Linearizable as well, by another way.
+    /// Also linearizable, but served under the leader lease.
     case lease
-    /// A prefix of the log, as old as the answer says.
+    /// Reflects a prefix of the log that is at most as old as the response reports.
     case stale
 }
 
+/// One operation in a history, with its arguments, timing and result.
 public struct Operation: Sendable {
+    /// How an operation completed.
     public enum End: UInt8, Sendable {
-        /// Nobody knows whether it happened or will.
+        /// It is unknown whether the operation took effect or still will.
         case open
         case ok
-        /// It did not happen and will not.
+        /// The operation did not and will not take effect.
         case fail
     }
     public var client: UInt32
@@ -26,10 +28,10 @@ public struct Operation: Sendable {
     public var key: UInt32
     public var value: UInt32 = 0
     public var expected: UInt32 = 0
-    /// The node that was asked first.
+    /// The node that received the first attempt.
     public var node: UInt64 = 0
 
-    /// Place among all invocations and completions of the run. Times may be equal, these never are.
+    /// The position among all invocations and completions of the run. Unlike times, these positions are unique.
     public internal(set) var invokedOrder: UInt32 = 0
     public internal(set) var completedOrder = UInt32.max
     public var invokedAtNanoseconds: UInt64 = 0
@@ -37,13 +39,13 @@ public struct Operation: Sendable {
 
     public var end: End = .open
     public var status: Outcome.Status = .done
-    /// Where it was decided; for reads the applied index they saw.
+    /// The log index at which the operation took effect. For a read, the applied index that it saw.
     public var index: UInt64 = 0
-    /// Of a read: the register's value. Of others: as in `Outcome`.
+    /// For a read, the register's value. For other operations, `Outcome.value`.
     public var result: UInt32 = 0
-    /// Of a read: the key's list.
+    /// For a read, the key's list.
     public var list: [UInt32] = []
-    /// Of a stale read: how old its state is at most, by its own words.
+    /// For a stale read, the maximum age of the state as reported by the node.
     public var ageNanoseconds: UInt64 = 0
 
     public init(
@@ -61,7 +63,7 @@ public struct Operation: Sendable {
     }
 
     public var isStaleRead: Bool { action == .read && consistency == .stale }
-    /// Ended well, and what it saw or did has a place in the one order of everything.
+    /// Whether the operation succeeded and must fit into the total order, which excludes stale reads.
     var isOrdered: Bool { end == .ok && !isStaleRead }
 }
 

@@ -1,17 +1,19 @@
-/// Real-time order against any other order: what ended before something else began must not come after it.
+/// Checks that an order is consistent with real time: an operation that completed before another began must not be
+/// ordered after it.
 ///
-/// Every operation has a level, such as a log index or a place in a list. A change must have a higher level than
-/// everything that ended before it began; a read must have at least the same.
+/// Every operation has a level, such as a log index or a list position. A write must have a higher level than every
+/// operation that completed before it began. A read must have at least the same level.
 struct RealTimeSweep {
     struct Item {
         var level: UInt64
-        /// A change of state, alone on its level; two of the same level are a read's business.
+        /// Whether the operation changes state. Only reads may share a level with an earlier operation.
         var isChange: Bool
-        /// Index into the caller's operations.
+        /// The index into the caller's operations.
         var operation: Int
     }
 
-    /// Calls `found` with each item that comes too early and one operation that ended before it and has the level.
+    /// Calls `found` with each item whose level is too low, and with the highest-level item that completed before it
+    /// began.
     static func check(
         _ items: [Item], of operations: [Operation], found: (_ item: Item, _ earlier: Item) -> Void
     ) {

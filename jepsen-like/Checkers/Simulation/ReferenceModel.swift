@@ -1,6 +1,6 @@
-/// What the register machine is meant to do, written a second time and as plainly as possible.
+/// An independent, deliberately simple implementation of the register machine, used as the test oracle.
 ///
-/// It holds registers, lists and sessions as of one index, and must share no code with the machine that it checks.
+/// It holds the registers, lists and sessions as of one index. It must share no code with the machine that it checks.
 public struct ReferenceModel: Sendable {
     struct Session {
         var client: UInt32
@@ -14,6 +14,7 @@ public struct ReferenceModel: Sendable {
         var value: UInt32 = 0
         var list: [UInt32] = []
     }
+    /// The expected result of reading one key.
     public enum Reading: Hashable, Sendable {
         case retired
         case value(UInt32, list: [UInt32])
@@ -21,16 +22,16 @@ public struct ReferenceModel: Sendable {
 
     private let limits: RegisterLimits
     private var time: Int64 = .min
-    // Ascending by name, which is the index of the request that opened it.
+    // In ascending order of name, which is the index of the request that opened the session.
     private var sessions: [(name: UInt64, session: Session)] = []
     private var keys: [UInt32: Key] = [:]
 
     public init(limits: RegisterLimits) { self.limits = limits }
 
     public func read(_ key: UInt32) -> Reading {
-        guard let there = keys[key % UInt32(limits.slots)] else { return .value(0, list: []) }
-        if there.number > key { return .retired }
-        return there.number < key ? .value(0, list: []) : .value(there.value, list: there.list)
+        guard let stored = keys[key % UInt32(limits.slots)] else { return .value(0, list: []) }
+        if stored.number > key { return .retired }
+        return stored.number < key ? .value(0, list: []) : .value(stored.value, list: stored.list)
     }
 
     public mutating func apply(_ request: Request, index: UInt64) -> Outcome {
@@ -47,29 +48,29 @@ public struct ReferenceModel: Sendable {
             sessions.append((index, session))
             return Outcome(status: .done, index: index)
         }
-        guard let place = sessions.firstIndex(where: { $0.name == request.session }),
-            sessions[place].session.client == request.client
+        guard let slot = sessions.firstIndex(where: { $0.name == request.session }),
+            sessions[slot].session.client == request.client
         else { return Outcome(status: .expired, index: index) }
-        sessions[place].session.lastUsedIndex = index
-        sessions[place].session.lastUsedAt = time
-        if let kept = sessions[place].session.kept.first(where: { $0.sequence == request.sequence }) {
+        sessions[slot].session.lastUsedIndex = index
+        sessions[slot].session.lastUsedAt = time
+        if let kept = sessions[slot].session.kept.first(where: { $0.sequence == request.sequence }) {
             return kept.outcome
         }
-        if request.sequence <= sessions[place].session.highestSequence {
+        if request.sequence <= sessions[slot].session.highestSequence {
             return Outcome(status: .expired, index: index)
         }
         let outcome = decide(request, index)
-        sessions[place].session.highestSequence = request.sequence
-        sessions[place].session.kept.append((request.sequence, outcome))
-        if sessions[place].session.kept.count > limits.outcomesPerSession {
-            sessions[place].session.kept.removeFirst()
+        sessions[slot].session.highestSequence = request.sequence
+        sessions[slot].session.kept.append((request.sequence, outcome))
+        if sessions[slot].session.kept.count > limits.outcomesPerSession {
+            sessions[slot].session.kept.removeFirst()
         }
         return outcome
     }
 
     private mutating func decide(_ request: Request, _ index: UInt64) -> Outcome {
         let slot = request.key % UInt32(limits.slots)
-        // A key nobody wrote yet is not there; the first write of any key of the slot brings it.
+        // A slot is created by the first write to any of its keys.
         var key = keys[slot] ?? Key(number: slot)
         if request.key < key.number { return Outcome(status: .retired, index: index) }
         if request.key > key.number { key = Key(number: request.key) }

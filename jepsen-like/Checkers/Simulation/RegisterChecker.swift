@@ -1,11 +1,12 @@
-/// Linearizability of all registers of a history, each by itself (locality: Herlihy and Wing 1990).
+/// Checks the linearizability of each register in a history separately (locality: Herlihy and Wing 1990).
 ///
-/// The check ignores log indexes and anything else that a node says about order.
+/// The check ignores log indexes and any other ordering information from the nodes.
 public enum RegisterChecker {
+    /// The initial register value and the search limit.
     public struct Options: Sendable {
-        /// Value of a register that was never written.
+        /// The value of a register that was never written.
         public var initialValue: UInt32 = 0
-        /// Steps of the search per key, after which the key is undecided.
+        /// The maximum number of search steps per key, after which the key is reported as undecided.
         public var stepsMax = 20_000_000
         public init() {}
     }
@@ -14,19 +15,19 @@ public enum RegisterChecker {
         check(history.operations, options: options)
     }
 
-    /// - Parameter operations: ascending by invocation. Failed ones, stale reads and reads without an answer are no
-    ///   part of the question.
+    /// Checks `operations`, which must be in invocation order. Failed operations, stale reads and reads without a
+    /// response are ignored.
     public static func check(_ operations: [Operation], options: Options = Options()) -> Verdict {
-        var verdict = Verdict()
+        var result = Verdict()
         var keys: [UInt32: [Int]] = [:]
         for number in operations.indices where step(operations[number], number) != nil {
             keys[operations[number].key, default: []].append(number)
         }
-        // Only so that the same history gives the same words.
+        // Sorted only so that the same history always gives the same report.
         for key in keys.keys.sorted() {
-            check(key: key, keys[key] ?? [], of: operations, options, &verdict)
+            check(key: key, keys[key] ?? [], of: operations, options, &result)
         }
-        return verdict
+        return result
     }
 
     private static func step(_ operation: Operation, _ number: Int) -> RegisterStep? {
@@ -48,23 +49,24 @@ public enum RegisterChecker {
     }
 
     private static func check(
-        key: UInt32, _ numbers: [Int], of operations: [Operation], _ options: Options, _ verdict: inout Verdict
+        key: UInt32, _ numbers: [Int], of operations: [Operation], _ options: Options, _ result: inout Verdict
     ) {
         var steps: [RegisterStep] = []
         steps.reserveCapacity(numbers.count)
-        // Order stamp, then step, then whether it is the return: one word each, so that sorting is cheap.
+        // Each event holds its order, then its step index with the lowest bit set for a return, so that sorting is
+        // cheap.
         var stamps: [(order: UInt32, step: UInt32)] = []
         stamps.reserveCapacity(numbers.count * 2)
         for number in numbers {
             guard let step = step(operations[number], number) else { continue }
-            let place = UInt32(steps.count) << 1
-            stamps.append((operations[number].invokedOrder, place))
-            if !step.isOpen { stamps.append((operations[number].completedOrder, place | 1)) }
+            let encodedStep = UInt32(steps.count) << 1
+            stamps.append((operations[number].invokedOrder, encodedStep))
+            if !step.isOpen { stamps.append((operations[number].completedOrder, encodedStep | 1)) }
             steps.append(step)
-            // A refused comparison that found what it asked for contradicts itself.
+            // A compare-and-set that failed although it found the expected value is self-contradictory.
             let operation = operations[number]
             if operation.status == .mismatch, operation.result == operation.expected {
-                verdict.violated("linearizability of key \(key): \(operation) contradicts itself")
+                result.violated("linearizability of key \(key): \(operation) contradicts itself")
             }
         }
         stamps.sort { $0.order < $1.order }
@@ -72,9 +74,9 @@ public enum RegisterChecker {
         let events = stamps.map { (step: Int($0.step >> 1), isReturn: $0.step & 1 == 1) }
         switch search.run(steps, events: events) {
         case .linearizable: break
-        case .tooHard: verdict.doubt("linearizability of key \(key): \(steps.count) operations are too many to search")
+        case .tooHard: result.doubt("linearizability of key \(key): \(steps.count) operations are too many to search")
         case .stuck(let step, let values, let pending):
-            verdict.violated(explain(key, step, values, pending, numbers, operations))
+            result.violated(explain(key, step, values, pending, numbers, operations))
         }
     }
 

@@ -1,23 +1,25 @@
 // Decides whether the history of one register is linearizable.
 //
-// Wing and Gong's search in Lowe's just-in-time form ("Testing for linearizability", 2017): the history is swept once;
-// an operation is given its place in the order at the latest when it returns, and only what a return needs is placed.
-// The search state is a set of configurations, each a bit set of the pending operations already placed and the value
-// of the register; equal ones are met once. Two facts keep the set small and lose nothing: an operation that changes
-// nothing may be placed as soon as its result fits; and a configuration that has, for the same value, spent more open
-// operations than another can do nothing that the other cannot.
+// This is Wing and Gong's search in Lowe's just-in-time form ("Testing for linearizability", 2017). The history is
+// swept once. An operation is linearized no later than its return, and only the operations that a return requires are
+// linearized. The search state is a set of distinct configurations, each consisting of the register's value and a bit
+// set of the pending operations already linearized.
 //
-// An unfinished check never reports a history as linearizable.
+// Two optimizations keep the set small without losing solutions. A read-only operation is linearized as soon as its
+// result matches. A configuration is dropped if another has the same value and has used only a subset of its open
+// operations, because the other can do everything that it can.
+//
+// A search that does not finish never reports the history as linearizable.
 
 struct RegisterStep {
     enum Kind: UInt8 { case write, swap, mismatch, read, openWrite, openSwap }
     var kind: Kind
     var value: UInt32
     var expected: UInt32
-    /// Index into the caller's operations.
+    /// The index into the caller's operations.
     var operation: Int
 
-    /// The value after this step, or nil when its result does not fit `state`.
+    /// Returns the register's value after this step, or nil if the step's result is impossible in `state`.
     @inline(__always)
     func next(_ state: UInt32) -> UInt32? {
         switch kind {
@@ -25,7 +27,7 @@ struct RegisterStep {
         case .swap: return state == expected ? value : nil
         case .mismatch: return state == value ? state : nil
         case .read: return state == value ? state : nil
-        // One that does not find what it expects changes nothing, and nobody was told.
+        // An open swap that fails has no effect and no observer, so it need not be linearized.
         case .openSwap: return state == expected ? value : nil
         }
     }
@@ -36,13 +38,14 @@ struct RegisterStep {
 struct RegisterSearch {
     enum Result {
         case linearizable
-        /// `step` cannot be placed: `values` are all the register could hold, `pending` what else might have been placed.
+        /// `step` cannot be linearized. `values` are the values that the register could hold, and `pending` are the
+        /// other concurrent operations.
         case stuck(step: RegisterStep, values: [UInt32], pending: [RegisterStep])
-        /// More than the allowed number of steps, or more than 64 operations pending at once.
+        /// The search exceeded the step limit, or more than 64 operations were pending at once.
         case tooHard
     }
     struct Configuration: Hashable {
-        /// Pending operations that have their place.
+        /// A bit set of the pending operations that have been linearized.
         var placed: UInt64
         var value: UInt32
     }
@@ -63,7 +66,8 @@ struct RegisterSearch {
         stepsLeft = stepsMax
     }
 
-    /// - Parameter events: ascending by time; `slot` numbers steps, and `isReturn` of one that is open never comes.
+    /// Runs the search. `events` must be in time order, and each refers to an element of `steps`. An open operation has
+    /// no return event.
     mutating func run(_ steps: [RegisterStep], events: [(step: Int, isReturn: Bool)]) -> Result {
         var bitOf = [UInt8](repeating: 0, count: steps.count)
         for event in events {
@@ -96,10 +100,11 @@ struct RegisterSearch {
         }
     }
 
-    /// Computes into `next` every configuration in which the operation of `bit` has its place. False: limit reached.
+    /// Fills `next` with every configuration in which the operation `bit` is linearized. Returns false if the step
+    /// limit is reached.
     private mutating func place(_ bit: UInt64) -> Bool {
         next.removeAll(keepingCapacity: true)
-        // The ordinary case: one thing the register can be, one operation under way.
+        // Fast path for the common case of one configuration and one pending operation.
         if configurations.count == 1 {
             let configuration = configurations[0]
             if configuration.placed & bit != 0 {
@@ -142,7 +147,7 @@ struct RegisterSearch {
         return true
     }
 
-    /// Gives every pending operation that changes nothing and fits its place.
+    /// Linearizes every pending read-only operation whose result matches the configuration's value.
     private func settled(_ configuration: Configuration) -> Configuration {
         var result = configuration
         var waiting = quiet & ~configuration.placed
@@ -156,7 +161,7 @@ struct RegisterSearch {
 
     private mutating func add(_ configuration: Configuration, without bit: UInt64) {
         let result = Configuration(placed: configuration.placed & ~bit, value: configuration.value)
-        // `seen` holds configurations from before the return too; the bit tells them apart.
+        // `seen` also holds configurations from before the return, and `bit` distinguishes the two kinds.
         if seen.insert(Configuration(placed: result.placed | bit, value: result.value)) { next.append(result) }
     }
 
@@ -183,7 +188,7 @@ struct RegisterSearch {
     }
 }
 
-/// A set that is a short array as long as it can.
+/// A set that uses an array with linear search while it is small.
 struct ConfigurationSet {
     private var few: [RegisterSearch.Configuration] = []
     private var many: Set<RegisterSearch.Configuration> = []
@@ -193,7 +198,7 @@ struct ConfigurationSet {
         few.removeAll(keepingCapacity: true)
         if !many.isEmpty { many.removeAll(keepingCapacity: true) }
     }
-    /// False when it was there already.
+    /// Inserts a configuration. Returns false if it was already present.
     mutating func insert(_ configuration: RegisterSearch.Configuration) -> Bool {
         if many.isEmpty {
             if few.contains(configuration) { return false }

@@ -1,33 +1,34 @@
-// The vocabulary of the register workload: what a client asks, what the log carries, and what it is answered.
+// The types of the register workload: client requests, log entries and outcomes.
 //
-// The state machine, the workload and the checkers share these values, which know nothing of nodes, terms or bytes.
+// The state machine, the workload and the checkers share them. They do not depend on nodes, terms or encodings.
 
+/// The kind of a client operation.
 public enum Action: UInt8, Sendable, Hashable {
-    /// Opens a session; its name is the log index of this request.
+    /// Opens a session, whose ID is the log index of this request.
     case open = 0
     case write = 1
     case compareAndSet = 2
-    /// Adds `value` to the end of the key's list.
+    /// Appends `value` to the key's list.
     case append = 3
-    /// Register and list of one key. Never in the log.
+    /// Reads the register and the list of one key. Reads are never logged.
     case read = 4
 }
 
-/// One request as it stands in the log.
+/// A client request as it is stored in the log.
 public struct Request: Hashable, Sendable {
     public var client: UInt32
-    /// Counts the client's requests over its whole life; a retry keeps it, a new session goes on with it.
+    /// Numbers all of a client's requests. A retry keeps its number, and a new session continues the sequence.
     public var sequence: UInt32
-    /// Tells the copies of one request apart, so that a refused copy can be recognised should it be applied after all.
+    /// Distinguishes the attempts of one request, so that a refused attempt can be recognized if it is applied anyway.
     public var attempt: UInt32
-    /// Zero for `open`.
+    /// The session ID, or zero for `open`.
     public var session: UInt64
-    /// Wall clock of the node that proposed it; the only time the state machine knows.
+    /// The wall clock of the proposing node. It is the state machine's only source of time.
     public var loggedAtNanoseconds: Int64
     public var action: Action
     public var key: UInt32
     public var value: UInt32
-    /// For `compareAndSet`: what has to be there.
+    /// For `compareAndSet`, the value that the register must hold.
     public var expected: UInt32
 
     public init(
@@ -46,25 +47,27 @@ public struct Request: Hashable, Sendable {
     }
 }
 
+/// The result of applying a request.
 public struct Outcome: Hashable, Sendable {
+    /// Whether the request took effect, and if not, why.
     public enum Status: UInt8, Sendable {
         case done = 1
-        /// A compare-and-set found something else; nothing changed.
+        /// A compare-and-set found a different value. Nothing changed.
         case mismatch = 2
-        /// The session is not kept any more, or this sequence is not: nothing was done *now*; an earlier copy may have
-        /// been.
+        /// The session or this sequence number's outcome has been evicted. This attempt had no effect, but an earlier
+        /// attempt may have had one.
         case expired = 3
-        /// The key has made room for a later one; nothing changed.
+        /// A later key has taken over this key's slot. Nothing changed.
         case retired = 4
-        /// The list is as long as it may be; nothing changed.
+        /// The list has reached its maximum length. Nothing changed.
         case full = 5
-        /// The command could not be read.
+        /// The command could not be decoded.
         case malformed = 6
     }
     public var status: Status
-    /// Where the request was decided: for a retry the index of the copy that was decided first.
+    /// The log index at which the request was decided. For a retry, the index of the first decided attempt.
     public var index: UInt64
-    /// `compareAndSet`: what was there before; `append`: length of the list after it.
+    /// For `compareAndSet`, the previous value. For `append`, the new length of the list.
     public var value: UInt32
 
     public init(status: Status, index: UInt64, value: UInt32 = 0) {
@@ -73,11 +76,11 @@ public struct Outcome: Hashable, Sendable {
         self.value = value
     }
 
-    /// Whether the request was decided for good; what is not decided leaves no trace in a session.
+    /// Whether the outcome is final. Only final outcomes are cached in the session.
     public var isDecided: Bool { status != .expired && status != .malformed }
 }
 
-/// An entry of the canonical log with what it led to when it was first applied.
+/// An entry of the canonical log, with its outcome from the first time it was applied.
 public struct LoggedRequest: Hashable, Sendable {
     public var index: UInt64
     public var request: Request
@@ -89,15 +92,16 @@ public struct LoggedRequest: Hashable, Sendable {
     }
 }
 
-/// Bounds of the register machine. The same on all nodes, or they diverge.
+/// The limits of the register machine. They must be the same on all nodes, or the replicas diverge.
 public struct RegisterLimits: Hashable, Sendable {
-    /// Keys that live at the same time. Key k lives in slot k mod `slots`; a later key of the slot retires it.
+    /// The number of keys that are live at once. Key k occupies slot k mod `slots` until a later key in that slot
+    /// retires it.
     public var slots = 6
-    /// Sessions kept; opening one more drops the one that was used least recently, by log index.
+    /// The maximum number of sessions. Opening another evicts the least recently used one, by log index.
     public var sessionsMax = 64
-    /// A session unused for this long, by logged time, is dropped.
+    /// The idle time after which a session is evicted, measured in logged time.
     public var sessionTTLNanoseconds: Int64 = 60_000_000_000
-    /// Outcomes kept for each session.
+    /// The number of outcomes cached per session.
     public var outcomesPerSession = 4
     public var listLengthMax = 128
     public init() {}

@@ -1,14 +1,14 @@
-/// What one client may rely on, whichever nodes it talks to: monotonic reads and writes, reading its own writes, writes
-/// that follow its reads (Terry et al. 1994).
+/// Checks the session guarantees of each client across all nodes: monotonic reads, monotonic writes, read your writes,
+/// and writes follow reads (Terry et al. 1994).
 ///
-/// The checker tracks one index per client. Stale reads promise none of this and are left out. A client can make them
-/// monotonic by staying on one run of one node, but the checker cannot know that it did.
+/// The checker tracks one index per client. Stale reads provide none of these guarantees and are ignored. They are
+/// monotonic if a client stays with one process of one node, but the checker cannot tell whether it did.
 public enum SessionChecker {
     public static func check(_ history: History) -> Verdict {
-        var verdict = Verdict()
+        var result = Verdict()
         var latest: [UInt32: Int] = [:]
         let operations = history.operations
-        // A client has one operation at a time, so its operations stand here in its own order.
+        // A client has one operation at a time, so the history lists its operations in program order.
         for (number, operation) in operations.enumerated() where operation.isOrdered {
             defer { latest[operation.client] = number }
             guard let last = latest[operation.client] else { continue }
@@ -22,8 +22,8 @@ public enum SessionChecker {
             case (false, false): name = "monotonic writes"
             case (true, false): name = "writes follow reads"
             }
-            verdict.violated("\(name): \(operation) after \(before)")
+            result.violated("\(name): \(operation) after \(before)")
         }
-        return verdict
+        return result
     }
 }

@@ -1,14 +1,17 @@
-/// Stale reads against the age they report: whatever was acknowledged longer ago than that must be in them.
+/// Checks stale reads against the age that they report. A read must include every write that was acknowledged longer
+/// ago than that age.
 ///
-/// The comparison uses the real time of the run. Use this checker only where ages are promised.
+/// The comparison uses the simulation's true time. Use this checker only where the reported ages are guaranteed.
 public enum StalenessChecker {
-    /// - Parameter slackNanoseconds: what clocks may drift and a message may be under way beyond the reported age.
+    /// Checks all stale reads. `slackNanoseconds` is added to each reported age to allow for clock drift and message
+    /// delay.
     public static func check(_ history: History, slackNanoseconds: UInt64) -> Verdict {
-        var verdict = Verdict()
+        var result = Verdict()
         let operations = history.operations
         let acknowledged = operations.indices.filter { operations[$0].isOrdered && operations[$0].action != .read }
             .sorted { operations[$0].completedAtNanoseconds < operations[$1].completedAtNanoseconds }
-        // Highest index among the first n, so that one search answers each read.
+        // `highest[n]` is the write with the highest index among the first n + 1, so each read needs only one binary
+        // search.
         var highest: [Int] = []
         for number in acknowledged {
             let last = highest.last ?? number
@@ -25,10 +28,10 @@ public enum StalenessChecker {
                 if isBefore { low = middle + 1 } else { high = middle }
             }
             guard low > 0, operations[highest[low - 1]].index > read.index else { continue }
-            verdict.violated(
+            result.violated(
                 "staleness: \(read) says it is at most \(Operation.milliseconds(read.ageNanoseconds)) old, "
                     + "but misses \(operations[highest[low - 1]])")
         }
-        return verdict
+        return result
     }
 }

@@ -1,10 +1,10 @@
-/// What a checker found.
+/// The violations and undecided checks that a checker found.
 ///
-/// "Not decided" is not a pass: whoever runs the checkers has to count it.
+/// An undecided check is not a pass, so callers must count it.
 public struct Verdict: Sendable, CustomStringConvertible {
-    /// What does not hold, with key, operations, times and indexes; at most `violationsMax`.
+    /// Descriptions of the violations, with keys, operations, times and indexes. At most `violationsMax` are retained.
     public private(set) var violations: [String] = []
-    /// What could not be decided within the limits.
+    /// Descriptions of the checks that could not be decided within the search limits.
     public private(set) var undecided: [String] = []
     private static let violationsMax = 20
 

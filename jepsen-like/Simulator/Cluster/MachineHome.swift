@@ -2,23 +2,23 @@ import Raft
 
 /// How a simulated process ends.
 public enum EndOfProcess: Sendable, Equatable {
-    /// kill -9: what was written stays readable, synced or not.
+    /// Like `kill -9`: all written data stays readable, whether or not it was synced.
     case kill
-    /// The machine loses power: what was not synced is lost, torn or kept, as `fate` says.
+    /// The machine loses power. An `UnsyncedFate` determines whether unsynced data is lost, torn or kept.
     case powerLoss
 }
 
-/// The place where a node's state machine outlives its process.
+/// Owns the storage of a node's state machine, which survives restarts of the node's process.
 public protocol MachineHome: AnyObject {
-    /// As a process does that just started.
-    /// - Parameter featureLevelMax: of the build that starts.
-    /// - Throws: what the product would refuse to start with.
+    /// Opens the state machine as a newly started process would.
+    /// - Parameter featureLevelMax: The highest feature level that the starting build supports.
+    /// - Throws: Any error that would prevent a real node from starting.
     func open(featureLevelMax: UInt16) throws -> any ReplicatedStateMachine
-    /// The process that opened it has ended.
+    /// Simulates the end of the process that opened the state machine.
     func end(_ end: EndOfProcess)
-    /// The directory is gone.
+    /// Simulates the loss of the data directory.
     func wipe()
-    /// Copies what is there while no process runs, apart from what is on the node's disk.
-    /// - Returns: what puts it back, as often as it is called.
+    /// Copies the state that is not stored on the node's simulated disk. Call it only while the node is down.
+    /// - Returns: A closure that restores the copy. It can be called more than once.
     func copy() -> () -> Void
 }

@@ -1,24 +1,25 @@
 import Raft
 
-/// Whole nodes (core, log, lanes, snapshots, state machine) in one process on virtual time.
+/// Runs complete nodes (Raft core, log, serial queues, snapshots, state machine) in one process on virtual time.
 ///
-/// A node that stops itself is reported as a failure, unless a requested fault explains it.
+/// A node that halts itself is reported as a failure, unless an injected fault explains it.
 public final class SimulatedCluster: @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
+    /// The cluster size, the options of every node, and the simulated hardware.
     public struct Options {
         public var nodeCount = 3
         public var core = CoreOptions()
         public var node = NodeOptions()
         public var log = LogOptions()
         public var network = NetworkModel()
-        /// Longest time one piece of disk work waits for its lane.
+        /// The maximum time that a disk task waits in its queue.
         public var diskNanosecondsMax: UInt64 = 2_000_000
         public var applyNanosecondsMax: UInt64 = 200_000
         public var processorNanosecondsMax: UInt64 = 10_000
         public var hasSlowDiskTail = false
-        /// Clocks run fast or slow by up to this many parts per million, each its own.
+        /// The maximum clock drift in parts per million. Each node draws its own drift, fast or slow.
         public var driftPerMillionMax: UInt64 = 0
-        /// Founding members that begin with an earlier build.
+        /// The initial members that start with an older build.
         public var olderBuilds: [NodeID] = []
         public init() {
             core.heartbeatTicks = 2
@@ -32,7 +33,7 @@ public final class SimulatedCluster: @unchecked Sendable {
         }
     }
 
-    /// A node that stopped itself.
+    /// A node that halted itself, and the reason it gave.
     public struct Stop: Sendable {
         public var node: NodeID
         public var reason: String
@@ -42,19 +43,20 @@ public final class SimulatedCluster: @unchecked Sendable {
     public let network: VirtualNetwork
     public let options: Options
     public let streams: RandomStreams
-    /// Every node there ever was, ascending.
+    /// The IDs of all nodes ever added, in ascending order.
     public private(set) var ids: [NodeID] = []
     public private(set) var stops: [Stop] = []
     public private(set) lazy var watch = ClusterWatch(cluster: self)
     private var nodes: [SimulatedNode?]
     private let foundingVoters: [NodeID]
     private let makeHome: (NodeID, MemoryDisk) -> any MachineHome
-    /// Told when a node stopped itself, after its process has ended.
+    /// Called when a node halts itself, after its process has ended.
     var onStop: (NodeID, String) -> Void = { _, _ in }
-    /// Sees every message that a node sends.
+    /// Called for every message that a node sends.
     var onMessage: (RaftMessage) -> Void = { _ in }
 
-    /// - Parameter makeHome: where the state machine of a node lives; asked once per node.
+    /// Creates the initial members without starting them. `makeHost` is called once per node to create the storage of
+    /// its state machine.
     public init(seed: UInt64, options: Options, makeHome: @escaping (NodeID, MemoryDisk) -> any MachineHome) {
         self.streams = RandomStreams(seed: seed)
         self.network = VirtualNetwork(time: time, model: options.network, random: streams.stream(.network))
@@ -77,18 +79,18 @@ public final class SimulatedCluster: @unchecked Sendable {
         }
     }
 
-    /// Founding members know each other; a node that comes later, or that lost its directory, knows nobody until a leader
-    /// tells it: a cluster is founded once.
+    /// Returns the configuration that a node bootstraps with. Initial members know each other. A node that joins later,
+    /// or that lost its directory, has none until a leader sends one, because a cluster is bootstrapped only once.
     func founding(for id: NodeID) -> Configuration {
         foundingVoters.contains(id) && !node(id).isDamaged ? Configuration(voters: foundingVoters) : .none
     }
 
     public func addNode(_ id: NodeID) {
         let drift = options.driftPerMillionMax
-        var dice = streams.stream(.clock, id.rawValue)
+        var rng = streams.stream(.clock, id.rawValue)
         let clock = VirtualClock(
-            time: time, node: id, bootNanoseconds: dice.between(0, 1 << 40),
-            driftPerMillion: Int64(dice.between(0, 2 * drift)) - Int64(drift))
+            time: time, node: id, bootNanoseconds: rng.between(0, 1 << 40),
+            driftPerMillion: Int64(rng.between(0, 2 * drift)) - Int64(drift))
         let load = LaneLoad(
             random: streams.stream(.load, id.rawValue), processorNanosecondsMax: options.processorNanosecondsMax,
             applyNanosecondsMax: options.applyNanosecondsMax, diskNanosecondsMax: options.diskNanosecondsMax)
@@ -105,7 +107,7 @@ public final class SimulatedCluster: @unchecked Sendable {
         return node
     }
 
-    // MARK: lives
+    // MARK: Starting and stopping
 
     public func start(_ id: NodeID) throws {
         try node(id).start(in: self, watch: watch)
@@ -123,7 +125,7 @@ public final class SimulatedCluster: @unchecked Sendable {
         onStop(id, reason)
     }
 
-    /// Stops a node in order, then ends its process; `done` runs when it has stopped.
+    /// Shuts a node down gracefully, then ends its process. `done` runs once the node has stopped.
     public func stop(_ id: NodeID, done: @escaping @Sendable () -> Void) {
         guard let running = node(id).running else { return }
         running.node.stop { [self] in
@@ -132,18 +134,18 @@ public final class SimulatedCluster: @unchecked Sendable {
         }
     }
 
-    /// Work that can be made to hang.
+    /// The kind of work that a stall delays.
     public enum Stall: Sendable { case log, apply, everything }
 
-    /// From now on no such work of this node begins before `nanoseconds` are over.
-    public func stall(_ id: NodeID, _ what: Stall, forNanoseconds nanoseconds: UInt64) {
+    /// Delays all newly submitted work of the given kind on a node until `nanoseconds` have passed.
+    public func stall(_ id: NodeID, _ kind: Stall, forNanoseconds nanoseconds: UInt64) {
         guard let running = node(id).running else { return }
-        if what != .apply { running.logLane.stall(forNanoseconds: nanoseconds) }
-        if what != .log { running.applyLane.stall(forNanoseconds: nanoseconds) }
-        if what == .everything { running.lanes[3].stall(forNanoseconds: nanoseconds) }
+        if kind != .apply { running.logLane.stall(forNanoseconds: nanoseconds) }
+        if kind != .log { running.applyLane.stall(forNanoseconds: nanoseconds) }
+        if kind == .everything { running.lanes[3].stall(forNanoseconds: nanoseconds) }
     }
 
-    // MARK: looking
+    // MARK: Inspection
 
     public func isRunning(_ id: NodeID) -> Bool { node(id).isRunning }
     public func raft(_ id: NodeID) -> RaftNode? { node(id).running?.node }
@@ -152,18 +154,20 @@ public final class SimulatedCluster: @unchecked Sendable {
     public func glance(_ id: NodeID) -> CoreGlance? { node(id).isRunning ? node(id).lastGlance : nil }
     public func gauges(_ id: NodeID) -> NodeGauges.Values? { raft(id)?.gauges.current }
 
-    /// The running leader of the highest term, if any.
+    /// The running leader with the highest term, if any.
     public var leader: NodeID? {
         var best: (id: NodeID, term: Term)?
         for id in ids {
-            guard let glance = glance(id), glance.role == .leader else { continue }
-            if best.map({ $0.term < glance.term }) ?? true { best = (id, glance.term) }
+            guard let current = glance(id), current.role == .leader else { continue }
+            if best.map({ $0.term < current.term }) ?? true { best = (id, current.term) }
         }
         return best?.id
     }
 
-    /// Every node for the invariants: running ones as they are, ended ones as they left their disks, those that lost their
-    /// directory as they were, for nobody counts what they say since (unless they lead, which must be seen).
+    /// Returns the views of all nodes for invariant checking. A running node contributes its current state, and a
+    /// stopped node the state it left on disk. A node that lost its directory contributes its state from before the
+    /// loss, because other nodes ignore its later messages. If such a node is leader, its current state is included
+    /// too.
     func views() -> [ClusterView] {
         var views: [ClusterView] = []
         for id in ids {
@@ -181,7 +185,8 @@ public final class SimulatedCluster: @unchecked Sendable {
         return views
     }
 
-    /// As in the product, a node that starts asks all that it can reach before it talks to any.
+    /// Performs the connection handshake. Like a real node, a starting node checks with every reachable peer before it
+    /// sends Raft messages to any of them.
     private func connect(_ id: NodeID) {
         let started = node(id)
         for other in ids where other != id && isRunning(other) {
@@ -195,7 +200,8 @@ public final class SimulatedCluster: @unchecked Sendable {
         }
     }
 
-    /// A node that finds out that it is an older copy of itself stops.
+    /// Returns whether the receiver accepts the sender. A sender that turns out to run on an outdated copy of its
+    /// directory halts.
     private func isTaken(from: NodeID, to: NodeID, incarnation: UInt64, start: UInt64) -> Bool {
         let sender = node(from)
         guard let finding = node(to).objection(to: sender, incarnation: incarnation, start: start) else { return true }

@@ -1,30 +1,31 @@
 import Raft
 
-/// What a machine knows of runs, its own and others', and copies of its directory.
+/// A node's record of its own runs (process starts) and of the runs of its peers.
 ///
-/// This simulates what `RaftTCP` does when a connection begins, and may use only what a real node could know.
+/// This simulates the connection handshake of `RaftTCP`, so it may use only information that a real node would have.
 struct NodeRuns {
-    /// Names the directory.
+    /// Identifies the data directory.
     var incarnation: UInt64 = 0
-    /// By start, first start first; nil where an earlier build ran, which has no marks.
+    /// One history per start, oldest first. An entry is nil if an older build ran, since older builds record no run
+    /// marks.
     var histories: [RunHistory?] = []
-    /// What the process under way remembers of others.
+    /// The runs of other nodes that the current process knows about.
     var met = PeerMarks()
-    /// The newest start of each node whose messages were taken, by id.
+    /// The latest start of each peer whose messages were accepted, indexed by node ID.
     var greeted: [UInt64] = Array(repeating: 0, count: Int(VirtualNetwork.nodeIDMax) + 1)
 }
 
-/// A directory as it was when its node was stopped.
+/// A copy of a data directory, taken while its node was stopped.
 struct DirectoryCopy: @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
     var disk: MemoryDisk.Copy
     var putBackMachine: () -> Void
-    /// The last that it knows of.
+    /// The last run recorded in the copy.
     var run: RunMark
 }
 
 extension SimulatedNode {
-    /// The process that starts now, and what it remembers.
+    /// Records the start of a new process and loads the stored run marks of its peers.
     func beginRun(incarnation: UInt64) throws(DiskError) {
         runs.incarnation = incarnation
         runs.greeted = Array(repeating: 0, count: runs.greeted.count)
@@ -37,30 +38,31 @@ extension SimulatedNode {
         runs.histories.append(try RunHistory.begin(disk: disk) { drawMark() })
     }
 
-    /// The `start`-th process of `sender` connects with this node.
-    /// - Returns: why the sender is no longer what this node remembers; nil when it is.
+    /// Handles a connection from the `start`-th process of `sender`.
+    /// - Returns: Evidence that the sender's directory is older than this node remembers, or nil if there is none.
     func objection(to sender: SimulatedNode, incarnation: UInt64, start: UInt64) -> OutdatedDirectory? {
-        let place = Int(sender.id.rawValue)
-        guard runs.greeted[place] < start, !isOlderBuild, sender.runs.histories.indices.contains(Int(start) - 1),
+        let senderIndex = Int(sender.id.rawValue)
+        guard runs.greeted[senderIndex] < start, !isOlderBuild, sender.runs.histories.indices.contains(Int(start) - 1),
             let history = sender.runs.histories[Int(start) - 1]
         else { return nil }
         let known = runs.met.runs(of: sender.id, incarnation: incarnation)
         if let missing = known.first(where: { !history.descends(from: $0) }) {
             return OutdatedDirectory(peer: id, known: missing, current: history.current)
         }
-        runs.greeted[place] = start
+        runs.greeted[senderIndex] = start
         let run = KnownRun(node: sender.id, incarnation: incarnation, run: history.current)
         let isNew = runs.met.met(run, finding: known)
-        // A process says once, when it connects, what it knows of others.
+        // A process reports the runs it knows of other nodes only once, when it connects.
         let news = start == sender.startCount ? runs.met.told(sender.runs.met.items.filter { $0.node != id }) : []
         for item in news { runs.greeted[Int(item.node.rawValue)] = 0 }
         guard isNew || !news.isEmpty else { return nil }
-        // As in the product, a disk that refuses costs the memory of it, not the connection.
+        // As on a real node, a failed write loses the stored marks but keeps the connection.
         do throws(DiskError) { try runs.met.write(disk: disk) } catch { return nil }
         return nil
     }
 
-    /// Whether this node, running or not, would know that a directory of `other` with nothing after `run` is outdated.
+    /// Returns whether this node, running or not, would detect a directory of `other` whose last run is `run` as
+    /// outdated.
     func remembers(_ other: SimulatedNode, after run: RunMark) -> Bool {
         guard !isOlderBuild else { return false }
         do {
@@ -72,7 +74,7 @@ extension SimulatedNode {
         }
     }
 
-    /// Of a node that is down.
+    /// Copies the data directory. Returns nil if the node is running or has no recorded run.
     func copyDirectory() -> DirectoryCopy? {
         guard !isRunning, let history = runs.histories.last, let run = history?.current else { return nil }
         return DirectoryCopy(disk: disk.copy(), putBackMachine: home.copy(), run: run)

@@ -1,10 +1,10 @@
 import Raft
 
-/// One simulated machine: a disk and clocks that outlive crashes, and at most one running process on it.
+/// One simulated machine: a disk and clocks that survive crashes, and at most one running process.
 ///
-/// When a process ends, none of its work may run on.
+/// When a process ends, all of its pending work is discarded.
 public final class SimulatedNode: @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
     struct Running {
         var node: RaftNode
         var machine: any ReplicatedStateMachine
@@ -21,28 +21,28 @@ public final class SimulatedNode: @unchecked Sendable {
     public let home: any MachineHome
     private(set) var running: Running?
     public private(set) var isPaused = false
-    /// Why the last start was refused; nil when it was not.
+    /// The error that made the last start fail, or nil if it succeeded.
     public private(set) var refusal: String?
-    /// Starts so far.
+    /// The number of start attempts so far.
     public private(set) var startCount: UInt64 = 0
-    /// What an ended process left: its log as far as it was durable, and its term.
+    /// The state left by the last process: its term and the durable part of its log.
     var lastView: ClusterView?
-    /// What a directory held that was lost: leaders may still count what it acknowledged.
+    /// The state of a directory that was lost. Leaders may still count the entries that it acknowledged.
     private(set) var viewBeforeWipe: ClusterView?
     var lastGlance: CoreGlance?
-    /// Its directory was emptied, or damaged beyond what a restart mends.
+    /// Whether the directory was wiped, or damaged in a way that a restart cannot repair.
     public private(set) var isDamaged = false
     var firstAppendTerm: Term = .zero
-    /// The configuration in force on this node, or at the end of its last life.
+    /// The configuration in effect on this node, or the one in effect when its last process ended.
     var configuration: LoggedConfiguration?
-    /// The newest configuration this node knew to be committed, in any of its lives.
+    /// The newest configuration that any process of this node knew to be committed.
     var committedConfiguration: LoggedConfiguration?
     var configurationIsStale = true
-    /// Since when it acts by `configuration`.
+    /// The time at which `configuration` took effect on this node.
     var configurationAtNanoseconds: UInt64 = 0
-    /// An earlier build is installed: feature level 0, and the layout of messages before the newest.
+    /// Whether the node runs an older build, which has feature level 0 and the previous message layout.
     public var isOlderBuild = false
-    /// A committed configuration no longer has it.
+    /// Whether a committed configuration has removed this node.
     public private(set) var wasRemoved = false
     var runs = NodeRuns()
     private var random: SplitMix64
@@ -60,7 +60,7 @@ public final class SimulatedNode: @unchecked Sendable {
     public var isRunning: Bool { running != nil }
 
     /// Starts a process on this machine.
-    /// - Throws: what the product refuses to start with; the node stays down.
+    /// - Throws: Any error that would prevent a real node from starting. The node stays down.
     func start(in cluster: SimulatedCluster, watch: ClusterWatch) throws {
         guard running == nil else { return }
         startCount += 1
@@ -70,7 +70,7 @@ public final class SimulatedNode: @unchecked Sendable {
         } catch {
             refusal = "\(error)"
             while runs.histories.count < startCount { runs.histories.append(nil) }
-            // What the failed start left open must not be used by the next one.
+            // Close the files that the failed start left open, so that the next start cannot use them.
             end(.kill)
             throw error
         }
@@ -82,13 +82,13 @@ public final class SimulatedNode: @unchecked Sendable {
         if isOlderBuild { core.featureLevelMax = 0 }
         try WriteAheadLog.removeSpares(disk: disk)
         let machine = try home.open(featureLevelMax: core.featureLevelMax)
-        let watched = WatchedMachine(machine)
-        var dice = SplitMix64(seed: random.next())
+        let observed = WatchedMachine(machine)
+        var rng = SplitMix64(seed: random.next())
         let identity = try LogIdentity.readOrFound(
-            disk: disk, clusterID: [UInt8](repeating: 7, count: 16), nodeID: id, random: { dice.next() })
+            disk: disk, clusterID: [UInt8](repeating: 7, count: 16), nodeID: id, random: { rng.next() })
         let log = logOptions(options.log)
         core.incarnation = identity.incarnation
-        let started = try NodeRecovery.open(disk: disk, identity: identity, logOptions: log, machine: watched)
+        let started = try NodeRecovery.open(disk: disk, identity: identity, logOptions: log, machine: observed)
         let run = try RunCounter.next(disk: disk, incarnation: identity.incarnation)
         try beginRun(incarnation: identity.incarnation)
         let kinds: [VirtualTime.Kind] = [.core, .log, .apply, .background]
@@ -98,15 +98,15 @@ public final class SimulatedNode: @unchecked Sendable {
             started: started, nodeID: id, configuration: cluster.founding(for: id), coreOptions: core,
             options: options.node,
             lanes: RaftNode.Lanes(core: lanes[0], log: lanes[1], apply: lanes[2], background: lanes[3]),
-            clock: clock, transport: transport, machine: watched, seed: random.next(), run: run,
+            clock: clock, transport: transport, machine: observed, seed: random.next(), run: run,
             gauges: NodeGauges(), observers: observers(watch),
             fail: { [unowned cluster, id] reason in cluster.stopped(id, reason) })
         running = Running(node: node, machine: machine, transport: transport, lanes: lanes)
         lastView = nil
         lastGlance = nil
         configurationIsStale = true
-        watched.tell = { [unowned self, unowned watch] moment in watch.moment(moment, on: self) }
-        watched.changed = { [unowned self, unowned watch] position in watch.applied(position, on: self) }
+        observed.tell = { [unowned self, unowned watch] moment in watch.moment(moment, on: self) }
+        observed.changed = { [unowned self, unowned watch] position in watch.applied(position, on: self) }
         lanes[0].observe = { [unowned self, unowned watch] in watch.coreRan(on: self) }
         cluster.network.attach(id) { [unowned node] in node.receive([$0]) }
         isPaused = false
@@ -114,14 +114,14 @@ public final class SimulatedNode: @unchecked Sendable {
         watch.coreRan(on: self)
     }
 
-    private func observers(_ watch: ClusterWatch) -> RaftNode.Observers {
+    private func observers(_ monitor: ClusterWatch) -> RaftNode.Observers {
         RaftNode.Observers(
-            configurationChanged: { [unowned self, unowned watch] _ in
+            configurationChanged: { [unowned self, unowned monitor] _ in
                 configurationIsStale = true
-                watch.moment(.configurationAppended, on: self)
+                monitor.moment(.configurationAppended, on: self)
             },
-            configurationCommitted: { [unowned self, unowned watch] _ in
-                watch.moment(.configurationCommitted, on: self)
+            configurationCommitted: { [unowned self, unowned monitor] _ in
+                monitor.moment(.configurationCommitted, on: self)
             },
             removed: { [unowned self] in wasRemoved = true })
     }
@@ -133,7 +133,8 @@ public final class SimulatedNode: @unchecked Sendable {
         return options
     }
 
-    /// Ends the process. What was not synced meets `fate`, or what the dice choose.
+    /// Ends the process. After a power loss, `fate` determines which unsynced data survives. If it is nil, it is drawn
+    /// at random.
     func end(_ end: EndOfProcess, fate chosen: UnsyncedFate? = nil) {
         if let running {
             var view = view(of: running.node)
@@ -145,7 +146,7 @@ public final class SimulatedNode: @unchecked Sendable {
         }
         running = nil
         isPaused = false
-        // A disk whose power went in the middle of an operation leaves no choice.
+        // If the disk already lost power during an operation, the crash must be a power loss.
         if end == .kill, !disk.isPowerLost {
             disk.processKill()
             home.end(.kill)
@@ -155,8 +156,8 @@ public final class SimulatedNode: @unchecked Sendable {
         }
     }
 
-    /// For the invariants over all nodes. A directory that was lost has forgotten its votes, which is why nobody may
-    /// count what it says; that it votes again is no violation.
+    /// Returns this node's view for the cluster invariants. A node that lost its directory has forgotten its votes, so
+    /// other nodes must ignore its messages. Its vote is left out because voting again is not a violation.
     func view(of raft: RaftNode) -> ClusterView {
         var view = raft.clusterViewOnCoreLane(incarnation: startCount)
         if isDamaged { view.vote = nil }
@@ -183,12 +184,12 @@ public final class SimulatedNode: @unchecked Sendable {
         for lane in running.lanes { lane.resume() }
     }
 
-    /// Whatever hangs goes on.
+    /// Ends all stalls of this node.
     func unstall() {
         for lane in running?.lanes ?? [] { lane.unstall() }
     }
 
-    /// Its directory is emptied while it is down.
+    /// Empties the data directory. The node must be down.
     func wipe() {
         precondition(running == nil, "only the directory of a node that is down is wiped")
         disk.wipe()
@@ -198,8 +199,8 @@ public final class SimulatedNode: @unchecked Sendable {
         isDamaged = true
     }
 
-    /// Its directory is replaced by an earlier copy of itself while it is down. Leaders may still count what the newer one
-    /// acknowledged.
+    /// Replaces the data directory with an earlier copy. The node must be down. Leaders may still count the entries
+    /// that the replaced directory acknowledged.
     func putBack(_ copy: DirectoryCopy) {
         precondition(running == nil, "only the directory of a node that is down is replaced")
         disk.putBack(copy.disk)
@@ -214,9 +215,9 @@ public final class SimulatedNode: @unchecked Sendable {
     func markDamaged() { isDamaged = true }
 }
 
-/// Salts of log segments, from the seed.
+/// Generates log segment salts deterministically from a seed.
 private final class SaltSource: @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
     private var random: SplitMix64
     init(seed: UInt64) { random = SplitMix64(seed: seed) }
     func next() -> UInt64 { random.next() }

@@ -1,20 +1,20 @@
 import Raft
 
-/// Something happened on a node that is worth a crash, a line of the trace, or a count.
+/// An event on a node that can trigger a crash, be traced, or be counted.
 public enum NodeMoment: UInt8, Sendable, CaseIterable {
     case grantedVote, becameLeader, lostLeadership, firstAppendOfTerm, appended, truncated, committed, applied
     case checkpointed, snapshotPinned, snapshotCopied, snapshotPieceRead, snapshotPieceStored, snapshotInstalling
     case snapshotInstalled, logCut, configurationAppended, configurationCommitted, timeoutNowSent
 }
 
-/// Stands between a node and its state machine and tells what is asked of it. Changes nothing.
+/// Wraps a node's state machine and reports the calls made to it.
 ///
-/// It never delays a call or answers in the machine's place.
+/// Every call is forwarded unchanged and without delay.
 final class WatchedMachine: ReplicatedStateMachine, @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
     private let machine: any ReplicatedStateMachine
     var tell: (NodeMoment) -> Void = { _ in }
-    /// Position and digest after every batch and every install.
+    /// Called with the position and digest after every applied batch and every snapshot install.
     var changed: (AppliedPosition) -> Void = { _ in }
 
     init(_ machine: any ReplicatedStateMachine) { self.machine = machine }

@@ -1,14 +1,15 @@
 import Raft
 
-/// Copies of a whole disk, and disks that are put back from them, as an operator does it while the node is stopped.
+/// Copies and restores a whole disk, as an operator would while the node is stopped.
 ///
-/// Restoring a copy does not bring back what an ended process had open.
+/// Restoring a copy does not restore the open files of an earlier process.
 extension MemoryDisk {
+    /// The contents of a disk at one point in time.
     public struct Copy: Sendable {
         fileprivate var state: State
     }
 
-    /// Every file as a program that reads it now finds it.
+    /// Copies every file as a reader would see it now, including unsynced data.
     public func copy() -> Copy {
         do throws(DiskError) {
             return Copy(state: try perform(.list, name: "") { $0 })
@@ -17,7 +18,7 @@ extension MemoryDisk {
         }
     }
 
-    /// From now on the disk holds what `copy` does, durably, and nothing else. Open files are dead.
+    /// Durably replaces the contents of the disk with `copy`. Open files become invalid.
     public func putBack(_ copy: Copy) {
         wipe()
         do throws(DiskError) {

@@ -1,13 +1,13 @@
 import Raft
 
-/// What happens to a disk without anybody asking it: an emptied directory, a bit that turned.
+/// Injects silent corruption and data loss, such as a flipped bit or an emptied directory.
 ///
-/// The damage leaves no trace beyond what an operator would find on a real disk.
+/// The damage is detectable only in the ways it would be on a real disk.
 extension MemoryDisk {
-    /// What a disk writes whole.
+    /// The unit that a disk writes atomically.
     private static let sectorBytes = 512
 
-    /// Flips one bit, durably. False when the file has no such byte.
+    /// Durably flips one bit. Returns false if the file has no byte at `offset`.
     @discardableResult
     public func flipBit(in name: String, atByte offset: Int, bit: Int = 0) -> Bool {
         guard var bytes = content(of: name), bytes.indices.contains(offset) else { return false }
@@ -16,28 +16,28 @@ extension MemoryDisk {
         return true
     }
 
-    /// Zeros a range, durably.
+    /// Durably overwrites a byte range with zeros.
     public func zero(in name: String, bytes range: Range<Int>) {
         guard var bytes = content(of: name) else { return }
         for offset in range where offset < bytes.count { bytes[offset] = 0 }
         setContent(of: name, to: bytes)
     }
 
-    /// The sector around `offset` reads as zeros from now on. False when nothing changed.
+    /// Zeros the sector that contains `offset`. Returns false if nothing changed.
     public func loseSector(in name: String, atByte offset: Int) -> Bool {
         replaceSector(in: name, atByte: offset) { bytes in
-            for place in bytes.indices { bytes[place] = 0 }
+            for index in bytes.indices { bytes[index] = 0 }
         }
     }
 
-    /// The sector around `toByte` gets what stands around `fromByte`: a write that landed in the wrong place. False when
-    /// nothing changed.
+    /// Simulates a misdirected write by copying the sector that contains `fromByte` over the one that contains
+    /// `toByte`. Returns false if nothing changed.
     public func misdirectSector(in name: String, fromByte: Int, toByte: Int) -> Bool {
         guard let whole = content(of: name), whole.indices.contains(fromByte) else { return false }
         let begin = fromByte / Self.sectorBytes * Self.sectorBytes
         let source = whole[begin..<min(whole.count, begin + Self.sectorBytes)]
         return replaceSector(in: name, atByte: toByte) { bytes in
-            for (place, byte) in zip(bytes.indices, source) { bytes[place] = byte }
+            for (index, byte) in zip(bytes.indices, source) { bytes[index] = byte }
         }
     }
 
@@ -53,7 +53,7 @@ extension MemoryDisk {
         return true
     }
 
-    /// Empties the directory, durably, as after a replaced disk. Open files are dead.
+    /// Durably removes all files, as if the disk had been replaced. Open files become invalid.
     public func wipe() {
         clearFaults()
         powerLoss(.lost)

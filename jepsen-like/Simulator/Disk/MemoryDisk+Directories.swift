@@ -1,20 +1,21 @@
 import Raft
 
-/// Directories inside a `MemoryDisk`, for programs beside the log: names with slashes, each directory synced on its
-/// own.
+/// Subdirectories of a `MemoryDisk`, for users other than the log. Names contain slashes, and each directory is synced
+/// separately.
 ///
-/// A name never outlives the directory that it is in.
+/// If a power loss loses a directory, it also loses all entries in that directory.
 extension MemoryDisk {
-    /// What stands before the last slash; empty for the root, which always exists.
+    /// Returns the part of `name` before the last slash. The result is empty for the root, which always exists.
     static func directory(of name: String) -> Substring {
         guard let slash = name.utf8.lastIndex(of: UInt8(ascii: "/")) else { return "" }
         return name[..<slash]
     }
 
-    /// Counts power cuts and killed processes: a program that remembers it knows whether it is still alive.
+    /// A counter that increases with every power loss and process kill. A caller can compare it with a saved value to
+    /// detect that its process has ended.
     public var bootNumber: Int { currentBoot }
 
-    /// A directory that exists already is fine; the one it is in must exist.
+    /// Creates a directory unless it already exists. The parent directory must exist.
     public func makeDirectory(_ name: String) throws(DiskError) {
         guard try !exists(name) else { return }
         try requireDirectory(of: name, .createDirectory)
@@ -26,7 +27,7 @@ extension MemoryDisk {
         }
     }
 
-    /// Names of the files (not of the directories) in `directory`, ascending, without the path to it.
+    /// Returns the sorted base names of the files in `directory`, excluding subdirectories.
     public func names(in directory: String) throws(DiskError) -> [String] {
         let prefixBytes = directory.isEmpty ? 0 : directory.utf8.count + 1
         return try perform(.list, name: directory) { state in
@@ -36,7 +37,7 @@ extension MemoryDisk {
         }
     }
 
-    /// Names of the directories in `directory`, ascending, without the path to it.
+    /// Returns the sorted base names of the subdirectories of `directory`.
     public func directories(in directory: String) throws(DiskError) -> [String] {
         let prefixBytes = directory.isEmpty ? 0 : directory.utf8.count + 1
         return try perform(.list, name: directory) { state in
@@ -46,8 +47,9 @@ extension MemoryDisk {
         }
     }
 
-    /// fsync of one directory: what changed in it, and only there, is durable. Where a file moved out of it, its new
-    /// name is durable too: a file system with a journal never writes only the second half.
+    /// Simulates `fsync` on one directory, which makes only that directory's changes durable. If a file was moved out
+    /// of it, the new name becomes durable too, because a journaling file system never persists only the unlink of a
+    /// move.
     public func syncDirectory(_ directory: String) throws(DiskError) {
         try perform(.sync, name: directory, onPowerLoss: { _ in }) { state in
             var forced: Set<String> = []
@@ -66,7 +68,7 @@ extension MemoryDisk {
         }
     }
 
-    /// The system's error for a name in a directory that does not exist.
+    /// Throws ENOENT if the parent directory of `name` does not exist.
     public func requireDirectory(of name: String, _ operation: DiskError.Operation) throws(DiskError) {
         let directory = String(Self.directory(of: name))
         guard !directory.isEmpty, try !exists(directory) else { return }
@@ -75,7 +77,7 @@ extension MemoryDisk {
 }
 
 extension MemoryDisk.State {
-    /// A name counts only while every directory on the way to it does.
+    /// Removes every durable name that has a missing ancestor directory.
     mutating func loseUnreachableNames() {
         var isLosing = true
         while isLosing {

@@ -1,17 +1,17 @@
 import Raft
 import Synchronization
 
-/// A directory in memory that forgets what was never synced: the twin of `PosixDisk` for tests and the simulator.
+/// An in-memory `Disk` that can lose unsynced data. It replaces `PosixDisk` in tests and in the simulator.
 ///
-/// Each file has a visible and a durable image, the directory has unsynced changes of its own, and faults can be
-/// injected. Its behaviour depends only on the calls made and the seeds given.
+/// Each file has a visible and a durable image, directory changes are synced separately, and faults can be injected.
+/// Its behaviour depends only on the calls made and the seeds given.
 public final class MemoryDisk: Disk {
     struct State: Sendable {
-        /// By number; a number is never reused.
+        /// Keyed by inode number. Numbers are never reused.
         var inodes: [Int: MemoryInode] = [:]
-        /// Name → inode as programs see it.
+        /// Maps names to inodes as programs see them.
         var names: [String: Int] = [:]
-        /// Name → inode on the platter.
+        /// Maps names to inodes as stored on the durable medium.
         var durableNames: [String: Int] = [:]
         /// Changes since the last directory sync, in order.
         var pendingChanges: [NameChange] = []
@@ -19,7 +19,7 @@ public final class MemoryDisk: Disk {
         var boot = 1
         var isPowerLost = false
         var faults: [DiskFault] = []
-        /// Changing operations since the disk was made.
+        /// The number of mutating operations since the disk was created.
         var operationCount = 0
         var syncCount = 0
         var capacityBytes: Int?
@@ -35,9 +35,9 @@ public final class MemoryDisk: Disk {
     enum NameChange: Hashable, Sendable {
         case link(String, Int)
         case unlink(String)
-        /// Within one directory: one step, also on the platter.
+        /// A rename within one directory, which is atomic even across a power loss.
         case rename(String, String)
-        /// The second half of a rename from one directory to another: the new name has come before.
+        /// The second step of a move between directories. The link of the new name precedes it.
         case unlinkMoved(String, to: String)
 
         var touchedNames: [String] {
@@ -47,7 +47,7 @@ public final class MemoryDisk: Disk {
             }
         }
 
-        /// The directory whose sync makes it durable.
+        /// The directory that must be synced to make this change durable.
         var directory: Substring {
             switch self {
             case .link(let name, _), .unlink(let name), .rename(let name, _), .unlinkMoved(let name, _):
@@ -69,9 +69,10 @@ public final class MemoryDisk: Disk {
     public let path: String
     private let state: Mutex<State>
 
+    /// Creates an empty disk.
     /// - Parameters:
-    ///   - path: for messages only.
-    ///   - capacityBytes: a write or allocation beyond it fails with ENOSPC; nil for no limit.
+    ///   - path: The path shown in error messages.
+    ///   - capacityBytes: The size beyond which writes and allocations fail with ENOSPC, or nil for no limit.
     public init(path: String = "memory", capacityBytes: Int? = nil) {
         self.path = path
         var state = State()
@@ -143,45 +144,46 @@ public final class MemoryDisk: Disk {
 
     // MARK: Faults
 
-    /// Adds a fault; several may wait at the same time.
+    /// Schedules a fault. Several faults can be pending at once.
     public func inject(_ fault: DiskFault) { state.withLock { $0.faults.append(fault) } }
-    /// Faults that still wait.
+    /// The number of pending faults.
     public var faultCount: Int { state.withLock { $0.faults.count } }
     public func clearFaults() { state.withLock { $0.faults = [] } }
-    /// Another program takes all that is free but so many bytes.
+    /// Simulates another program filling the disk until only `leavingBytes` are free.
     public func crowd(leavingBytes: Int) { state.withLock { $0.capacityBytes = Self.usedBytes($0) + leavingBytes } }
     public func setCapacity(bytes: Int?) { state.withLock { $0.capacityBytes = bytes } }
 
-    /// Operations so far that changed something: the clock by which tests place a fault at every single step.
+    /// The number of mutating operations so far. Tests use it to inject a fault at each step in turn.
     public var operationCount: Int { state.withLock { $0.operationCount } }
     public var syncCount: Int { state.withLock { $0.syncCount } }
     public var isPowerLost: Bool { state.withLock { $0.isPowerLost } }
     var currentBoot: Int { state.withLock { $0.boot } }
 
-    /// Cuts the power and switches it on again: unsynced content meets its fate, open files are dead, faults are gone.
+    /// Simulates a power loss and reboot. `fate` determines which unsynced data survives. Open files become invalid and
+    /// pending faults are cleared.
     public func powerLoss(_ fate: UnsyncedFate) {
         state.withLock { state in
-            var dice = SplitMix64(seed: 0)
-            if case .torn(let seed) = fate { dice = SplitMix64(seed: seed) }
-            // 1. The directory. Changes of different names may overtake each other, those of one name may not.
+            var rng = SplitMix64(seed: 0)
+            if case .torn(let seed) = fate { rng = SplitMix64(seed: seed) }
+            // 1. Directory changes. Changes to different names may be reordered, but changes to one name may not.
             var lostNames = Set<String>()
             for change in state.pendingChanges {
                 let isKept =
                     switch fate {
                     case .lost: false
                     case .kept: true
-                    case .torn: Bool.random(using: &dice) && lostNames.isDisjoint(with: change.touchedNames)
+                    case .torn: Bool.random(using: &rng) && lostNames.isDisjoint(with: change.touchedNames)
                     }
                 if isKept { change.apply(to: &state.durableNames) } else { lostNames.formUnion(change.touchedNames) }
             }
             state.pendingChanges = []
             state.loseUnreachableNames()
             state.names = state.durableNames
-            // 2. The files, in the order of their numbers so that a seed means the same every time.
+            // 2. File contents, in inode order so that a seed always gives the same result.
             let linked = Set(state.names.values)
             for inode in state.inodes.keys.sorted() {
                 if linked.contains(inode) {
-                    state.inodes[inode]?.losePower(fate, dice: &dice)
+                    state.inodes[inode]?.losePower(fate, dice: &rng)
                 } else {
                     state.inodes[inode] = nil
                 }
@@ -192,20 +194,20 @@ public final class MemoryDisk: Disk {
         }
     }
 
-    /// Ends the process but not the machine: open files are dead, everything written stays readable, nothing more is
-    /// durable than before. Faults on order stay.
+    /// Simulates killing the process while the machine keeps running. Open files become invalid. Written data stays
+    /// readable but does not become durable. Pending faults remain.
     public func processKill() {
         state.withLock { $0.boot += 1 }
     }
 
-    // MARK: For tests that look at bytes
+    // MARK: Direct access for tests
 
-    /// The visible content of a file; nil when there is none.
+    /// Returns the visible content of a file, or nil if it does not exist.
     public func content(of name: String) -> [UInt8]? {
         state.withLock { state in state.names[name].flatMap { state.inodes[$0]?.content } }
     }
 
-    /// Replaces a file's content, durably, as damage or an intruder would.
+    /// Durably replaces a file's content, to simulate corruption or tampering.
     public func setContent(of name: String, to bytes: [UInt8]) {
         state.withLock { state in
             var inode = MemoryInode()
@@ -221,7 +223,8 @@ public final class MemoryDisk: Disk {
 
     // MARK: Operations
 
-    /// Runs one operation under the faults on order. A power cut lets the operation happen (unsynced) and then throws.
+    /// Runs one operation, subject to the pending faults. On a power loss fault, the operation takes effect without
+    /// being synced and then throws.
     func perform<Result: Sendable>(
         _ operation: DiskError.Operation, name: String, boot: Int? = nil,
         onError: (inout State) -> Void = { _ in }, onPowerLoss: ((inout State) -> Void)? = nil,

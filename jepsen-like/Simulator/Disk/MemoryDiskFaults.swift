@@ -1,26 +1,26 @@
-// What can go wrong on a `MemoryDisk`, and what a power cut leaves behind.
-//
-// All random choices come from the seed.
+// The faults that can be injected into a `MemoryDisk`, and the data that survives a power loss.
 
 import Raft
 
+/// A failure that a `MemoryDisk` injects into a future matching operation.
 public struct DiskFault: Hashable, Sendable {
+    /// How the operation fails.
     public enum Effect: Hashable, Sendable {
-        /// The operation fails with this error number and does nothing, but: a failed sync leaves the written bytes
-        /// readable and marks them clean, as Linux does, so that a later sync succeeds without saving them.
+        /// The operation fails with this error number and has no effect. The exception is a failed sync: as on Linux,
+        /// the written bytes stay readable and are marked clean, so a later sync succeeds without persisting them.
         case error(Int32)
-        /// The power goes in the middle of the operation: a write may leave any of its sectors, everything afterwards
-        /// fails until `MemoryDisk.powerLoss(seed:)` is called.
+        /// Power is lost during the operation. Any subset of a write's sectors may survive, and every later operation
+        /// fails until `MemoryDisk.powerLoss(_:)` is called.
         case powerLoss
     }
-    /// nil matches every operation that changes something (not read, list, size, open of an existing file).
+    /// The operation to fail. Nil matches every mutating operation (not read, list, size, or opening an existing file).
     public var operation: DiskError.Operation?
-    /// Only files whose name begins so; nil matches all.
+    /// Restricts the fault to files whose name has this prefix. Nil matches all files.
     public var namePrefix: String?
-    /// How many matching operations pass before this one fails.
+    /// The number of matching operations that succeed before the fault fires.
     public var after: Int
     public var effect: Effect
-    /// Whether it fires once or for ever.
+    /// Whether the fault keeps firing instead of firing once.
     public var repeats: Bool
 
     public init(
@@ -38,12 +38,13 @@ public struct DiskFault: Hashable, Sendable {
     public static let noSpace: Int32 = 28
 }
 
-/// How much of what was never synced a power cut leaves.
+/// Determines how much unsynced data survives a power loss.
 public enum UnsyncedFate: Hashable, Sendable {
-    /// Nothing: the harshest reading of the contract.
+    /// No unsynced data survives. This is the worst case that the disk contract allows.
     case lost
-    /// Everything: as after kill -9, where the page cache survives.
+    /// All unsynced data survives, as after `kill -9`, which leaves the page cache intact.
     case kept
-    /// Each 512-byte sector and each change of the directory by the dice; changes of one name keep their order.
+    /// Each 512-byte sector and each directory change survives at random, based on `seed`. Changes to one name keep
+    /// their order.
     case torn(seed: UInt64)
 }

@@ -1,22 +1,22 @@
-// One file of a `MemoryDisk`: what programs see, and what the platter holds.
+// The files of a `MemoryDisk`, each with a visible image and a durable image.
 //
-// It tracks the sectors in which the two may differ. A byte becomes durable only by a sync, or by chance in a power
-// cut.
+// An inode tracks the sectors in which the two images may differ. A byte becomes durable only through a sync, or at
+// random during a power loss.
 
 import Raft
 
 struct MemoryInode: Sendable {
     static let sectorBytes = 512
 
-    /// What reads return.
+    /// The visible image, which reads return.
     var content: [UInt8] = []
-    /// What is there after a power cut that loses everything unsynced.
+    /// The durable image, which remains after a power loss that discards all unsynced data.
     var durable: [UInt8] = []
     /// Sectors written since the last sync.
     var dirtySectors: Set<Int> = []
     var isDirectory = false
 
-    /// Bytes this file takes, for the disk's budget.
+    /// The size that counts against the disk's capacity.
     var sizeBytes: Int { content.count }
 
     mutating func write(_ bytes: [UInt8], at offset: Int) {
@@ -42,7 +42,7 @@ struct MemoryInode: Sendable {
         dirtySectors = []
     }
 
-    /// A failed sync: the pages stay readable and count as clean, the platter knows nothing (fsyncgate).
+    /// Simulates a failed sync: dirty pages stay readable and are marked clean, but are never persisted (fsyncgate).
     mutating func failSync() {
         dirtySectors = []
     }
@@ -79,7 +79,7 @@ struct MemoryInode: Sendable {
         Self.copy(content, from: start, into: &durable, at: start, count: end - start)
     }
 
-    /// Simulated runs spend much of their time here: this is one move of memory in debug builds too.
+    /// Copies with a single memory move, even in debug builds, because simulations spend much of their time here.
     private static func copy(
         _ source: [UInt8], from start: Int, into target: inout [UInt8], at offset: Int, count: Int
     ) {
@@ -93,7 +93,7 @@ struct MemoryInode: Sendable {
     }
 }
 
-/// A handle. Dead after the power cut that follows its opening.
+/// An open file handle. It becomes invalid after the next power loss or process kill.
 final class MemoryFile: DiskFile {
     let name: String
     private let disk: MemoryDisk
@@ -127,7 +127,7 @@ final class MemoryFile: DiskFile {
     }
 
     func sync() throws(DiskError) {
-        // When the power goes during a sync, the dice decide over every sector that was still dirty.
+        // If power is lost during a sync, each sector that was still dirty survives at random.
         try disk.perform(
             .sync, name: name, boot: boot, onError: { state in state.inodes[inode]?.failSync() },
             onPowerLoss: { _ in }

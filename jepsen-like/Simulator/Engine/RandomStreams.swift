@@ -1,9 +1,11 @@
 import Raft
 
-/// One seed, many independent streams: a draw for the network never shifts what the disks or the faults draw.
+/// Derives independent RNG streams from one seed, so that a draw for the network never changes the draws for disks or
+/// faults.
 ///
-/// No two purposes may share a stream.
+/// Two purposes must never share a stream.
 public struct RandomStreams: Sendable {
+    /// The part of the simulation that a stream is reserved for.
     public enum Purpose: UInt64, Sendable {
         case topology = 1
         case network = 2
@@ -30,19 +32,20 @@ public struct RandomStreams: Sendable {
 }
 
 extension SplitMix64 {
-    /// True `perThousand` times in a thousand.
+    /// Returns true with probability `perThousand` / 1000.
     public mutating func chance(perThousand: Int) -> Bool { next(below: 1_000) < perThousand }
-    /// Both ends included.
+    /// Returns a random number in `low...high`.
     public mutating func between(_ low: UInt64, _ high: UInt64) -> UInt64 { low + next() % (high - low + 1) }
     public mutating func pick<Value>(_ values: [Value]) -> Value { values[next(below: values.count)] }
-    /// Exponentially distributed around `mean`, at most 32 times it. Whole numbers only, so that every build draws the
-    /// same: the position of the first set bit is geometric, and what follows it fills the gap in a straight line.
+    /// Returns an exponentially distributed number with the given mean, at most 32 times the mean. It uses integer
+    /// arithmetic so that every build draws the same value: the position of the first set bit is geometrically
+    /// distributed, and the remaining bits interpolate linearly.
     public mutating func exponential(mean: UInt64) -> UInt64 {
         let bits = next() | 1 << 20
         let zeros = UInt64(bits.leadingZeroBitCount)
         let fraction = (bits << (zeros + 1)) >> 48
-        // −ln u = ln 2 · (zeros + 1 − log₂(1 + fraction)). A straight line instead of the logarithm makes the mean of the
-        // bracket 3/2 instead of 1 / ln 2, so it is multiplied by 2/3, which is 43691 / 65536.
+        // −ln u = ln 2 · (zeros + 1 − log₂(1 + fraction)). With a linear approximation of the logarithm, the mean of
+        // the bracket is 3/2 instead of 1 / ln 2, so it is multiplied by 2/3, which is 43691 / 65536.
         let halvings = ((zeros + 1) << 16) - fraction
         return (mean >> 8) * ((halvings * 43_691) >> 16) >> 8
     }

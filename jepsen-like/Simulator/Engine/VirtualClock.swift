@@ -1,17 +1,17 @@
 import Raft
 
-/// The clocks of one simulated machine. They run a little fast or slow, and the wall clock may be set.
+/// The monotonic and wall clocks of one simulated machine. Both can drift, and the wall clock can be stepped.
 ///
-/// Both are functions of virtual time. The monotonic clock never goes back, whatever happens to the wall clock.
+/// Both are functions of virtual time. Stepping the wall clock never moves the monotonic clock.
 public final class VirtualClock: Clock, @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
     private let time: VirtualTime
     private let node: UInt16
-    /// Readings at `anchorNanoseconds` of virtual time.
+    /// The virtual time of the last drift change, at which the monotonic clock read `monotonicAtAnchor`.
     private var anchorNanoseconds: UInt64 = 0
     private var monotonicAtAnchor: UInt64
     private var wallOffsetNanoseconds: Int64 = 0
-    /// Parts per million by which it runs fast (or slow, below zero).
+    /// The drift in parts per million. Positive values run fast, and negative values run slow.
     public private(set) var driftPerMillion: Int64
 
     public init(time: VirtualTime, node: NodeID, bootNanoseconds: UInt64 = 0, driftPerMillion: Int64 = 0) {
@@ -30,22 +30,22 @@ public final class VirtualClock: Clock, @unchecked Sendable {
         1_700_000_000_000_000_000 + Int64(monotonicNanoseconds()) + wallOffsetNanoseconds
     }
 
-    public func after(nanoseconds: UInt64, on lane: any Lane, _ work: @escaping @Sendable () -> Void) {
+    public func after(nanoseconds: UInt64, on queue: any Lane, _ work: @escaping @Sendable () -> Void) {
         let delay = Int64(nanoseconds) - Int64(nanoseconds) / 1_000_000 * driftPerMillion
-        if let lane = lane as? VirtualLane {
-            time.scheduleTimer(afterNanoseconds: UInt64(delay), on: lane, node: node, work)
+        if let queue = queue as? VirtualLane {
+            time.scheduleTimer(afterNanoseconds: UInt64(delay), on: queue, node: node, work)
         } else {
-            time.scheduleTimer(afterNanoseconds: UInt64(delay), on: nil, node: node) { lane.submit(work) }
+            time.scheduleTimer(afterNanoseconds: UInt64(delay), on: nil, node: node) { queue.submit(work) }
         }
     }
 
-    /// From now on the clock runs at another speed.
+    /// Changes the drift from now on, without making the clock jump.
     public func setDrift(perMillion: Int64) {
         monotonicAtAnchor = monotonicNanoseconds()
         anchorNanoseconds = time.nowNanoseconds
         driftPerMillion = perMillion
     }
 
-    /// Somebody sets the wall clock, forwards or back.
+    /// Steps the wall clock forwards or backwards.
     public func stepWall(byNanoseconds step: Int64) { wallOffsetNanoseconds += step }
 }

@@ -1,10 +1,10 @@
 import Raft
 
-/// A lane of a simulated node: work in the order it was submitted, each piece a little later than that.
+/// A serial queue of a simulated node. It runs tasks in submission order, each after a random delay.
 ///
-/// The lane pauses with its machine and runs nothing once its process has ended.
+/// The queue pauses with its machine and runs nothing after its process has ended.
 public final class VirtualLane: Lane, @unchecked Sendable {
-    // Sendable: used on the thread that runs `time` only.
+    // Sendable: only used on the simulation thread.
     private let time: VirtualTime
     private let kind: VirtualTime.Kind
     private let node: UInt16
@@ -16,9 +16,9 @@ public final class VirtualLane: Lane, @unchecked Sendable {
     private var isRunning = false
     private var isAlive = true
     private var isPaused = false
-    /// Pieces whose time came during a pause.
+    /// The number of tasks that became due during a pause.
     private var owed = 0
-    /// Called after every piece of work.
+    /// Called after every task.
     var observe: () -> Void = {}
 
     init(time: VirtualTime, kind: VirtualTime.Kind, node: NodeID, load: LaneLoad) {
@@ -29,7 +29,7 @@ public final class VirtualLane: Lane, @unchecked Sendable {
         slot = time.register(self)
     }
 
-    /// A lane on its own, for tests of one part of a node.
+    /// Creates a standalone queue, for tests of a single component of a node.
     public convenience init(time: VirtualTime, delayNanosecondsMax: UInt64) {
         let load = LaneLoad(
             random: SplitMix64(seed: 1), processorNanosecondsMax: delayNanosecondsMax,
@@ -50,7 +50,7 @@ public final class VirtualLane: Lane, @unchecked Sendable {
             owed += 1
             return
         }
-        // More turns than work is what `unstall` leaves behind.
+        // `unstall` can leave more scheduled events than there are tasks.
         guard head < queue.count else { return }
         let work = queue[head]
         head += 1
@@ -76,7 +76,7 @@ public final class VirtualLane: Lane, @unchecked Sendable {
         owed = 0
     }
 
-    /// The process ends, and everything it had still to do with it.
+    /// Discards all pending tasks because the process has ended.
     func end() {
         isAlive = false
         queue = []
@@ -84,12 +84,12 @@ public final class VirtualLane: Lane, @unchecked Sendable {
         time.forget(lane: slot)
     }
 
-    /// What is submitted from now on runs no earlier than in `nanoseconds`: a disk that hangs.
+    /// Simulates a hung disk: tasks submitted from now on run only after `nanoseconds` have passed.
     public func stall(forNanoseconds nanoseconds: UInt64) {
         lastNanoseconds = max(lastNanoseconds, time.nowNanoseconds &+ nanoseconds)
     }
 
-    /// The hang is over: what waits may run now.
+    /// Ends a stall, so that waiting tasks run immediately.
     func unstall() {
         lastNanoseconds = time.nowNanoseconds
         for _ in head..<max(head, queue.count) {
@@ -102,19 +102,19 @@ public final class VirtualLane: Lane, @unchecked Sendable {
     }
 }
 
-/// How long the lanes of one machine keep work waiting: the speed of its processor and of its disk.
+/// Draws the delays of one machine's queues, which model the speed of its processor and disk.
 ///
-/// It draws from its own random stream, which no other machine may share.
+/// It has its own RNG stream, which no other machine may share.
 public final class LaneLoad: @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
     private var random: SplitMix64
     public var processorNanosecondsMax: UInt64
     public var applyNanosecondsMax: UInt64
     public var diskNanosecondsMin: UInt64
     public var diskNanosecondsMax: UInt64
-    /// One disk operation in a thousand takes twenty times as long.
+    /// Whether one disk operation in a thousand takes twenty times as long.
     public var hasSlowDiskTail = false
-    /// 1 on a healthy machine; 10 to 100 on one whose processor is taken by others.
+    /// Multiplies processor and apply delays. It is 1 on a healthy machine and 10 to 100 under CPU contention.
     public var slowness: UInt64 = 1
 
     public init(

@@ -1,13 +1,13 @@
 import Raft
 
-/// Virtual time: one heap of events, one thread, one seed. Whole nodes run on it, lanes and all.
+/// A single-threaded discrete-event scheduler on which whole nodes run, including their serial queues.
 ///
-/// It orders all events and keeps a running hash of them. It must never read a real clock or system randomness, so that
-/// two runs of one seed are identical.
+/// It orders all events in one heap and keeps a running hash of them. It must never read a real clock or system
+/// randomness, so that two runs of one seed are identical.
 public final class VirtualTime: @unchecked Sendable {
-    // Sendable: created, filled and run on one thread only; `run` asserts that it is not entered twice.
+    // Sendable: created and used on one thread only. `run` asserts that it is not re-entered.
 
-    /// What an event is; part of the event hash.
+    /// The kind of an event. The raw value is part of the event hash.
     public enum Kind: UInt8, Sendable {
         case core = 1
         case log = 2
@@ -18,7 +18,8 @@ public final class VirtualTime: @unchecked Sendable {
         case script = 7
     }
 
-    /// Plain numbers, so that sifting the heap touches no reference count. What is to run lies in a slot beside it.
+    /// Holds only integers, so that sifting the heap causes no reference counting. The closure to run is stored in a
+    /// separate slot.
     private struct Event {
         var atNanoseconds: UInt64
         var sequence: UInt64
@@ -41,40 +42,41 @@ public final class VirtualTime: @unchecked Sendable {
     private var lanes: [VirtualLane?] = []
     private var timers = Slots<Timer>()
     private var scripts = Slots<@Sendable () -> Void>()
-    /// Set by the network, which keeps what it carries in its own slots.
+    /// Delivers the message in the given slot. Set by the network, which stores in-flight messages itself.
     var deliver: (UInt32) -> Void = { _ in }
     public private(set) var nowNanoseconds: UInt64 = 1
     public private(set) var eventCount = 0
-    /// Over (time, kind, node) of every event so far, and over whatever was folded in between.
+    /// A hash of the time, kind and node of every event so far, and of every value passed to `fold`.
     public private(set) var eventHash: UInt64 = 0x6d6e_656d_655f_7369
 
     public init() {}
 
-    /// Folds a fact of the run into its hash, such as the state of a node.
+    /// Mixes a value, such as a node's state, into the event hash.
     public func fold(_ value: UInt64) {
         let mixed = (eventHash ^ value) &* 0x9E37_79B9_7F4A_7C15
         eventHash = mixed ^ (mixed >> 29)
     }
 
-    /// For what is no node's own doing: clients, faults, the checks of a test.
+    /// Schedules work that does not belong to a node, such as a client action, a fault or a test's check.
     public func schedule(afterNanoseconds delay: UInt64, _ work: @escaping @Sendable () -> Void) {
         let slot = scripts.put(work)
         push(at: nowNanoseconds &+ delay, kind: .script, node: 0, slot: slot)
     }
 
     func scheduleTimer(
-        afterNanoseconds delay: UInt64, on lane: VirtualLane?, node: UInt16, _ work: @escaping @Sendable () -> Void
+        afterNanoseconds delay: UInt64, on queue: VirtualLane?, node: UInt16, _ work: @escaping @Sendable () -> Void
     ) {
-        let slot = timers.put(Timer(lane: lane, work: work))
+        let slot = timers.put(Timer(lane: queue, work: work))
         push(at: nowNanoseconds &+ delay, kind: .timer, node: node, slot: slot)
     }
 
-    /// A number under which events can name the lane.
-    func register(_ lane: VirtualLane) -> UInt32 {
-        lanes.append(lane)
+    /// Registers a queue and returns the slot number by which events refer to it.
+    func register(_ queue: VirtualLane) -> UInt32 {
+        lanes.append(queue)
         return UInt32(lanes.count - 1)
     }
-    /// Events that still name it do nothing. Numbers are not used again, so none of them meets another lane.
+    /// Unregisters a queue, so that its pending events do nothing. Slot numbers are not reused, so those events cannot
+    /// reach another queue.
     func forget(lane: UInt32) { lanes[Int(lane)] = nil }
 
     func push(at time: UInt64, kind: Kind, node: UInt16, slot: UInt32) {
@@ -85,8 +87,9 @@ public final class VirtualTime: @unchecked Sendable {
         siftUp()
     }
 
-    /// Runs events until `isDone` holds (asked after every event), the time is over, or nothing is left.
-    /// Returns whether `isDone` held.
+    /// Runs events until `isDone` returns true, `duration` has passed, or no events remain. `isDone` is checked after
+    /// every event.
+    /// - Returns: Whether `isDone` returned true.
     @discardableResult
     public func run(forNanoseconds duration: UInt64, until isDone: () -> Bool = { false }) -> Bool {
         precondition(!running, "virtual time is run from one place")
@@ -119,7 +122,7 @@ public final class VirtualTime: @unchecked Sendable {
         }
     }
 
-    // Four children per parent: half the levels of a binary heap, and the children share a cache line or two.
+    // The heap is 4-ary: it has half the levels of a binary heap, and siblings share one or two cache lines.
 
     private func siftUp() {
         heap.withUnsafeMutableBufferPointer { heap in
@@ -157,7 +160,7 @@ public final class VirtualTime: @unchecked Sendable {
     }
 }
 
-/// Values under small numbers that are used again once taken.
+/// Stores values in numbered slots. A slot is reused after its value has been taken.
 struct Slots<Value> {
     private var values: [Value?] = []
     private var free: [UInt32] = []

@@ -1,28 +1,29 @@
 import Raft
 
-/// How a network behaves when nobody breaks it on purpose: plain values, drawn once per seed.
+/// The baseline behaviour of the network, apart from injected faults. It is drawn once per seed.
 public struct NetworkModel: Sendable, Equatable {
     public var delayNanosecondsMin: UInt64 = 100_000
-    /// Mean of what comes on top, exponentially distributed.
+    /// The mean of the exponentially distributed delay that is added to the minimum.
     public var delayNanosecondsMean: UInt64 = 300_000
-    /// One message in a thousand takes fifty times as long.
+    /// Whether one message in a thousand takes fifty times as long.
     public var hasSlowTail = false
     public var lossPerThousand = 0
-    /// Only messages of this kind are lost; nil: any.
+    /// Restricts loss to messages of this kind. If nil, any message can be lost.
     public var lossyKind: MessageKind?
     public var duplicatePerThousand = 0
-    /// A tenth of the duplicates come as late as this: from old terms, to restarted nodes.
+    /// The maximum delay of late duplicates. A tenth of all duplicates are late, so that messages from old terms reach
+    /// restarted nodes.
     public var lateDuplicateNanosecondsMax: UInt64 = 0
-    /// Messages of one link keep their order.
+    /// Whether each link delivers messages in order.
     public var isOrdered = false
-    /// Messages that a clogged link holds; beyond it one of the held or the new one is dropped.
+    /// The number of messages that a clogged link holds. Each further message is dropped with probability 1/2.
     public var clogMessagesMax = 20
-    /// Every message goes through the wire format.
+    /// Whether every message is encoded and decoded in the wire format.
     public var encodesMessages = true
 
     public init() {}
 
-    /// A bad day: one message in ten lost, one in twenty doubled, delays of tens of milliseconds.
+    /// An unreliable network: 10% loss, 5% duplication, and delays of tens of milliseconds.
     public static var rough: NetworkModel {
         var model = NetworkModel()
         model.lossPerThousand = 100
@@ -32,7 +33,7 @@ public struct NetworkModel: Sendable, Equatable {
     }
 }
 
-/// A message's kind as a small number: for loss by kind, traces and counters.
+/// The kind of a Raft message, used for selective loss, traces and counters.
 public enum MessageKind: UInt8, Sendable, CaseIterable {
     case preVoteRequest, preVoteReply, voteRequest, voteReply, append, appendReply, heartbeat, heartbeatReply
     case forward, forwardRefused, readRequest, readReply, snapshotChunk, snapshotReply, timeoutNow, transferRequest

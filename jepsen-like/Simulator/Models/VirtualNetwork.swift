@@ -1,13 +1,13 @@
 import Raft
 
-/// The network between simulated nodes: delays, loses, doubles, reorders, clogs, and cuts links in one direction or
-/// both.
+/// The network between simulated nodes. It delays, drops, duplicates and reorders messages, and can clog links or cut
+/// them in one or both directions.
 ///
-/// It never delivers a message that it was told to drop, or one for a process that has ended.
+/// It never delivers a message over a cut link or to a node that is down.
 public final class VirtualNetwork: @unchecked Sendable {
-    // Sendable: used on the thread that runs `time` only.
+    // Sendable: only used on the simulation thread.
 
-    /// Node ids are places in bit masks.
+    /// The highest node ID, which lets IDs serve as bit positions in a 64-bit mask.
     public static let nodeIDMax: UInt64 = 63
 
     private struct Link {
@@ -25,18 +25,19 @@ public final class VirtualNetwork: @unchecked Sendable {
     private struct Carried {
         var message: RaftMessage
         var age: Int
-        /// Which start of the sender's process it comes from.
+        /// The start count of the sender's process when it sent the message.
         var start: UInt64
     }
     private var underWay = Slots<Carried>()
     private var age = 0
-    /// Sees every message that a node sends, before the network decides what becomes of it.
+    /// Called for every sent message, before the network decides whether to deliver it.
     var onSend: (RaftMessage) -> Void = { _ in }
-    /// The layout that the builds of sender and receiver have in common; nil when all are of one build.
+    /// Returns the message layout that the sender's and receiver's builds share. Nil if all nodes run the same build.
     var layout: ((NodeID, NodeID) -> UInt8)?
-    /// Whether the receiver takes a message from that start of the sender's process, as is settled when a connection begins.
+    /// Returns whether the receiver accepts a message from the given start of the sender's process. Real nodes decide
+    /// this in the connection handshake.
     var isTaken: (RaftMessage, UInt64) -> Bool = { _, _ in true }
-    /// Sees what becomes of every message: when it will arrive, or that it will not.
+    /// Called with a message and its arrival time, or with nil if the message is dropped when sent.
     var onCarriage: ((RaftMessage, UInt64?) -> Void)?
     public private(set) var sentCount = 0
     public private(set) var deliveredCount = 0
@@ -46,9 +47,9 @@ public final class VirtualNetwork: @unchecked Sendable {
         self.time = time
         self.model = model
         self.random = random
-        let places = Int(Self.nodeIDMax) + 1
-        links = [Link](repeating: Link(), count: places * places)
-        receivers = Array(repeating: nil, count: places)
+        let nodeCount = Int(Self.nodeIDMax) + 1
+        links = [Link](repeating: Link(), count: nodeCount * nodeCount)
+        receivers = Array(repeating: nil, count: nodeCount)
         time.deliver = { [unowned self] in arrive($0) }
     }
 
@@ -62,12 +63,12 @@ public final class VirtualNetwork: @unchecked Sendable {
     }
     func detach(_ node: NodeID) { receivers[Int(node.rawValue)] = nil }
 
-    // MARK: faults
+    // MARK: Faults
 
     public func cut(from: NodeID, to: NodeID) { links[place(from, to)].isCut = true }
     public func join(from: NodeID, to: NodeID) { links[place(from, to)].isCut = false }
     public func isCut(from: NodeID, to: NodeID) -> Bool { links[place(from, to)].isCut }
-    /// Cuts `node` off from everybody, both ways.
+    /// Cuts the links between `node` and each of `others` in both directions.
     public func isolate(_ node: NodeID, from others: [NodeID]) {
         for other in others where other != node {
             cut(from: node, to: other)
@@ -78,15 +79,15 @@ public final class VirtualNetwork: @unchecked Sendable {
         links[place(from, to)].clogEndsNanoseconds = time.nowNanoseconds &+ forNanoseconds
     }
     public func joinAll() {
-        for place in links.indices {
-            links[place].isCut = false
-            links[place].clogEndsNanoseconds = 0
-            links[place].cloggedMessages = 0
+        for index in links.indices {
+            links[index].isCut = false
+            links[index].clogEndsNanoseconds = 0
+            links[index].cloggedMessages = 0
         }
     }
-    /// Whatever is under way is lost: a heartbeat that comes a minute late is one like any other.
+    /// Drops all in-flight messages, because a node cannot tell a heartbeat that is a minute late from a fresh one.
     public func loseUnderWay() { age += 1 }
-    /// Whole, and quick, and without loss.
+    /// Reconnects all links and restores the default fast, lossless model.
     public func healAll() {
         joinAll()
         let encodes = model.encodesMessages
@@ -94,32 +95,32 @@ public final class VirtualNetwork: @unchecked Sendable {
         model.encodesMessages = encodes
     }
 
-    // MARK: traffic
+    // MARK: Delivery
 
     func send(_ message: RaftMessage, start: UInt64) {
         sentCount += 1
         onSend(message)
         guard message.to.rawValue <= Self.nodeIDMax else { return }
-        let place = place(message.from, message.to)
-        if links[place].isCut || isLost(message) {
+        let link = place(message.from, message.to)
+        if links[link].isCut || isLost(message) {
             onCarriage?(message, nil)
             droppedCount += 1
             return
         }
         var delivery = time.nowNanoseconds &+ delay()
-        if links[place].clogEndsNanoseconds > time.nowNanoseconds {
-            links[place].cloggedMessages += 1
-            if links[place].cloggedMessages > model.clogMessagesMax, random.chance(perThousand: 500) {
+        if links[link].clogEndsNanoseconds > time.nowNanoseconds {
+            links[link].cloggedMessages += 1
+            if links[link].cloggedMessages > model.clogMessagesMax, random.chance(perThousand: 500) {
                 droppedCount += 1
                 return
             }
-            delivery = delivery &+ (links[place].clogEndsNanoseconds - time.nowNanoseconds)
+            delivery = delivery &+ (links[link].clogEndsNanoseconds - time.nowNanoseconds)
         } else {
-            links[place].cloggedMessages = 0
+            links[link].cloggedMessages = 0
         }
         if model.isOrdered {
-            delivery = max(delivery, links[place].lastDeliveryNanoseconds)
-            links[place].lastDeliveryNanoseconds = delivery
+            delivery = max(delivery, links[link].lastDeliveryNanoseconds)
+            links[link].lastDeliveryNanoseconds = delivery
         }
         let carried = throughWireFormat(message)
         push(carried, start: start, at: delivery)
@@ -164,7 +165,7 @@ public final class VirtualNetwork: @unchecked Sendable {
     private func arrive(_ slot: UInt32) {
         let carried = underWay.take(slot)
         let message = carried.message
-        // Links that were cut meanwhile lose what is under way, as a reset connection does.
+        // A link that was cut after the send drops its in-flight messages, as a connection reset does.
         guard carried.age == age, let receive = receivers[Int(message.to.rawValue)],
             !links[place(message.from, message.to)].isCut, isTaken(message, carried.start)
         else {
@@ -176,9 +177,9 @@ public final class VirtualNetwork: @unchecked Sendable {
     }
 }
 
-/// One process's way onto the network.
+/// The `Transport` through which one process sends to the virtual network.
 final class VirtualTransport: Transport, @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
     private let network: VirtualNetwork
     private let start: UInt64
     private var isAlive = true

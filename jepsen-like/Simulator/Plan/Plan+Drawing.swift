@@ -1,7 +1,7 @@
 import Raft
 
-/// From a seed to a plan. Each seed first draws which kinds of trouble it has at all, so that some runs are all disk and
-/// others all network, and rare combinations are not drowned in the common ones.
+/// Derives a plan from a seed. Each seed first selects which kinds of fault it uses (swarm testing). Some runs then
+/// have only disk faults and others only network faults, and common combinations do not crowd out rare ones.
 extension Plan {
     public static func drawn(seed: UInt64, profile: Profile) -> Plan {
         var plan = Plan(seed: seed, profile: profile)
@@ -35,20 +35,20 @@ extension Plan {
         cluster.nodeCount = nodeCount
     }
 
-    /// One run in four begins with an earlier build on some nodes, or on all.
+    /// Makes one run in four start with an older build on some or all nodes.
     private mutating func drawBuilds(_ random: inout SplitMix64) {
         guard random.next(below: 4) == 0 else { return }
         mixBuilds(&random)
     }
 
-    /// Some nodes, or all, begin with an earlier build, and most such clusters are upgraded.
+    /// Starts some or all nodes with an older build. Three in four such clusters are upgraded during the run.
     public mutating func mixBuilds(_ random: inout SplitMix64) {
         let all = (1...nodeCount).map { NodeID(UInt64($0)) }
         let some = all.filter { _ in random.next(below: 2) == 0 }
         cluster.olderBuilds = some.isEmpty ? all : some
         let latest = max(2_000_000_000, faultsEndNanoseconds * 3 / 4)
         upgradeAtNanoseconds = random.next(below: 4) == 0 ? 0 : random.between(1_000_000_000, latest)
-        // Layouts differ only in bytes.
+        // Message layouts differ only in their encoding, so messages must be encoded.
         cluster.network.encodesMessages = true
     }
 
@@ -62,14 +62,14 @@ extension Plan {
         cluster.node.snapshotResendNanoseconds = election * 2
         cluster.node.snapshotTimeoutNanoseconds = election * 20
         cluster.diskNanosecondsMax = random.pick([200_000, 2_000_000, 10_000_000])
-        // A disk whose slow tail reaches the election timeout deposes leaders for good reason, and for ever.
+        // A disk whose tail latency reaches the election timeout would legitimately depose leaders forever.
         cluster.hasSlowDiskTail = random.next(below: 2) == 0 && cluster.diskNanosecondsMax * 40 < election
         cluster.applyNanosecondsMax = random.pick([1_000, 200_000, 5_000_000])
         cluster.processorNanosecondsMax = profile == .idle ? 0 : random.pick([0, 10_000, 100_000])
         cluster.driftPerMillionMax = random.pick([0, 100, 500])
     }
 
-    /// Two levels: whether a knob is turned at all in this run, and how far.
+    /// Randomizes tuning options in two steps: first whether to change an option in this run, then its value.
     private mutating func drawKnobs(_ random: inout SplitMix64) {
         cluster.log.recordBytesMax = 32 << 10
         cluster.log.batchBytesMax = 64 << 10
@@ -80,22 +80,22 @@ extension Plan {
         cluster.node.compactionKeepEntries = 100
         cluster.node.snapshotChunkBytes = 4 << 10
         guard profile != .idle else { return }
-        func turned() -> Bool { random.next(below: 3) == 0 }
-        if turned() { cluster.core.appendBytesMax = random.pick([1, 200, 2_000]) }
-        if turned() { cluster.core.inflightMessagesMax = random.pick([1, 4, 256]) }
-        if turned() { cluster.core.inflightBytesMax = random.pick([1, 1_000]) }
-        if turned() { cluster.core.tailBytesMax = random.pick([0, 1_000]) }
-        if turned() { cluster.core.unappliedBytesMax = random.pick([500, 4_000]) }
-        if turned() { cluster.core.uncommittedBytesMax = random.pick([500, 4_000]) }
+        func shouldVary() -> Bool { random.next(below: 3) == 0 }
+        if shouldVary() { cluster.core.appendBytesMax = random.pick([1, 200, 2_000]) }
+        if shouldVary() { cluster.core.inflightMessagesMax = random.pick([1, 4, 256]) }
+        if shouldVary() { cluster.core.inflightBytesMax = random.pick([1, 1_000]) }
+        if shouldVary() { cluster.core.tailBytesMax = random.pick([0, 1_000]) }
+        if shouldVary() { cluster.core.unappliedBytesMax = random.pick([500, 4_000]) }
+        if shouldVary() { cluster.core.uncommittedBytesMax = random.pick([500, 4_000]) }
         if random.next(below: 2) == 0 {
             cluster.node.checkpointBytes = random.pick([300, 1_500, 16_000])
             cluster.node.compactionKeepEntries = random.pick([0, 3, 20])
         }
-        if turned() { cluster.node.snapshotChunkBytes = random.pick([16, 64, 1 << 20]) }
-        if turned() { cluster.node.applyBatchCountMax = random.pick([1, 4]) }
-        if turned() { cluster.node.applyLingerNanosecondsPerWaiter = 0 }
-        if turned() { cluster.node.waitersMax = 2 }
-        if turned() {
+        if shouldVary() { cluster.node.snapshotChunkBytes = random.pick([16, 64, 1 << 20]) }
+        if shouldVary() { cluster.node.applyBatchCountMax = random.pick([1, 4]) }
+        if shouldVary() { cluster.node.applyLingerNanosecondsPerWaiter = 0 }
+        if shouldVary() { cluster.node.waitersMax = 2 }
+        if shouldVary() {
             cluster.log.segmentBytes = 8 << 10
             cluster.log.recordBytesMax = 2 << 10
             cluster.log.batchBytesMax = 4 << 10
@@ -115,7 +115,7 @@ extension Plan {
             cluster.network.encodesMessages = false
             return
         }
-        // A network whose mean delay is beyond a tenth of the election timeout elects nobody in good times either.
+        // With a mean delay above a tenth of the election timeout, elections fail even without faults.
         let meanMax = electionTimeoutNanoseconds / 10
         cluster.network.delayNanosecondsMin = random.pick([50_000, 500_000, 5_000_000])
         cluster.network.delayNanosecondsMean = min(meanMax, random.pick([100_000, 500_000, 5_000_000, 50_000_000]))
@@ -140,7 +140,7 @@ extension Plan {
     private mutating func drawWorkload(_ seed: UInt64) {
         workload = WorkloadOptions.drawn(seed: seed)
         hasWorkload = profile != .idle
-        // The largest command must fit with the smallest segments.
+        // The largest command must fit even with the smallest log segments.
         workload.ballastBytesMax = min(workload.ballastBytesMax, cluster.core.entryBytesMax / 2)
         switch profile {
         case .tiny: workload.requests = 200
@@ -152,7 +152,7 @@ extension Plan {
 }
 
 extension SplitMix64 {
-    /// One number of a stream that is used for nothing else.
+    /// The next number, without advancing the generator. Use it only on a stream that has no other use.
     var withNext: UInt64 {
         var copy = self
         return copy.next()

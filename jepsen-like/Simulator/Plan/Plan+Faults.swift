@@ -1,6 +1,6 @@
 import Raft
 
-/// The schedule of faults, and the moments that are followed by a crash.
+/// Draws the fault schedule and the protocol events that trigger crashes.
 extension Plan {
     private static let processes: [FaultKind] = [
         .kill, .powerLoss, .crashAll, .crashMajority, .rollingRestart, .pause, .slowProcessor,
@@ -19,14 +19,14 @@ extension Plan {
 
     mutating func drawFaults(_ random: inout SplitMix64) {
         var kinds = drawKinds(&random)
-        // By dice of its own, so that the other plans of a seed are drawn alike.
+        // A separate RNG keeps this choice from shifting the seed's other draws.
         var copies = SplitMix64(seed: seed ^ 0x636F_7069_6573)
         if profile == .long || (profile != .idle && copies.next(below: 4) == 0) { kinds.append(.restored) }
-        // With one copy there is nothing to rebuild from: crashes only.
+        // A single node has no replica to recover from, so it gets only crashes and pauses.
         if nodeCount == 1 { kinds = kinds.filter { $0 == .kill || $0 == .powerLoss || $0 == .pause } }
         if kinds.isEmpty { kinds = [.kill, .powerLoss] }
         let leaderPerThousand = random.pick([0, 300, 700])
-        // Gaps of a third of a second to ten: faults that chase each other, and faults with time to recover between.
+        // Mean gaps of 0.3 to 3 seconds give both overlapping faults and faults with time to recover in between.
         let gapMean: UInt64 = random.pick([300_000_000, 1_000_000_000, 3_000_000_000])
         switch profile {
         case .tiny: faultsEndNanoseconds = 15_000_000_000
@@ -41,7 +41,7 @@ extension Plan {
                 PlannedFault(
                     number: faults.count, atNanoseconds: at, kind: random.pick(kinds),
                     target: drawTarget(&random, leaderPerThousand), durationNanoseconds: drawDuration(&random),
-                    dice: random.next()))
+                    seed: random.next()))
             at += 50_000_000 + random.exponential(mean: gapMean * between)
         }
     }
@@ -76,11 +76,12 @@ extension Plan {
         return 20_000_000 + min(30_000_000_000, random.exponential(mean: scale))
     }
 
-    /// Decisive for what random faults hit once in many hours: a crash just when the protocol is between two steps.
+    /// Draws the crash triggers. They crash a node between two protocol steps, a window that randomly timed faults
+    /// would hit only once in many hours.
     mutating func drawTriggers(_ random: inout SplitMix64) {
         guard random.next(below: 3) > 0 else { return }
         for moment in NodeMoment.allCases where random.next(below: 3) == 0 {
-            // Frequent moments get small chances, rare ones up to four in ten.
+            // Frequent events get a low probability, and rare events up to 40%.
             let chances =
                 switch moment {
                 case .appended, .applied, .committed, .snapshotPieceRead, .snapshotPieceStored: [1, 5, 20]

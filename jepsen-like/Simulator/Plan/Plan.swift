@@ -1,23 +1,23 @@
 import Raft
 
-/// What kind of run a seed means.
+/// The kind of run to generate from a seed.
 public enum Profile: String, Sendable, CaseIterable {
-    /// Three nodes, few requests: as many seeds in a minute as possible.
+    /// Three nodes and few requests, to run as many seeds per minute as possible.
     case tiny
-    /// Everything at random.
+    /// A random cluster size and a random mix of faults.
     case swarm
-    /// Members come and go.
+    /// Mostly membership changes.
     case member
-    /// Disks are the trouble.
+    /// Mostly disk faults.
     case storage
-    /// Rough from the first moment, and most of the trouble stays for ever.
+    /// Faults from the start, most of which are never healed.
     case liveness
-    /// Half an hour of virtual time and more, with pauses.
+    /// At least half an hour of virtual time, with long gaps between faults.
     case long
-    /// No trouble and no clients: how fast is standing still.
+    /// No faults and no clients. It measures the speed of simulating an idle cluster.
     case idle
 
-    /// The mix that a run without a profile takes, one per seed.
+    /// The profiles from which each seed picks one when no profile is given.
     static let mixed: [Profile] = [.tiny, .swarm, .swarm, .member, .storage, .liveness]
 
     public static func mixed(seed: UInt64) -> Profile {
@@ -26,9 +26,9 @@ public enum Profile: String, Sendable, CaseIterable {
     }
 }
 
-/// Everything that decides a run, drawn from a seed and a profile, or changed by hand to make a failing run smaller.
+/// All inputs of a run. A plan is drawn from a seed and a profile, and can be edited to shrink a failing run.
 ///
-/// Nothing is drawn from the plan while the run goes on.
+/// The plan does not change during the run.
 public struct Plan {
     public var seed: UInt64
     public var profile: Profile
@@ -37,19 +37,19 @@ public struct Plan {
     public var workload = WorkloadOptions()
     public var hasWorkload = true
     public var faults: [PlannedFault] = []
-    /// How many of a thousand such moments are followed by a crash, by `NodeMoment.rawValue`.
+    /// The probability per thousand that an event triggers a crash, indexed by `ProtocolEvent.rawValue`.
     public var triggersPerThousand = [Int](repeating: 0, count: NodeMoment.allCases.count)
-    /// Triggered crashes that do not happen, by their number in the run.
+    /// The sequence numbers of the triggered crashes to skip.
     public var droppedTriggers: Set<Int> = []
-    /// Triggers rest after this moment, and planned faults do not come.
+    /// The time after which no planned faults or triggered crashes occur.
     public var faultsEndNanoseconds: UInt64 = 60_000_000_000
-    /// The faults end at the latest here, answered or not.
+    /// The maximum length of the safety phase, even if some requests are still unanswered.
     public var safetyNanosecondsMax: UInt64 = 90_000_000_000
-    /// When the nodes of an earlier build get this one, one after the other; zero: never.
+    /// The time at which a rolling upgrade of the nodes with an older build starts, or zero for no upgrade.
     public var upgradeAtNanoseconds: UInt64 = 0
-    /// Outside the quorum core nothing is healed for the second half.
+    /// Whether nodes outside the healed quorum (the core) stay faulty during the liveness phase.
     public var staysBroken = true
-    /// Whether there is a second half at all.
+    /// Whether a liveness phase follows the safety phase.
     public var hasLivenessPhase = true
 
     public init(seed: UInt64, profile: Profile) {

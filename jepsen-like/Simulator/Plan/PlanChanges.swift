@@ -1,8 +1,8 @@
 import Raft
 
-/// What is taken out of a drawn plan by hand: the words of a shrunk failure.
+/// Simplifications to a drawn plan, which describe a shrunk failure.
 ///
-/// The changes can be given on a command line. They only remove trouble and never add any.
+/// They can be given on the command line. They only remove faults and load, and never add any.
 public struct PlanChanges: Sendable, Equatable {
     public var withoutFaults: [FaultKind] = []
     public var withoutTriggers = false
@@ -18,7 +18,7 @@ public struct PlanChanges: Sendable, Equatable {
 
     public init() {}
 
-    /// As arguments of the command.
+    /// The changes as command-line arguments.
     public var arguments: [String] {
         var words: [String] = []
         func add(_ name: String, _ values: [String]) {
@@ -61,7 +61,8 @@ public struct PlanChanges: Sendable, Equatable {
         if let faultsEndMilliseconds { plan.faultsEndNanoseconds = faultsEndMilliseconds * 1_000_000 }
     }
 
-    /// Sizes and switches as in a plain cluster; times stay, for they decide everything that follows.
+    /// Resets size limits and feature switches to their defaults. Timing options are kept, because changing them would
+    /// change the whole run.
     private func removeKnobs(_ plan: inout Plan) {
         let core = plan.cluster.core
         var plain = CoreOptions()

@@ -1,12 +1,13 @@
 import Raft
 import SimulationCheckers
 
-/// The one log of a run: whatever is applied first at an index is what every node must apply there (invariant 17).
+/// The reference log of a run. The first entry applied at an index is the one that every node must apply there
+/// (invariant 17).
 ///
-/// The machines of all nodes report entries, outcomes and digests as they apply, and never read them back. Nothing is
-/// forgotten, so a node that crashes and applies again is held to what it said before.
+/// All state machines report their entries, outcomes and digests as they apply, and never read them back. Records are
+/// never discarded, so a node that reapplies entries after a crash is checked against its earlier results.
 public final class CanonicalLog: @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
     private struct Record {
         var command: CommittedCommand
         var outcome: Outcome
@@ -14,11 +15,11 @@ public final class CanonicalLog: @unchecked Sendable {
         var node: NodeID
     }
 
-    /// Whole states are compared at indexes that are multiples of this; digests at every index.
+    /// The index interval at which whole states are compared. Digests are compared at every index.
     public static let hashEvery: UInt64 = 64
     private static let violationsMax = 20
 
-    /// Record n is of index n + 1.
+    /// `records[n]` belongs to log index n + 1.
     private var records: [Record] = []
     private var hashes: [UInt64: (hash: UInt64, node: NodeID)] = [:]
     public private(set) var violations: [String] = []
@@ -28,19 +29,19 @@ public final class CanonicalLog: @unchecked Sendable {
     public var lastIndex: LogIndex { LogIndex(UInt64(records.count)) }
     public var lastTerm: Term { records.last?.command.position.term ?? .zero }
 
-    /// What stands at `index`; nil beyond what anyone applied.
+    /// Returns the entry at `index`, or nil if no node has applied that index.
     public func command(at index: LogIndex) -> CommittedCommand? {
         guard index > .zero, index <= lastIndex else { return nil }
         return records[Int(index.rawValue) - 1].command
     }
 
-    /// The digest after `index`.
+    /// Returns the digest after applying `index`.
     public func digest(at index: LogIndex) -> UInt64? {
         guard index > .zero, index <= lastIndex else { return nil }
         return records[Int(index.rawValue) - 1].digest
     }
 
-    /// Entries of kind command, ascending, as the checkers want them.
+    /// Returns the client requests in log order, in the form that the checkers use.
     public func requests() -> [LoggedRequest] {
         records.compactMap { record in
             guard record.command.kind == .command, let request = RegisterCommand.decode(record.command.command) else {
@@ -51,19 +52,19 @@ public final class CanonicalLog: @unchecked Sendable {
         }
     }
 
-    // MARK: told by machines
+    // MARK: Reports from state machines
 
     func applied(_ command: CommittedCommand, outcome: Outcome, digest: UInt64, by node: NodeID) {
-        let place = Int(command.position.index.rawValue) - 1
-        guard place < records.count else {
-            if place > records.count {
+        let offset = Int(command.position.index.rawValue) - 1
+        guard offset < records.count else {
+            if offset > records.count {
                 report("invariant 5: \(node) applied \(command.position) while nobody applied \(lastIndex.next)")
             } else {
                 records.append(Record(command: command, outcome: outcome, digest: digest, node: node))
             }
             return
         }
-        let known = records[place]
+        let known = records[offset]
         if known.command != command {
             report(
                 "invariant 17: \(known.node) applied \(words(known.command)) at \(known.command.position), "
@@ -78,8 +79,9 @@ public final class CanonicalLog: @unchecked Sendable {
     }
 
     func installed(_ position: LogPosition, digest: UInt64, stateHash: UInt64, by node: NodeID) {
-        let place = Int(position.index.rawValue) - 1
-        guard place < records.count, records[place].command.position == position, records[place].digest == digest else {
+        let offset = Int(position.index.rawValue) - 1
+        guard offset < records.count, records[offset].command.position == position, records[offset].digest == digest
+        else {
             report("invariant 17: \(node) installed a snapshot of \(position) that is not what was applied there")
             return
         }

@@ -1,21 +1,23 @@
 import Raft
 import SimulationCheckers
 
-/// The bytes of the register machine's commands and outcomes.
+/// Encodes and decodes the commands and outcomes of the register machine.
 ///
 /// Both layouts are fixed and little-endian. A command (41 bytes) has client, sequence, attempt (UInt32 each), session
-/// (UInt64), logged time (Int64, nanoseconds), action (UInt8), and key, value, expected (UInt32 each); bytes after it
-/// are ballast. The action's highest bit marks the newer form, which says the same and which builds of feature level 0
-/// cannot read. An outcome (13 bytes) has status (UInt8), index (UInt64) and value (UInt32). An unknown action or
-/// status is refused.
+/// (UInt64), logged time (Int64, nanoseconds), action (UInt8), and key, value, expected (UInt32 each). Any further
+/// bytes are padding. The action's highest bit marks the newer encoding, which has the same meaning but cannot be read
+/// by builds at feature level 0. An outcome (13 bytes) has status (UInt8), index (UInt64) and value (UInt32). An
+/// unknown action or status is rejected.
 public enum RegisterCommand {
     public static let bytesMin = 41
     private static let outcomeBytes = 13
     private static let newerForm: UInt8 = 0x80
 
+    /// Encodes a request as a command.
     /// - Parameters:
-    ///   - ballastBytes: makes the command this much longer, so that limits in bytes are met.
-    ///   - featureLevel: the newer form from level 1 on.
+    ///   - request: The request to encode.
+    ///   - paddingBytes: The number of extra bytes to append, so that runs reach byte limits.
+    ///   - featureLevel: The cluster's feature level. Level 1 and above use the newer encoding.
     public static func encode(_ request: Request, ballastBytes: Int = 0, featureLevel: UInt16 = 0) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: bytesMin + ballastBytes) { buffer, count in
             let bytes = UnsafeMutableRawBufferPointer(buffer)
@@ -28,7 +30,7 @@ public enum RegisterCommand {
             bytes.storeBytes(of: request.key.littleEndian, toByteOffset: 29, as: UInt32.self)
             bytes.storeBytes(of: request.value.littleEndian, toByteOffset: 33, as: UInt32.self)
             bytes.storeBytes(of: request.expected.littleEndian, toByteOffset: 37, as: UInt32.self)
-            // Bytes that do not compress away, yet the same in every run.
+            // The padding is incompressible but deterministic.
             var filler = UInt64(request.client) << 32 | UInt64(request.sequence)
             for offset in bytesMin..<bytesMin + ballastBytes {
                 filler = filler &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
@@ -38,7 +40,7 @@ public enum RegisterCommand {
         }
     }
 
-    /// The feature level that a build must follow to read this.
+    /// Returns the feature level that a build needs to read `command`.
     static func featureLevel(_ command: [UInt8]) -> UInt16 {
         command.count >= bytesMin && command[28] & newerForm != 0 ? 1 : 0
     }
@@ -79,8 +81,8 @@ public enum RegisterCommand {
     }
 }
 
-/// A digest that notices any difference between honest replicas and is cheap enough for every entry. It is no defence
-/// against anyone who means harm, and it is the same in every process.
+/// A non-cryptographic 64-bit hash that detects divergence between replicas. It is cheap enough to update for every
+/// entry, and gives the same value in every process.
 struct WordDigest {
     private(set) var value: UInt64 = 0x9e37_79b9_7f4a_7c15
 

@@ -1,27 +1,27 @@
 import Raft
 import SimulationCheckers
 
-/// The state machine of the simulator: registers, lists and exactly-once sessions over a few keys, made for speed.
+/// The simulator's fast state machine: registers, lists and exactly-once sessions over a few keys.
 ///
-/// After a crash its storage goes back to the last checkpoint, like a database without a sync per transaction. No node
-/// may see another's memory, so the machine reports to the canonical log but never reads it.
+/// After a crash its storage reverts to the last checkpoint, like a database that does not sync every transaction. A
+/// node must not see another node's memory, so the machine reports to the canonical log but never reads it.
 public final class RegisterMachine: ReplicatedStateMachine, @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
 
-    /// What survives a crash.
+    /// The state that survives a crash.
     public final class Storage: @unchecked Sendable {
-        // Sendable: used on the thread that runs virtual time only.
+        // Sendable: only used on the simulation thread.
         fileprivate var durable: RegisterState?
         fileprivate let incoming = IncomingShelf()
         public init() {}
-        /// Without what came in of unfinished snapshots.
+        /// Returns a copy that excludes partially received snapshots.
         public func copy() -> Storage {
             let copy = Storage()
             copy.durable = durable
             return copy
         }
     }
-    /// What a read of one key sees.
+    /// The result of reading one key.
     public struct Reading: Hashable, Sendable {
         public var applied: LogPosition
         public var isRetired: Bool
@@ -33,17 +33,20 @@ public final class RegisterMachine: ReplicatedStateMachine, @unchecked Sendable 
     private let storage: Storage
     private let node: NodeID
     private let log: CanonicalLog?
-    /// Of the build it is part of.
+    /// The highest feature level that the simulated build supports.
     private let featureLevelMax: UInt16
     private var state: RegisterState
     private var snapshots: [String: [UInt8]] = [:]
     private var snapshotCount = 0
     private var appliedCount = 0
 
+    /// Opens the state machine from the durable state in `storage`.
     /// - Parameters:
-    ///   - node: whose machine it is, for reports.
-    ///   - log: hears of everything that is applied; shared by the machines of one run.
-    ///   - featureLevelMax: newer commands than these are not understood.
+    ///   - storage: The state that survives crashes.
+    ///   - limits: The limits on keys, lists and sessions.
+    ///   - node: The node named in violation reports.
+    ///   - log: Receives every applied entry. All state machines of a run share it.
+    ///   - featureLevelMax: Applying a command that needs a higher feature level throws.
     public init(
         storage: Storage, limits: RegisterLimits, node: NodeID, log: CanonicalLog?, featureLevelMax: UInt16 = 1
     ) {
@@ -56,22 +59,22 @@ public final class RegisterMachine: ReplicatedStateMachine, @unchecked Sendable 
         storage.incoming.restart()
     }
 
-    /// What a database leaves when only its process was killed: everything committed, checkpointed or not.
+    /// Simulates a database after a process kill: all applied entries survive, even those after the last checkpoint.
     public func surviveKill() { storage.durable = state }
 
     public var position: LogPosition { state.position }
-    /// Rolling digest of all that is applied; costs nothing to ask for.
+    /// The rolling digest of all applied entries. Reading it takes constant time.
     public var digestWord: UInt64 { state.digest.value }
     public var sessionCount: Int { state.sessions.count }
-    /// Digest of the whole replicated state, computed anew.
+    /// Computes a hash of the whole replicated state from scratch.
     public func stateHash() -> UInt64 { state.stateHash() }
 
     public func read(key: UInt32) -> Reading {
-        let there = state.keys[Int(key % UInt32(state.keys.count))]
-        let isThere = there.number == key
+        let stored = state.keys[Int(key % UInt32(state.keys.count))]
+        let isPresent = stored.number == key
         return Reading(
-            applied: state.position, isRetired: there.number > key, value: isThere ? there.value : 0,
-            list: isThere ? there.list : [])
+            applied: state.position, isRetired: stored.number > key, value: isPresent ? stored.value : 0,
+            list: isPresent ? stored.list : [])
     }
 
     // MARK: ReplicatedStateMachine

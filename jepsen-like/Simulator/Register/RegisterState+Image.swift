@@ -1,10 +1,10 @@
 import Raft
 import SimulationCheckers
 
-/// The register machine's state as one run of bytes, for snapshots.
+/// Serializes the register machine's state for snapshots.
 ///
-/// All numbers are little-endian UInt64 or UInt32, in the order of `image()`. The image must hold everything that apply
-/// depends on. Bytes that this code would not have written are refused.
+/// All numbers are little-endian UInt64 or UInt32, in the order that `image()` writes them. The image must include all
+/// state that apply depends on. Decoding rejects bytes that the encoder could not have produced.
 extension RegisterState {
     func image() -> [UInt8] {
         var writer = ImageWriter()
@@ -39,7 +39,7 @@ extension RegisterState {
         return writer.bytes
     }
 
-    /// nil when the bytes are no image of a machine with these limits.
+    /// Decodes an image. Returns nil if it is malformed or does not fit `limits`.
     static func decode(_ image: [UInt8], limits: RegisterLimits) -> RegisterState? {
         var reader = ImageReader(bytes: image)
         var state = RegisterState(limits: limits)

@@ -1,11 +1,11 @@
 import Raft
 import SimulationCheckers
 
-/// Everything the register machine replicates: keys, sessions, the last configuration, and a digest of how it came to
-/// be.
+/// The replicated state of the register machine: keys, sessions, the last configuration, and a digest of all applied
+/// entries.
 ///
-/// Applying is deterministic: time comes from the commands, and order from arrays. A request must be refused if its
-/// session, or its place in the session, has been forgotten.
+/// Apply is deterministic: time comes from the commands, and iteration is over arrays. A request must be rejected if
+/// its session or its cached outcome has been evicted.
 struct RegisterState {
     struct Key {
         var number: UInt32
@@ -17,31 +17,31 @@ struct RegisterState {
         var outcome: Outcome
     }
     struct Session {
-        /// Index of the entry that opened it.
+        /// The session ID, which is the index of the entry that opened the session.
         var name: UInt64
         var client: UInt32
         var highestSequence: UInt32 = 0
         var lastUsedIndex: UInt64
         var lastUsedAtNanoseconds: Int64
-        /// Ascending by sequence.
+        /// The outcomes of recent requests, in ascending order of sequence number.
         var kept: [Kept] = []
     }
 
     var position = LogPosition.zero
-    /// Where the state was last replaced by a snapshot.
+    /// The position of the last installed snapshot.
     var installed = LogPosition.zero
     var configuration: AppliedConfiguration?
     var logTimeNanoseconds = Int64.min
     var digest = WordDigest()
     var keys: [Key]
-    /// Ascending by name.
+    /// The open sessions, in ascending order of ID.
     var sessions: [Session] = []
 
     init(limits: RegisterLimits) {
         keys = (0..<limits.slots).map { Key(number: UInt32($0)) }
     }
 
-    /// - Parameter isReadable: false passes the command over.
+    /// Applies one entry. If `isReadable` is false, a command is skipped and its outcome is `malformed`.
     mutating func apply(_ command: CommittedCommand, isReadable: Bool = true, limits: RegisterLimits) -> Outcome {
         let index = command.position.index.rawValue
         position = command.position
@@ -71,36 +71,36 @@ struct RegisterState {
             open(request, index: index, limits: limits)
             return Outcome(status: .done, index: index)
         }
-        guard let place = place(of: request) else { return Outcome(status: .expired, index: index) }
-        sessions[place].lastUsedIndex = index
-        sessions[place].lastUsedAtNanoseconds = logTimeNanoseconds
-        if request.sequence <= sessions[place].highestSequence {
-            for kept in sessions[place].kept where kept.sequence == request.sequence { return kept.outcome }
+        guard let slot = place(of: request) else { return Outcome(status: .expired, index: index) }
+        sessions[slot].lastUsedIndex = index
+        sessions[slot].lastUsedAtNanoseconds = logTimeNanoseconds
+        if request.sequence <= sessions[slot].highestSequence {
+            for cached in sessions[slot].kept where cached.sequence == request.sequence { return cached.outcome }
             return Outcome(status: .expired, index: index)
         }
         let outcome = decide(request, index: index, limits: limits)
-        sessions[place].highestSequence = request.sequence
-        if sessions[place].kept.count == limits.outcomesPerSession { sessions[place].kept.removeFirst() }
-        sessions[place].kept.append(Kept(sequence: request.sequence, outcome: outcome))
+        sessions[slot].highestSequence = request.sequence
+        if sessions[slot].kept.count == limits.outcomesPerSession { sessions[slot].kept.removeFirst() }
+        sessions[slot].kept.append(Kept(sequence: request.sequence, outcome: outcome))
         return outcome
     }
 
-    // MARK: sessions
+    // MARK: Sessions
 
     private mutating func expireSessions(_ limits: RegisterLimits) {
         let (oldest, overflow) = logTimeNanoseconds.subtractingReportingOverflow(limits.sessionTTLNanoseconds)
-        // Usually nothing is due, and then nothing is to be moved.
+        // Usually no session has expired, and this check avoids modifying the array.
         guard !overflow, sessions.contains(where: { $0.lastUsedAtNanoseconds <= oldest }) else { return }
         sessions.removeAll { $0.lastUsedAtNanoseconds <= oldest }
     }
 
     private mutating func open(_ request: Request, index: UInt64, limits: RegisterLimits) {
         if sessions.count >= limits.sessionsMax {
-            var least = 0
-            for place in sessions.indices where sessions[place].lastUsedIndex < sessions[least].lastUsedIndex {
-                least = place
+            var leastRecent = 0
+            for slot in sessions.indices where sessions[slot].lastUsedIndex < sessions[leastRecent].lastUsedIndex {
+                leastRecent = slot
             }
-            sessions.remove(at: least)
+            sessions.remove(at: leastRecent)
         }
         sessions.append(
             Session(
@@ -109,13 +109,13 @@ struct RegisterState {
     }
 
     private func place(of request: Request) -> Int? {
-        for place in sessions.indices where sessions[place].name == request.session {
-            return sessions[place].client == request.client ? place : nil
+        for index in sessions.indices where sessions[index].name == request.session {
+            return sessions[index].client == request.client ? index : nil
         }
         return nil
     }
 
-    // MARK: keys
+    // MARK: Keys
 
     private mutating func decide(_ request: Request, index: UInt64, limits: RegisterLimits) -> Outcome {
         let slot = Int(request.key % UInt32(keys.count))
@@ -139,9 +139,9 @@ struct RegisterState {
         }
     }
 
-    // MARK: digest of the whole state
+    // MARK: Hash of the whole state
 
-    /// Every replicated value, in one order. `installed` is a node's own business and left out.
+    /// Hashes every replicated value in a fixed order. `installed` is excluded because it is local to a node.
     func stateHash() -> UInt64 {
         var hash = WordDigest()
         hash.fold(position.index.rawValue)
@@ -160,9 +160,9 @@ struct RegisterState {
             hash.fold(UInt64(session.client) << 32 | UInt64(session.highestSequence))
             hash.fold(session.lastUsedIndex)
             hash.fold(UInt64(bitPattern: session.lastUsedAtNanoseconds))
-            for kept in session.kept {
-                hash.fold(UInt64(kept.sequence))
-                hash.fold(kept.outcome)
+            for cached in session.kept {
+                hash.fold(UInt64(cached.sequence))
+                hash.fold(cached.outcome)
             }
         }
         return hash.value

@@ -1,6 +1,7 @@
 import Raft
 
-/// Rare things that a campaign must have met, or it proved little. A campaign of many seeds fails on a probe without a hit.
+/// A coverage probe: a rare situation that a campaign should reach. A campaign of many seeds fails if a probe is never
+/// hit.
 public enum Probe: UInt8, Sendable, CaseIterable {
     case leaderElected, leaderDeposed, leaderTruncatedAfterwards, followerTruncated, splitVote
     case voteRefused, preVoteRefused, conflictHintUsed, lateMessageOfOldTerm

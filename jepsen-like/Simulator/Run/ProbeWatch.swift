@@ -1,8 +1,8 @@
 import Raft
 
-/// Recognises rare things in messages and state changes.
+/// Detects coverage probes in messages and state changes.
 ///
-/// It only observes and never changes the run.
+/// It only observes and never affects the run.
 struct ProbeWatch {
     private var highestTerm: Term = .zero
     private var votesOfTerm: (term: Term, candidates: Set<NodeID>) = (.zero, [])
@@ -30,8 +30,8 @@ struct ProbeWatch {
                 counters.count(.conflictHintUsed)
             }
         case .append(let request):
-            if let first = request.entries.first, let glance = cluster.glance(message.from),
-                first.index < glance.firstInMemory
+            if let first = request.entries.first, let summary = cluster.glance(message.from),
+                first.index < summary.firstInMemory
             {
                 counters.count(.entriesFromDisk)
             }
@@ -64,7 +64,7 @@ struct ProbeWatch {
         lastConfigurations[node.id] = now
         guard let before, before != now else { return }
         if before.isJoint, !now.isJoint, !now.isNone {
-            // A voter set that goes back to the outgoing one was cut away again.
+            // If the voters reverted to the outgoing set, the joint configuration was truncated from the log.
             let isFinal = now.voters == before.voters
             counters.count(isFinal ? .configurationFinal : .configurationTruncated)
             if isFinal, status.role == .leader, let joint = jointLeader, joint.leader != node.id {

@@ -1,7 +1,7 @@
 import Raft
 import SimulationCheckers
 
-/// Where the register machine of one node outlives its process.
+/// Holds the storage of one node's register machine across restarts.
 final class RegisterHome: MachineHome {
     private var storage = RegisterMachine.Storage()
     private let limits: RegisterLimits
@@ -28,9 +28,9 @@ final class RegisterHome: MachineHome {
     }
 
     func copy() -> () -> Void {
-        let kept = storage.copy()
+        let saved = storage.copy()
         return { [unowned self] in
-            storage = kept.copy()
+            storage = saved.copy()
             machine = nil
         }
     }

@@ -1,22 +1,22 @@
 import Raft
 
-/// How a run ended, as the exit code of a process tells it.
+/// The classification of a run's result. The raw value is the process exit code.
 public enum RunClass: Int32, Sendable, Comparable {
     case clean = 0
-    /// So many copies were destroyed on purpose that nothing could have saved the data: no finding.
+    /// The injected faults destroyed so many replicas that recovery was impossible. This is not a failure.
     case unrecoverable = 3
-    /// The process ended itself: a broken invariant.
+    /// The process aborted because an assertion failed.
     case crash = 127
-    /// Nothing wrong was seen, but the cluster does not get on although it could.
+    /// No safety violation was found, but the cluster made no progress although it could have.
     case liveness = 128
-    /// Something was lost, doubled, stale or contradictory.
+    /// A safety violation: data was lost, duplicated, stale or inconsistent.
     case correctness = 129
 
     public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
     public var word: String { "\(self)" }
 }
 
-/// What a run showed.
+/// The result and statistics of one run.
 public struct RunOutcome: Sendable {
     public var seed: UInt64
     public var profile: Profile
@@ -25,13 +25,13 @@ public struct RunOutcome: Sendable {
     public var eventHash: UInt64 = 0
     public var events = 0
     public var virtualNanoseconds: UInt64 = 0
-    /// When the safety phase was over.
+    /// The virtual time at which the safety phase ended.
     public var safetyEndNanoseconds: UInt64 = 0
     public var answered = 0
     public var leaders = 0
     public var messages = 0
     public var triggeredCrashes = 0
-    /// Questions that the checkers could not decide within their bounds.
+    /// The number of checks that the checkers could not decide within their search limits.
     public var undecided = 0
     public var counters = Counters()
 
@@ -41,7 +41,7 @@ public struct RunOutcome: Sendable {
     }
 }
 
-/// How often each fault struck and each rare thing happened.
+/// Counts how often each kind of fault was injected and each probe was hit.
 public struct Counters: Sendable {
     public var faults = [Int](repeating: 0, count: FaultKind.allCases.count)
     public var probes = [Int](repeating: 0, count: Probe.allCases.count)
@@ -49,13 +49,13 @@ public struct Counters: Sendable {
     public init() {}
 
     mutating func count(_ kind: FaultKind) {
-        guard let place = FaultKind.allCases.firstIndex(of: kind) else { return }
-        faults[place] += 1
+        guard let index = FaultKind.allCases.firstIndex(of: kind) else { return }
+        faults[index] += 1
     }
     public mutating func count(_ probe: Probe) { probes[Int(probe.rawValue)] += 1 }
 
     public mutating func add(_ other: Counters) {
-        for place in faults.indices { faults[place] += other.faults[place] }
-        for place in probes.indices { probes[place] += other.probes[place] }
+        for index in faults.indices { faults[index] += other.faults[index] }
+        for index in probes.indices { probes[index] += other.probes[index] }
     }
 }

@@ -1,7 +1,7 @@
 import Raft
 import SimulationCheckers
 
-/// What the clients of the run need.
+/// Gives the workload's clients access to the simulated cluster.
 extension Simulation: WorkloadCluster {
     public var workloadNodes: [NodeID] { clientNodes }
     public var nowNanoseconds: UInt64 { now }

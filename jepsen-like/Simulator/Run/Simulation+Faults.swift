@@ -1,6 +1,6 @@
 import Raft
 
-/// How planned faults are done.
+/// Injects the planned faults.
 extension Simulation {
     func scheduleFaults() {
         for fault in plan.faults where fault.atNanoseconds < plan.faultsEndNanoseconds {
@@ -10,33 +10,33 @@ extension Simulation {
         }
     }
 
-    /// The nodes there are to hit: those that belong to the cluster now.
+    /// The nodes that faults can target, which are the current members of the cluster.
     var members: [NodeID] { clientNodes }
 
     private func strike(_ fault: PlannedFault) {
-        var dice = SplitMix64(seed: fault.dice)
-        let node = find(fault.target, &dice)
+        var rng = SplitMix64(seed: fault.seed)
+        let node = find(fault.target, &rng)
         outcome.counters.count(fault.kind)
         trace?("\(stamp) FAULT \(fault) -> \(node)")
         switch fault.kind {
         case .kill: crash(node, .kill, forNanoseconds: downtime(fault))
         case .powerLoss: crash(node, .powerLoss, forNanoseconds: downtime(fault))
-        case .crashAll, .crashMajority, .rollingRestart: crashMany(fault, &dice)
-        case .pause, .slowProcessor, .diskStall, .applyStall: slow(fault, node, &dice)
+        case .crashAll, .crashMajority, .rollingRestart: crashMany(fault, &rng)
+        case .pause, .slowProcessor, .diskStall, .applyStall: slow(fault, node, &rng)
         case .isolate, .halves, .ring, .bridge, .leaderPlusOne, .leaderMinusOne, .oneWayIn, .oneWayOut:
-            partition(fault, node, &dice)
-        case .clog, .swizzle, .loss: disturb(fault, node, &dice)
-        case .syncError, .writeError, .powerCutInWrite, .diskFull: breakDisk(fault, node, &dice)
-        case .bitRot: rot(node, &dice)
-        case .wallStep: stepWall(node, &dice)
-        case .drift: cluster.node(node).clock.setDrift(perMillion: Int64(dice.between(0, 1_000)) - 500)
-        case .transfer, .addMember, .removeMember, .replaceMember, .wipe, .restored: operate(fault, node, &dice)
+            partition(fault, node, &rng)
+        case .clog, .swizzle, .loss: disturb(fault, node, &rng)
+        case .syncError, .writeError, .powerCutInWrite, .diskFull: breakDisk(fault, node, &rng)
+        case .bitRot: rot(node, &rng)
+        case .wallStep: stepWall(node, &rng)
+        case .drift: cluster.node(node).clock.setDrift(perMillion: Int64(rng.between(0, 1_000)) - 500)
+        case .transfer, .addMember, .removeMember, .replaceMember, .wipe, .restored: operate(fault, node, &rng)
         case .trigger: break
         }
     }
 
-    private func find(_ target: FaultTarget, _ dice: inout SplitMix64) -> NodeID {
-        let anyone = dice.pick(members)
+    private func find(_ target: FaultTarget, _ rng: inout SplitMix64) -> NodeID {
+        let anyone = rng.pick(members)
         switch target {
         case .anyone: return anyone
         case .leader: return cluster.leader ?? anyone
@@ -53,10 +53,10 @@ extension Simulation {
         }
     }
 
-    /// Restarts come soon, in a second, or late.
+    /// Draws how long a crashed node stays down: 50 ms, one second, the fault's duration, or 30 seconds.
     private func downtime(_ fault: PlannedFault) -> UInt64 {
-        var dice = SplitMix64(seed: fault.dice &+ 1)
-        return dice.pick([
+        var rng = SplitMix64(seed: fault.seed &+ 1)
+        return rng.pick([
             50_000_000, 50_000_000, 1_000_000_000, 1_000_000_000, fault.durationNanoseconds, 30_000_000_000,
         ])
     }
@@ -76,23 +76,23 @@ extension Simulation {
         later(forNanoseconds) { [self] in start(id) }
     }
 
-    private func crashMany(_ fault: PlannedFault, _ dice: inout SplitMix64) {
+    private func crashMany(_ fault: PlannedFault, _ rng: inout SplitMix64) {
         var nodes = members
         if fault.kind != .crashAll {
-            while nodes.count > members.count / 2 + 1 { nodes.remove(at: dice.next(below: nodes.count)) }
+            while nodes.count > members.count / 2 + 1 { nodes.remove(at: rng.next(below: nodes.count)) }
         }
-        for (place, id) in nodes.enumerated() {
-            let end: EndOfProcess = dice.next(below: 2) == 0 ? .kill : .powerLoss
-            let down = dice.between(10_000_000, 2_000_000_000)
+        for (index, id) in nodes.enumerated() {
+            let end: EndOfProcess = rng.next(below: 2) == 0 ? .kill : .powerLoss
+            let down = rng.between(10_000_000, 2_000_000_000)
             if fault.kind == .rollingRestart {
-                later(UInt64(place) * 1_500_000_000) { [self] in crash(id, end, forNanoseconds: down) }
+                later(UInt64(index) * 1_500_000_000) { [self] in crash(id, end, forNanoseconds: down) }
             } else {
                 crash(id, end, forNanoseconds: down)
             }
         }
     }
 
-    private func slow(_ fault: PlannedFault, _ id: NodeID, _ dice: inout SplitMix64) {
+    private func slow(_ fault: PlannedFault, _ id: NodeID, _ rng: inout SplitMix64) {
         let node = cluster.node(id)
         switch fault.kind {
         case .pause:
@@ -100,20 +100,20 @@ extension Simulation {
             node.pause()
             later(fault.durationNanoseconds) { node.resume() }
         case .slowProcessor:
-            node.load.slowness = dice.between(10, 100)
+            node.load.slowness = rng.between(10, 100)
             later(fault.durationNanoseconds) { node.load.slowness = 1 }
         case .diskStall:
-            cluster.stall(id, dice.next(below: 2) == 0 ? .log : .everything, forNanoseconds: fault.durationNanoseconds)
+            cluster.stall(id, rng.next(below: 2) == 0 ? .log : .everything, forNanoseconds: fault.durationNanoseconds)
         default:
             cluster.stall(id, .apply, forNanoseconds: fault.durationNanoseconds)
         }
     }
 
-    // MARK: disks and clocks
+    // MARK: Disk and clock faults
 
-    private func breakDisk(_ fault: PlannedFault, _ id: NodeID, _ dice: inout SplitMix64) {
+    private func breakDisk(_ fault: PlannedFault, _ id: NodeID, _ rng: inout SplitMix64) {
         let disk = cluster.node(id).disk
-        let after = dice.next(below: 12)
+        let after = rng.next(below: 12)
         switch fault.kind {
         case .syncError:
             disk.inject(DiskFault(.error(DiskFault.inputOutputError), on: .sync, after: after))
@@ -122,40 +122,41 @@ extension Simulation {
         case .powerCutInWrite:
             disk.inject(DiskFault(.powerLoss, after: after))
         default:
-            disk.setCapacity(bytes: disk.usedBytes + dice.next(below: dice.next(below: 2) == 0 ? 1_000 : 100_000))
-            // Where space is only promised, even a write to what was allocated finds none.
-            if dice.next(below: 2) == 0 {
+            disk.setCapacity(bytes: disk.usedBytes + rng.next(below: rng.next(below: 2) == 0 ? 1_000 : 100_000))
+            // With thin provisioning, even a write to preallocated space can fail with ENOSPC.
+            if rng.next(below: 2) == 0 {
                 disk.inject(DiskFault(.error(DiskFault.noSpace), on: .write, after: after))
             }
             later(fault.durationNanoseconds) { disk.setCapacity(bytes: nil) }
         }
     }
 
-    /// A bit turns in the middle of a node's log, or a sector loses its content, or gets that of another; never on so many
-    /// nodes that a quorum could lose an entry, and never in the end of a log, where damage looks like a write that was
-    /// interrupted.
-    private func rot(_ id: NodeID, _ dice: inout SplitMix64) {
+    /// Corrupts the middle of a node's log with a flipped bit, a zeroed sector or a misdirected sector. It never
+    /// corrupts so many nodes that a quorum could lose an entry. It also avoids the tail of the log, where corruption
+    /// is indistinguishable from a torn write.
+    private func rot(_ id: NodeID, _ rng: inout SplitMix64) {
         let node = cluster.node(id)
-        guard mayDamage(id), let file = node.disk.olderLogFiles.randomElement(using: &dice),
+        guard mayDamage(id), let file = node.disk.olderLogFiles.randomElement(using: &rng),
             let size = node.disk.content(of: file)?.count, size > 8_192
         else { return }
-        let place = 4_096 + dice.next(below: size - 4_096)
-        let what: String
-        switch dice.next(below: 4) {
+        let offset = 4_096 + rng.next(below: size - 4_096)
+        let damage: String
+        switch rng.next(below: 4) {
         case 0:
-            what = node.disk.loseSector(in: file, atByte: place) ? "a lost sector" : ""
+            damage = node.disk.loseSector(in: file, atByte: offset) ? "a lost sector" : ""
         case 1:
-            let other = dice.next(below: size)
-            what = node.disk.misdirectSector(in: file, fromByte: other, toByte: place) ? "a misdirected sector" : ""
+            let other = rng.next(below: size)
+            damage = node.disk.misdirectSector(in: file, fromByte: other, toByte: offset) ? "a misdirected sector" : ""
         default:
-            what = node.disk.flipBit(in: file, atByte: place, bit: dice.next(below: 8)) ? "a turned bit" : ""
+            damage = node.disk.flipBit(in: file, atByte: offset, bit: rng.next(below: 8)) ? "a turned bit" : ""
         }
-        guard !what.isEmpty else { return }
+        guard !damage.isEmpty else { return }
         node.markDamaged()
-        trace?("\(stamp) \(id) has \(what) in \(file) near byte \(place)")
+        trace?("\(stamp) \(id) has \(damage) in \(file) near byte \(offset)")
     }
 
-    /// The fault atlas: with what is damaged already, a quorum of undamaged voters is left.
+    /// Returns whether every configuration in effect would still have a quorum of undamaged voters if `id` were damaged
+    /// too.
     func mayDamage(_ id: NodeID) -> Bool {
         guard !cluster.node(id).isDamaged else { return false }
         let damaged = cluster.ids.filter { cluster.node($0).isDamaged && !cluster.node($0).wasRemoved }
@@ -164,22 +165,22 @@ extension Simulation {
         }
     }
 
-    private func stepWall(_ id: NodeID, _ dice: inout SplitMix64) {
-        let size = Int64(dice.pick([10_000_000, 1_000_000_000, 300_000_000_000]))
-        let isBack = dice.next(below: 2) == 0
+    private func stepWall(_ id: NodeID, _ rng: inout SplitMix64) {
+        let size = Int64(rng.pick([10_000_000, 1_000_000_000, 300_000_000_000]))
+        let isBack = rng.next(below: 2) == 0
         if isBack { outcome.counters.count(.wallClockBack) }
         cluster.node(id).clock.stepWall(byNanoseconds: isBack ? -size : size)
     }
 }
 
 extension MemoryDisk {
-    /// Bytes of all files.
+    /// The total size of all files.
     var usedBytes: Int {
         names.reduce(0) { $0 + (content(of: $1)?.count ?? 0) }
     }
     private var names: [String] {
         do throws(DiskError) { return try list() } catch { return [] }
     }
-    /// Files of the log that are neither written to nor prepared for it.
+    /// The log segments other than the active one and the preallocated next one.
     var olderLogFiles: [String] { names.filter { $0.hasSuffix(".log") }.dropLast(2) }
 }

@@ -1,24 +1,23 @@
 import Raft
 
-/// The second half of a run: a quorum is healed, everything outside it stays as broken as it is for ever, and the quorum
-/// has to get on alone.
+/// The liveness phase. One quorum (the core) is healed and must make progress alone, while all other nodes stay faulty.
 extension Simulation {
     private static let convergenceNanoseconds: UInt64 = 600_000_000_000
 
     func runLiveness() {
         phase = .liveness
-        var dice = cluster.streams.stream(.faults, 1)
-        guard var core = chooseCore(&dice) else {
+        var rng = cluster.streams.stream(.faults, 1)
+        guard var core = chooseCore(&rng) else {
             return find(.unrecoverable, "no quorum of undamaged voters is left")
         }
         trace?("\(stamp) the core is \(core)")
-        heal(core, &dice)
+        heal(core, &rng)
         clientNodes = core
         let timeout = plan.electionTimeoutNanoseconds
-        // A leader learns by an election timeout's silence that a node is gone. A change of members that it began before
-        // may need one that has just been left broken: an operator would bring that one back, and so does the run.
+        // A leader needs an election timeout to notice that a node is gone. A membership change that it started earlier
+        // may need a node that was just left faulty. An operator would repair that node, so the run does too.
         cluster.run(forNanoseconds: 2 * timeout) { isTimeToLook() && !isStillGood }
-        guard let needed = chooseCore(&dice, beginningWith: core) else {
+        guard let needed = chooseCore(&rng, beginningWith: core) else {
             return find(.unrecoverable, "a change under way needs a directory that was lost")
         }
         if needed != core {
@@ -58,9 +57,9 @@ extension Simulation {
     private func stuck(_ text: String, _ core: [NodeID]) {
         guard isStillGood else { return }
         let states = core.map { id in
-            guard let glance = cluster.glance(id) else { return "\(id) is down: \(cluster.node(id).refusal ?? "-")" }
-            return "\(id) \(glance.role.rawValue) \(glance.term) leader \(glance.leader.map { "\($0)" } ?? "-") "
-                + "commit \(glance.commit) applied \(glance.applied) last \(glance.last)"
+            guard let summary = cluster.glance(id) else { return "\(id) is down: \(cluster.node(id).refusal ?? "-")" }
+            return "\(id) \(summary.role.rawValue) \(summary.term) leader \(summary.leader.map { "\($0)" } ?? "-") "
+                + "commit \(summary.commit) applied \(summary.applied) last \(summary.last)"
         }
         let configurations = configurationsInForce.map { configuration in
             "voters \(configuration.voters)" + (configuration.isJoint ? " leaving \(configuration.outgoing)" : "")
@@ -69,19 +68,20 @@ extension Simulation {
         find(.liveness, text + " (" + (states + configurations).joined(separator: "; ") + ")")
     }
 
-    /// Voters at random until they are a quorum of every configuration that some node acts by.
-    private func chooseCore(_ dice: inout SplitMix64, beginningWith first: [NodeID] = []) -> [NodeID]? {
+    /// Picks random undamaged voters until they form a quorum of every configuration in effect on any node.
+    private func chooseCore(_ rng: inout SplitMix64, beginningWith first: [NodeID] = []) -> [NodeID]? {
         let configurations = configurationsInForce
         var candidates = cluster.ids.filter { id in
             !cluster.node(id).isDamaged && !first.contains(id) && configurations.contains { $0.isVoter(id) }
         }
         var core = first
         while !candidates.isEmpty, core.isEmpty || !configurations.allSatisfy({ $0.hasQuorum { core.contains($0) } }) {
-            core.append(candidates.remove(at: dice.next(below: candidates.count)))
+            core.append(candidates.remove(at: rng.next(below: candidates.count)))
         }
         for configuration in configurations where !configuration.hasQuorum(of: { core.contains($0) }) {
-            // A leader learns by an election timeout's silence that a node is gone; a change that it began within that
-            // time needs a node that nobody can bring back. One that it began later is its own fault, and is reported.
+            // A leader needs an election timeout to notice that a node is gone. A change started within that time may
+            // need a node that was lost for good, which makes the run unrecoverable. A change started later is the
+            // leader's error, and is reported as a liveness failure.
             let began = cluster.ids.compactMap { id -> UInt64? in
                 let node = cluster.node(id)
                 return node.configuration?.configuration == configuration ? node.configurationAtNanoseconds : nil
@@ -91,14 +91,14 @@ extension Simulation {
         return core.sorted()
     }
 
-    private func heal(_ core: [NodeID], _ dice: inout SplitMix64) {
+    private func heal(_ core: [NodeID], _ rng: inout SplitMix64) {
         cluster.network.healAll()
         cluster.network.loseUnderWay()
-        for id in cluster.ids where !core.contains(id) { leaveBroken(id, core, &dice) }
+        for id in cluster.ids where !core.contains(id) { leaveBroken(id, core, &rng) }
         repair(core, joining: [])
     }
 
-    /// - Parameter core: whom they hear and who hears them again.
+    /// Clears all faults on `nodes`, starts them, and reconnects them to `core` in both directions.
     private func repair(_ nodes: [NodeID], joining core: [NodeID]) {
         for id in nodes {
             for other in core where other != id {
@@ -116,12 +116,13 @@ extension Simulation {
         }
     }
 
-    /// Outside the core a node is down, cut off, or heard without hearing.
-    private func leaveBroken(_ id: NodeID, _ core: [NodeID], _ dice: inout SplitMix64) {
+    /// Leaves a node outside the core down, isolated, or cut off in one direction.
+    private func leaveBroken(_ id: NodeID, _ core: [NodeID], _ rng: inout SplitMix64) {
         guard plan.staysBroken else { return start(id) }
-        // Without PreVote or without check-quorum one deaf node may disturb for ever; that is what these are for.
+        // Unless both PreVote and CheckQuorum are on, a node with a one-way cut can legitimately disrupt the cluster
+        // forever.
         let mayDisturb = plan.cluster.core.preVote && plan.cluster.core.checkQuorum
-        switch dice.next(below: mayDisturb ? 4 : 2) {
+        switch rng.next(below: mayDisturb ? 4 : 2) {
         case 0: if cluster.isRunning(id) { cluster.crash(id, .kill) }
         case 1: cluster.network.isolate(id, from: cluster.ids)
         case 2: for other in cluster.ids where other != id { cluster.network.cut(from: other, to: id) }
@@ -134,7 +135,7 @@ extension Simulation {
         return leader
     }
 
-    /// Those of the core that are still members: a change that was under way may have removed others meanwhile.
+    /// Returns the core nodes that are still members. A membership change in progress may have removed some.
     private func membersNow(of core: [NodeID]) -> [NodeID] {
         guard let configuration = newestCommitted else { return core }
         return core.filter { configuration.isMember($0) }
@@ -144,14 +145,14 @@ extension Simulation {
         guard let leader = leaderOfAll(core), let leading = cluster.glance(leader) else { return false }
         clientNodes = membersNow(of: core)
         return clientNodes.allSatisfy { id in
-            guard let glance = cluster.glance(id) else { return false }
-            return glance.applied == leading.last.index && glance.last == leading.last && glance.leader == leader
+            guard let summary = cluster.glance(id) else { return false }
+            return summary.applied == leading.last.index && summary.last == leading.last && summary.leader == leader
         }
     }
 
-    /// A healed cluster is quiet: terms stand still, queues are empty, states are equal.
+    /// Checks that the healed cluster is quiescent: terms are stable, queues are empty and states are equal.
     private func checkQuiet(_ core: [NodeID]) {
-        // Only the core counts: without PreVote a node that is cut off raises its own term as often as it likes.
+        // Only the core counts, because without PreVote an isolated node keeps raising its own term.
         func highestTerm() -> Term { core.compactMap { cluster.glance($0)?.term }.max() ?? .zero }
         let before = highestTerm()
         cluster.run(forNanoseconds: 100 * plan.electionTimeoutNanoseconds) { isTimeToLook() && !isStillGood }

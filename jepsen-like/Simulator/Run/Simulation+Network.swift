@@ -1,14 +1,14 @@
 import Raft
 
-/// Partitions in all their shapes, and links that are merely bad.
+/// Network faults: partitions of various shapes, and degraded links.
 extension Simulation {
     private struct Cut {
         var from: NodeID
         var to: NodeID
     }
 
-    func partition(_ fault: PlannedFault, _ node: NodeID, _ dice: inout SplitMix64) {
-        let cuts = cuts(fault.kind, node, &dice)
+    func partition(_ fault: PlannedFault, _ node: NodeID, _ rng: inout SplitMix64) {
+        let cuts = cuts(fault.kind, node, &rng)
         for cut in cuts { cluster.network.cut(from: cut.from, to: cut.to) }
         later(fault.durationNanoseconds) { [self] in
             for cut in cuts { cluster.network.join(from: cut.from, to: cut.to) }
@@ -16,7 +16,7 @@ extension Simulation {
         }
     }
 
-    private func cuts(_ kind: FaultKind, _ node: NodeID, _ dice: inout SplitMix64) -> [Cut] {
+    private func cuts(_ kind: FaultKind, _ node: NodeID, _ rng: inout SplitMix64) -> [Cut] {
         let all = members
         let leader = cluster.leader ?? node
         func between(_ left: [NodeID], _ right: [NodeID]) -> [Cut] {
@@ -31,26 +31,26 @@ extension Simulation {
         case .oneWayOut:
             return all.filter { $0 != node }.map { Cut(from: node, to: $0) }
         case .leaderPlusOne:
-            // The leader keeps one companion.
-            let companion = dice.pick(without([leader]).isEmpty ? all : without([leader]))
+            // The leader stays connected to one other node only.
+            let companion = rng.pick(without([leader]).isEmpty ? all : without([leader]))
             return between([leader, companion], without([leader, companion]))
         case .leaderMinusOne:
-            // The leader loses one follower, which everybody else still hears.
-            let lost = dice.pick(without([leader]).isEmpty ? all : without([leader]))
+            // The leader is cut off from one follower, which stays connected to all other nodes.
+            let lost = rng.pick(without([leader]).isEmpty ? all : without([leader]))
             return between([leader], [lost])
         case .halves:
-            let half = all.filter { _ in dice.next(below: 2) == 0 }
+            let half = all.filter { _ in rng.next(below: 2) == 0 }
             return between(half, without(half))
         case .bridge:
-            // Two halves that only one node connects.
-            let half = without([node]).filter { _ in dice.next(below: 2) == 0 }
+            // Two halves that are connected only through one node.
+            let half = without([node]).filter { _ in rng.next(below: 2) == 0 }
             return between(half, without(half + [node]))
         default:
             return ring(all)
         }
     }
 
-    /// Everybody hears a majority, and each a different one.
+    /// Returns cuts that leave each node connected to a different majority.
     private func ring(_ all: [NodeID]) -> [Cut] {
         let reach = all.count / 4 + 1
         var cuts: [Cut] = []
@@ -63,20 +63,20 @@ extension Simulation {
         return cuts
     }
 
-    func disturb(_ fault: PlannedFault, _ node: NodeID, _ dice: inout SplitMix64) {
+    func disturb(_ fault: PlannedFault, _ node: NodeID, _ rng: inout SplitMix64) {
         switch fault.kind {
         case .clog:
-            for other in members where other != node && dice.next(below: 2) == 0 {
+            for other in members where other != node && rng.next(below: 2) == 0 {
                 cluster.network.clog(from: node, to: other, forNanoseconds: fault.durationNanoseconds)
-                if dice.next(below: 2) == 0 {
+                if rng.next(below: 2) == 0 {
                     cluster.network.clog(from: other, to: node, forNanoseconds: fault.durationNanoseconds)
                 }
             }
         case .swizzle:
-            // A random half goes one after the other, and comes back in another order.
-            for id in members where dice.next(below: 2) == 0 {
-                let begin = dice.between(0, 1_000_000_000)
-                let end = begin + dice.between(100_000_000, fault.durationNanoseconds + 200_000_000)
+            // Isolate a random half of the nodes one at a time, then reconnect them in a different order.
+            for id in members where rng.next(below: 2) == 0 {
+                let begin = rng.between(0, 1_000_000_000)
+                let end = begin + rng.between(100_000_000, fault.durationNanoseconds + 200_000_000)
                 let others = members
                 later(begin) { [self] in cluster.network.isolate(id, from: others) }
                 later(end) { [self] in
@@ -88,8 +88,8 @@ extension Simulation {
             }
         default:
             let before = cluster.network.model
-            cluster.network.model.lossPerThousand = Int(dice.between(100, 600))
-            cluster.network.model.lossyKind = dice.next(below: 2) == 0 ? dice.pick(MessageKind.allCases) : nil
+            cluster.network.model.lossPerThousand = Int(rng.between(100, 600))
+            cluster.network.model.lossyKind = rng.next(below: 2) == 0 ? rng.pick(MessageKind.allCases) : nil
             later(fault.durationNanoseconds) { [self] in
                 cluster.network.model.lossPerThousand = before.lossPerThousand
                 cluster.network.model.lossyKind = before.lossyKind

@@ -1,12 +1,12 @@
 import Raft
 
-/// Crashes that follow something the protocol did, and the counting of rare things.
+/// Triggers crashes after protocol events, and counts coverage probes.
 extension Simulation {
     private static let reactionNanosecondsMax: UInt64 = 3_000_000
 
-    func happened(_ moment: NodeMoment, on node: SimulatedNode) {
-        count(moment, node)
-        let chance = plan.triggersPerThousand[Int(moment.rawValue)]
+    func happened(_ event: NodeMoment, on node: SimulatedNode) {
+        count(event, node)
+        let chance = plan.triggersPerThousand[Int(event.rawValue)]
         guard chance > 0, phase == .safety, now < plan.faultsEndNanoseconds,
             triggerDice.chance(perThousand: chance)
         else { return }
@@ -22,13 +22,13 @@ extension Simulation {
         later(delay) { [self] in
             guard cluster.isRunning(id) else { return }
             outcome.counters.count(.trigger)
-            trace?("\(stamp) TRIGGER \(number): \(id) within 3 ms of \(moment)")
+            trace?("\(stamp) TRIGGER \(number): \(id) within 3 ms of \(event)")
             crash(id, end, forNanoseconds: down)
         }
     }
 
-    private func count(_ moment: NodeMoment, _ node: SimulatedNode) {
-        switch moment {
+    private func count(_ event: NodeMoment, _ node: SimulatedNode) {
+        switch event {
         case .grantedVote: lastVoter = node.id
         case .becameLeader: outcome.counters.count(.leaderElected)
         case .lostLeadership: outcome.counters.count(.leaderDeposed)
@@ -45,7 +45,7 @@ extension Simulation {
             .checkpointed, .snapshotPinned:
             break
         }
-        if moment == .configurationAppended || moment == .configurationCommitted {
+        if event == .configurationAppended || event == .configurationCommitted {
             probes.configured(node, in: cluster, &outcome.counters)
         }
     }

@@ -1,37 +1,37 @@
 import Raft
 import SimulationCheckers
 
-/// One run of one plan: faults until everything asked is answered, then a healed quorum that has to get on without the
-/// rest.
+/// Executes one plan. The safety phase injects faults until all requests are answered. The liveness phase then heals
+/// one quorum, which must make progress without the other nodes.
 ///
-/// No failure is excused here: the code that injects a fault decides whether it explains a node's stop.
+/// A node that halts counts as a failure unless an injected fault explains it.
 public final class Simulation: @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
     enum Phase { case safety, liveness }
 
     public let plan: Plan
     public let cluster: SimulatedCluster
     public let canonical = CanonicalLog()
     var phase = Phase.safety
-    /// The nodes that clients turn to: all at first, the core in the second phase.
+    /// The nodes that clients send requests to: all nodes in the safety phase, and the core in the liveness phase.
     var clientNodes: [NodeID] = []
     var outcome: RunOutcome
-    /// Nodes that a change of membership brought in, or will.
+    /// The ID for the next node that a membership change adds.
     var nextNodeID: NodeID
     var lastVoter: NodeID?
     var snapshotParty: NodeID?
     var triggerDice: SplitMix64
     var triggerCount = 0
-    /// Whose state machine a snapshot replaced last, and when.
+    /// The node that most recently began installing a snapshot, and when.
     var installing: (node: NodeID, atNanoseconds: UInt64) = (NodeID(0), 0)
-    /// When a directory was lost last.
+    /// The time at which a directory was last wiped or restored.
     var lastWipeNanoseconds: UInt64 = 0
     var probes: ProbeWatch
     private var workload: Workload?
     private var checkCountdown = 0
-    /// Called on every line of the trace.
+    /// Receives each line of the trace.
     public var trace: ((String) -> Void)?
-    /// Kept only when asked for.
+    /// The space-time diagram, or nil unless `enableDiagram()` was called.
     public private(set) var diagram: SpaceTimeDiagram?
 
     public init(plan: Plan) {
@@ -54,14 +54,14 @@ public final class Simulation: @unchecked Sendable {
 
     public var now: UInt64 { cluster.time.nowNanoseconds }
 
-    /// - Returns: what the run showed. The same plan gives the same outcome, hash and all.
+    /// Runs the plan to completion. The same plan always gives the same outcome, including the event hash.
     public func perform() -> RunOutcome {
         for id in cluster.ids { start(id) }
         if plan.hasWorkload {
-            let made = Workload(
+            let newWorkload = Workload(
                 seed: cluster.streams.stream(.workload).withNext, options: plan.workload, cluster: self)
-            workload = made
-            made.start()
+            workload = newWorkload
+            newWorkload.start()
         }
         scheduleFaults()
         scheduleUpgrade()
@@ -78,11 +78,12 @@ public final class Simulation: @unchecked Sendable {
         return outcome
     }
 
+    /// Starts recording a space-time diagram. Call it before `perform()`.
     public func keepDiagram() {
         diagram = SpaceTimeDiagram()
         cluster.network.onCarriage = { [unowned self] in diagram?.carried($0, sent: now, arrival: $1) }
     }
-    func mark(_ node: NodeID, _ words: String) { diagram?.mark(node, at: now, words) }
+    func mark(_ node: NodeID, _ label: String) { diagram?.mark(node, at: now, label) }
 
     var isStillGood: Bool { outcome.findings.isEmpty && cluster.watch.violations.isEmpty }
     var isAnswered: Bool { workload?.isFinished ?? false }
@@ -94,7 +95,8 @@ public final class Simulation: @unchecked Sendable {
         trace?("\(stamp) FINDING \(runClass.word): \(text)")
     }
 
-    /// Asked after every event, answered from time to time: looking at every client costs more than most events.
+    /// Returns true on every 64th call. It is called after every event, and checking all clients costs more than most
+    /// events do.
     func isTimeToLook() -> Bool {
         checkCountdown -= 1
         guard checkCountdown <= 0 else { return false }
@@ -103,19 +105,19 @@ public final class Simulation: @unchecked Sendable {
     }
 
     private func runSafety() {
-        let most = plan.profile == .idle ? plan.faultsEndNanoseconds : plan.safetyNanosecondsMax
-        cluster.run(forNanoseconds: most) {
+        let duration = plan.profile == .idle ? plan.faultsEndNanoseconds : plan.safetyNanosecondsMax
+        cluster.run(forNanoseconds: duration) {
             guard isTimeToLook() else { return false }
             foldStates()
             return !isStillGood || isAnswered
         }
     }
 
-    /// What the nodes hold, into the hash of the run: two runs that differ inside differ in it.
+    /// Mixes each node's state into the event hash, so that runs whose internal state diverges get different hashes.
     func foldStates() {
         for id in cluster.ids {
-            guard let glance = cluster.glance(id) else { continue }
-            cluster.time.fold(glance.term.rawValue << 32 ^ glance.commit.rawValue << 16 ^ glance.last.index.rawValue)
+            guard let summary = cluster.glance(id) else { continue }
+            cluster.time.fold(summary.term.rawValue << 32 ^ summary.commit.rawValue << 16 ^ summary.last.index.rawValue)
             if let machine = cluster.machine(id) as? RegisterMachine { cluster.time.fold(machine.digestWord) }
         }
     }
@@ -124,14 +126,15 @@ public final class Simulation: @unchecked Sendable {
         for violation in cluster.watch.violations { find(.correctness, violation) }
         guard let workload else { return }
         outcome.answered = workload.statistics.answered
-        let verdict = workload.judge(canonical)
-        for violation in verdict.violations { find(.correctness, violation) }
-        outcome.undecided = verdict.undecided.count
+        let result = workload.judge(canonical)
+        for violation in result.violations { find(.correctness, violation) }
+        outcome.undecided = result.undecided.count
     }
 
-    // MARK: lives
+    // MARK: Starting and stopping
 
-    /// Starts a node now. One whose disk refuses is tried again a second later, unless its data are damaged for good.
+    /// Starts a node. If an injected disk fault makes the start fail, it is retried a second later, unless the node's
+    /// data is permanently damaged.
     func start(_ id: NodeID) {
         let node = cluster.node(id)
         guard !node.isRunning else { return }
@@ -157,7 +160,7 @@ public final class Simulation: @unchecked Sendable {
         }
     }
 
-    /// Runs only if the faults are still going on by then.
+    /// Schedules `work`, which is skipped if the safety phase has ended by then.
     func later(_ nanoseconds: UInt64, _ work: @escaping @Sendable () -> Void) {
         cluster.time.schedule(afterNanoseconds: nanoseconds) { [self] in
             if phase == .safety { work() }
@@ -174,13 +177,13 @@ public final class Simulation: @unchecked Sendable {
         } else if Self.isInjected(reason) {
             outcome.counters.count(.stoppedByDiskError)
         } else if !node.isDamaged, !(node.wasRemoved && reason.contains("needs a newer build")) {
-            // A removed node may hear a little more of a cluster that goes on without it.
+            // A removed node may still receive entries that need a newer build, so that halt is expected.
             find(.correctness, "\(id) stopped itself: \(reason)")
         }
         later(500_000_000) { [self] in start(id) }
     }
 
-    /// Whether the words are those of a fault that was made on purpose.
+    /// Returns whether an error message comes from an injected fault.
     static func isInjected(_ reason: String) -> Bool {
         ["injected error", "no space left", "no room for log file", "the power went off", "the power is off"]
             .contains { reason.contains($0) }

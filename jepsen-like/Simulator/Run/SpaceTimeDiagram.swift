@@ -1,14 +1,15 @@
 import Raft
 
-/// The last seconds of a run as a picture: one line down per node, one stroke per message, one mark per change.
+/// A diagram of the last seconds of a run, with a vertical line per node, a line per message and a dot per state
+/// change.
 ///
-/// Only that window is kept, so memory does not grow with the length of the run.
+/// Only that time window is retained, so memory use does not grow with the length of the run.
 public struct SpaceTimeDiagram: Sendable {
     struct Stroke {
         var from: NodeID
         var to: NodeID
         var sentNanoseconds: UInt64
-        /// nil: dropped on the way.
+        /// Nil if the message was dropped.
         var arrivalNanoseconds: UInt64?
         var kind: MessageKind
         var words: String
@@ -33,8 +34,8 @@ public struct SpaceTimeDiagram: Sendable {
         if strokes.count >= 4_096 { prune(now: sent) }
     }
 
-    mutating func mark(_ node: NodeID, at time: UInt64, _ words: String) {
-        marks.append(Mark(node: node, atNanoseconds: time, words: words))
+    mutating func mark(_ node: NodeID, at time: UInt64, _ label: String) {
+        marks.append(Mark(node: node, atNanoseconds: time, words: label))
         if marks.count >= 4_096 { prune(now: time) }
     }
 
@@ -44,7 +45,7 @@ public struct SpaceTimeDiagram: Sendable {
         marks.removeAll { $0.atNanoseconds < start }
     }
 
-    /// A page that needs nothing beside itself.
+    /// Renders the diagram as a self-contained HTML page.
     public func page(title: String, nodes: [NodeID], now: UInt64) -> String {
         var copy = self
         copy.prune(now: now)
@@ -86,7 +87,8 @@ public struct SpaceTimeDiagram: Sendable {
         text { font: 10px sans-serif; fill: #222 } text.name { font-size: 14px; text-anchor: middle }
         line { stroke: #999; stroke-width: 1 } line.life { stroke: #ccc; stroke-width: 2 }
         line.lost { stroke: #d33; stroke-dasharray: 3 3 }
-        line.append, line.appendReply { stroke: #2a7 } line.voteRequest, line.voteReply { stroke: #b4b; stroke-width: 2 }
+        line.append, line.appendReply { stroke: #2a7 } line.voteRequest, line.voteReply { stroke: #b4b; stroke-width: \
+        2 }
         line.preVoteRequest, line.preVoteReply { stroke: #dad }
         line.snapshotChunk, line.snapshotReply { stroke: #28c } line.timeoutNow { stroke: #e80; stroke-width: 3 }
         circle { fill: #e80 } line:hover { stroke: #000; stroke-width: 3 }

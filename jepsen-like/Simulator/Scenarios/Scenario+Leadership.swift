@@ -1,81 +1,85 @@
 import Raft
 
-/// Who leads, who says so, and whom it costs what: measures that no invariant knows.
+/// Leadership scenarios. They check for needless elections and stale leaders, which no safety invariant covers.
 extension Scenario {
     static let leadership = [rejoin, isolatedLeader, removedNode, hangingDisk]
 
-    /// Thesis §9.6.
+    /// PreVote keeps a rejoining node from disrupting the cluster (thesis §9.6).
     private static let rejoin = Scenario(
-        name: "rejoin", purpose: "a follower that was cut off comes back without a change of term"
-    ) { stage in
-        guard let leader = stage.cluster.leader, let follower = stage.others(than: leader).first else { return }
-        let before = stage.term(of: leader)
-        stage.isolate(follower)
-        stage.rest(30)
-        stage.heal()
-        stage.rest(20)
-        let after = stage.nodes.map { stage.term(of: $0) }.max() ?? before
+        name: "rejoin", purpose: "an isolated follower rejoins without a change of term"
+    ) { fixture in
+        guard let leader = fixture.cluster.leader, let follower = fixture.others(than: leader).first else { return }
+        let before = fixture.term(of: leader)
+        fixture.isolate(follower)
+        fixture.rest(30)
+        fixture.heal()
+        fixture.rest(20)
+        let after = fixture.nodes.map { fixture.term(of: $0) }.max() ?? before
         if after > before {
-            stage.find(.liveness, "terms went from \(before) to \(after) because \(follower) was cut off and came back")
+            fixture.find(
+                .liveness, "terms went from \(before) to \(after) because \(follower) was cut off and came back")
         }
     }
 
-    /// Thesis §6.2: clients that reach it must learn that it is none.
+    /// An isolated leader must step down, so that its clients learn that it no longer leads (thesis §6.2).
     private static let isolatedLeader = Scenario(
         name: "isolated-leader",
-        purpose: "a leader that hears nobody gives up within five timeouts"
-    ) { stage in
-        guard let leader = stage.cluster.leader else { return }
-        stage.isolate(leader)
-        stage.rest(5)
-        if stage.leads(leader) {
-            stage.find(.liveness, "\(leader) still leads five election timeouts after it heard the last of the others")
+        purpose: "an isolated leader steps down within five election timeouts"
+    ) { fixture in
+        guard let leader = fixture.cluster.leader else { return }
+        fixture.isolate(leader)
+        fixture.rest(5)
+        if fixture.leads(leader) {
+            fixture.find(
+                .liveness, "\(leader) still leads five election timeouts after it heard the last of the others")
         }
     }
 
-    /// Without PreVote and check-quorum, so that a removed node has to be kept out by what the others know, not by its
-    /// own restraint.
+    /// PreVote and CheckQuorum are off, so the removed node does campaign, and the other nodes must ignore it based on
+    /// their configuration.
     private static let removedNode = Scenario(
-        name: "removed-node", purpose: "a node that was removed behind its back disturbs nobody when it comes back",
+        name: "removed-node", purpose: "a node that was removed while isolated does not disrupt the cluster",
         prepare: {
             $0.nodeCount = 5
             $0.core.preVote = false
             $0.core.checkQuorum = false
         },
-        play: { stage in
-            guard let leader = stage.cluster.leader, let follower = stage.others(than: leader).first else { return }
-            stage.isolate(follower)
-            let raft = stage.cluster.raft(leader)
+        play: { fixture in
+            guard let leader = fixture.cluster.leader, let follower = fixture.others(than: leader).first else { return }
+            fixture.isolate(follower)
+            let raft = fixture.cluster.raft(leader)
             raft?.changeMembership(
-                MembershipChange(remove: [follower]), timeoutNanoseconds: 20 * stage.electionTimeout
+                MembershipChange(remove: [follower]), timeoutNanoseconds: 20 * fixture.electionTimeout
             ) { _ in }
-            try stage.wait("the removal", 40) {
-                guard let status = stage.cluster.status(leader) else { return false }
+            try fixture.wait("the removal", 40) {
+                guard let status = fixture.cluster.status(leader) else { return false }
                 return !status.configuration.isJoint && !status.configuration.isMember(follower)
                     && status.configurationIndex <= status.commit
             }
-            stage.rest(3)
-            let before = stage.term(of: leader)
-            stage.heal()
-            stage.rest(30)
-            let rest = stage.others(than: follower)
-            let after = rest.map { stage.term(of: $0) }.max() ?? before
+            fixture.rest(3)
+            let before = fixture.term(of: leader)
+            fixture.heal()
+            fixture.rest(30)
+            let rest = fixture.others(than: follower)
+            let after = rest.map { fixture.term(of: $0) }.max() ?? before
             if after > before {
-                stage.find(.liveness, "terms went from \(before) to \(after) because of \(follower), which was removed")
+                fixture.find(
+                    .liveness, "terms went from \(before) to \(after) because of \(follower), which was removed")
             }
         })
 
-    /// A disk that hangs is worse than one that fails: somebody else must lead.
+    /// A hung disk is worse than a failed one, because the node stays up. The leader must step down so that another
+    /// node can lead.
     private static let hangingDisk = Scenario(
-        name: "hanging-disk", purpose: "a leader whose disk hangs gives way within three election timeouts"
-    ) { stage in
-        guard let leader = stage.cluster.leader else { return }
-        stage.cluster.stall(leader, .log, forNanoseconds: 100 * stage.electionTimeout)
-        // Answered or not: it puts an entry into the leader's log, which cannot be written.
-        stage.write(on: leader, timeouts: 1)
-        stage.rest(1)
-        if stage.leads(leader) {
-            stage.find(.liveness, "\(leader) leads on although its disk has hung for three election timeouts")
+        name: "hanging-disk", purpose: "a leader whose disk hangs steps down within three election timeouts"
+    ) { fixture in
+        guard let leader = fixture.cluster.leader else { return }
+        fixture.cluster.stall(leader, .log, forNanoseconds: 100 * fixture.electionTimeout)
+        // The write's result does not matter. It adds a log entry that the leader cannot persist.
+        fixture.write(on: leader, timeouts: 1)
+        fixture.rest(1)
+        if fixture.leads(leader) {
+            fixture.find(.liveness, "\(leader) leads on although its disk has hung for three election timeouts")
         }
     }
 }

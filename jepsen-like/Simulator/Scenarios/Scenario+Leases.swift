@@ -1,6 +1,6 @@
 import Raft
 
-/// Stories of stale reads that take slow answers at just the right moment.
+/// Scenarios that provoke stale reads under the leader lease through precisely delayed replies.
 extension Scenario {
     static let leases = [lateLease, leaseInTransfer]
 
@@ -11,69 +11,70 @@ extension Scenario {
         options.network.clogMessagesMax = 1_000
     }
 
-    /// The answers to a round come when the promise that they stand for is nearly over (thesis §6.4.1).
+    /// The replies to a heartbeat round arrive just before the followers' promise not to vote expires (thesis §6.4.1).
     private static let lateLease = Scenario(
-        name: "late-lease", purpose: "a lease is no longer than the promise, however late the answer to it comes",
+        name: "late-lease", purpose: "late heartbeat replies do not extend the leader lease",
         prepare: leased,
-        play: { stage in
-            // In one story out of fifteen nobody is elected in time.
+        play: { fixture in
+            // Repeat, because in about one attempt in fifteen no new leader is elected in time.
             for _ in 0..<5 {
-                try stage.wait("a leader of all", 50) {
-                    guard let leader = stage.cluster.leader else { return false }
-                    return stage.nodes.allSatisfy { stage.cluster.glance($0)?.leader == leader }
+                try fixture.wait("a leader of all", 50) {
+                    guard let leader = fixture.cluster.leader else { return false }
+                    return fixture.nodes.allSatisfy { fixture.cluster.glance($0)?.leader == leader }
                 }
-                stage.rest(2)
-                try playLateLease(stage)
-                stage.heal()
-                stage.rest(12)
+                fixture.rest(2)
+                try playLateLease(fixture)
+                fixture.heal()
+                fixture.rest(12)
             }
         })
 
-    private static func playLateLease(_ stage: ScenarioStage) throws {
-        guard let old = stage.cluster.leader, stage.write(on: old) else {
+    private static func playLateLease(_ fixture: ScenarioStage) throws {
+        guard let old = fixture.cluster.leader, fixture.write(on: old) else {
             throw ScenarioError("the first write has no answer")
         }
-        let others = stage.others(than: old)
-        // What they answer now arrives when the round that it answers just still counts, and what they say after that
-        // long after the end of the story.
+        let others = fixture.others(than: old)
+        // Delay the current replies until their round is about to expire, and all later messages until after the
+        // attempt has ended.
         for other in others {
-            stage.cluster.network.clog(from: other, to: old, forNanoseconds: stage.electionTimeout * 85 / 100)
+            fixture.cluster.network.clog(from: other, to: old, forNanoseconds: fixture.electionTimeout * 85 / 100)
         }
-        stage.rest(0.15)
+        fixture.rest(0.15)
         for other in others {
-            stage.cluster.network.clog(from: other, to: old, forNanoseconds: 10 * stage.electionTimeout)
-            stage.cut(old, other)
+            fixture.cluster.network.clog(from: other, to: old, forNanoseconds: 10 * fixture.electionTimeout)
+            fixture.cut(old, other)
         }
         for _ in 0..<40 {
-            stage.rest(0.05)
-            guard let new = others.first(where: { stage.leads($0) }) else { continue }
-            stage.beginWrite(on: new)
+            fixture.rest(0.05)
+            guard let new = others.first(where: { fixture.leads($0) }) else { continue }
+            fixture.beginWrite(on: new)
             for _ in 0..<20 {
-                stage.rest(0.03)
-                stage.beginRead(on: old, isLeased: true)
+                fixture.rest(0.03)
+                fixture.beginRead(on: old, isLeased: true)
             }
             return
         }
     }
 
-    /// Who tells another node to stand cannot know when it will lead (catalogue bug 47).
+    /// A leader that sends TimeoutNow cannot know when the target takes over, so it must stop using its lease
+    /// (catalogue bug 47).
     private static let leaseInTransfer = Scenario(
-        name: "lease-in-transfer", purpose: "a leader that hands over reads by no lease",
+        name: "lease-in-transfer", purpose: "a leader serves no lease reads during a leadership transfer",
         prepare: leased,
-        play: { stage in
-            guard let old = stage.cluster.leader, let target = stage.others(than: old).first else { return }
-            let others = stage.others(than: old)
-            guard stage.write(on: old) else { throw ScenarioError("the first write has no answer") }
-            stage.rest(1)
-            stage.cluster.raft(old)?.transferLeadership(to: target)
-            try stage.wait("the word to stand", 10) { stage.sent(.timeoutNow) > 0 }
-            // The old leader hears nothing of what follows.
-            for other in others { stage.cut(other, old) }
-            try stage.wait("the new leader", 10) { stage.leads(target) }
-            guard stage.write(on: target, timeouts: 5) else { throw ScenarioError("the new leader takes no writes") }
+        play: { fixture in
+            guard let old = fixture.cluster.leader, let target = fixture.others(than: old).first else { return }
+            let others = fixture.others(than: old)
+            guard fixture.write(on: old) else { throw ScenarioError("the first write has no answer") }
+            fixture.rest(1)
+            fixture.cluster.raft(old)?.transferLeadership(to: target)
+            try fixture.wait("the word to stand", 10) { fixture.sent(.timeoutNow) > 0 }
+            // The old leader receives no further messages.
+            for other in others { fixture.cut(other, old) }
+            try fixture.wait("the new leader", 10) { fixture.leads(target) }
+            guard fixture.write(on: target, timeouts: 5) else { throw ScenarioError("the new leader takes no writes") }
             for _ in 0..<20 {
-                stage.beginRead(on: old, isLeased: true)
-                stage.rest(0.05)
+                fixture.beginRead(on: old, isLeased: true)
+                fixture.rest(0.05)
             }
         })
 }

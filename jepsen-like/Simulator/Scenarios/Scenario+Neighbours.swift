@@ -1,8 +1,9 @@
 import Raft
 
-/// Two clusters of the same name on one network, where every message also finds the node of its id in the other.
+/// Scenarios with two clusters of the same name on one network, where each message also reaches the node with the same
+/// ID in the other cluster.
 ///
-/// The simulated network has no connections, so the product's handshake is played for each message.
+/// The simulated network has no connections, so the real handshake is run for every message.
 extension Scenario {
     static let neighbours = [
         neighbour("neighbours", "that have identities", level: Configuration.identityLevel),
@@ -11,21 +12,21 @@ extension Scenario {
 
     private static func neighbour(_ name: String, _ which: String, level: UInt16) -> Scenario {
         Scenario(
-            name: name, purpose: "clusters of one name \(which) neither hear nor end each other",
+            name: name, purpose: "clusters with the same name \(which) neither accept nor halt each other",
             prepare: { $0.core.featureLevelMax = level },
-            play: { stage in
-                var dice = stage.dice
-                // Its nodes 4 and 5 look like members that the smaller cluster has not heard of yet.
-                var options = stage.cluster.options
+            play: { fixture in
+                var rng = fixture.dice
+                // The other cluster's nodes 4 and 5 look like members that the smaller cluster does not know about yet.
+                var options = fixture.cluster.options
                 options.nodeCount = 5
-                let other = ScenarioStage(seed: dice.next(), options: options)
+                let other = ScenarioStage(seed: rng.next(), options: options)
                 try other.begin()
-                for (from, to) in [(stage, other), (other, stage)] {
+                for (from, to) in [(fixture, other), (other, fixture)] {
                     from.cluster.onMessage = { [unowned from, unowned to] in stray($0, from: from, to: to) }
                 }
                 for _ in 0..<6 {
-                    for side in [stage, other] {
-                        let node = side.nodes[dice.next(below: side.nodes.count)]
+                    for side in [fixture, other] {
+                        let node = side.nodes[rng.next(below: side.nodes.count)]
                         side.cluster.crash(node)
                         side.rest(4)
                         try side.cluster.start(node)
@@ -33,13 +34,13 @@ extension Scenario {
                         if let leader = side.cluster.leader { side.write(on: leader) }
                     }
                 }
-                stage.cluster.onMessage = { _ in }
-                let identities = Set(stage.nodes.map { stage.cluster.node($0).admission.configuration.identity })
+                fixture.cluster.onMessage = { _ in }
+                let identities = Set(fixture.nodes.map { fixture.cluster.node($0).admission.configuration.identity })
                 if identities.count != 1 || identities.contains(0) != (level < Configuration.identityLevel) {
-                    stage.find(.correctness, "the nodes have the identities \(identities.sorted())")
+                    fixture.find(.correctness, "the nodes have the identities \(identities.sorted())")
                 }
                 other.judge()
-                for finding in other.finish().findings { stage.find(.correctness, "the neighbour: \(finding)") }
+                for finding in other.finish().findings { fixture.find(.correctness, "the neighbour: \(finding)") }
             })
     }
 

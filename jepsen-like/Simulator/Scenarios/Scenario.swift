@@ -1,36 +1,37 @@
 import Raft
 
-/// A script for a small cluster that ends in a verdict. The seed decides delays and clocks; the story is always the same.
+/// A scripted test on a small cluster. The seed determines delays and clocks, but the steps are always the same.
 public struct Scenario: Sendable {
     public var name: String
-    /// What it shows, in a sentence.
+    /// One sentence that states the property under test.
     public var purpose: String
-    /// Changes the options before the cluster is made.
+    /// Adjusts the options before the cluster is created.
     var prepare: @Sendable (inout SimulatedCluster.Options) -> Void = { _ in }
     var play: @Sendable (ScenarioStage) throws -> Void
-    /// False where the story takes away what was on disks, which the usual judges rightly do not forgive.
+    /// Whether the standard checkers run afterwards. False for scenarios that deliberately roll back disks, which those
+    /// checkers would report.
     var isJudged = true
 
     public static let all: [Scenario] = leadership + leases + flow + storage + copies + neighbours
 
-    /// - Parameter trace: told of what happens.
+    /// Runs the scenario with one seed. `trace` receives each line of the trace.
     public func run(seed: UInt64, trace: ((String) -> Void)? = nil) -> RunOutcome {
         var options = ScenarioStage.options
         prepare(&options)
-        let stage = ScenarioStage(seed: seed, options: options)
-        stage.trace = trace
+        let fixture = ScenarioStage(seed: seed, options: options)
+        fixture.trace = trace
         do {
-            try stage.begin()
-            try play(stage)
-            if isJudged { stage.judge() }
+            try fixture.begin()
+            try play(fixture)
+            if isJudged { fixture.judge() }
         } catch {
-            stage.find(.liveness, "the scenario \(name) does not get on: \(error)")
+            fixture.find(.liveness, "the scenario \(name) does not get on: \(error)")
         }
-        return stage.finish()
+        return fixture.finish()
     }
 }
 
-/// The story cannot go on; not a verdict on what it is about.
+/// A scenario could not reach its next step. This says nothing about the property under test.
 struct ScenarioError: Error, CustomStringConvertible {
     var description: String
     init(_ description: String) { self.description = description }

@@ -1,17 +1,17 @@
 import Raft
 import SimulationCheckers
 
-/// What a scenario plays on: a cluster, clients that wait for their answers, and the history they leave.
+/// The fixture that a scenario runs on: a cluster, blocking client operations, and their history.
 ///
-/// Scenarios are held to the same invariants and checkers as every other run.
+/// Scenarios are checked against the same invariants and checkers as all other runs.
 final class ScenarioStage: @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
     private final class Box<Value>: @unchecked Sendable {
-        // Sendable: as above.
+        // Sendable: only used on the simulation thread.
         var value: Value?
     }
 
-    /// Three nodes, a tick of 10 ms, an election timeout of 100 ms; a network without trouble of its own.
+    /// The default options: three nodes, a 10 ms tick, a 100 ms election timeout, and a reliable network.
     static var options: SimulatedCluster.Options {
         var options = SimulatedCluster.Options()
         options.core.heartbeatTicks = 1
@@ -26,12 +26,12 @@ final class ScenarioStage: @unchecked Sendable {
     let canonical = CanonicalLog()
     private(set) var history = History()
     private var outcome: RunOutcome
-    /// For choices of the story.
+    /// The RNG for the scenario's own random choices.
     private(set) var dice: SplitMix64
     private var session: UInt64 = 0
     private var sequence: UInt32 = 0
     var trace: ((String) -> Void)?
-    /// Messages that nodes sent, by kind.
+    /// The number of messages sent, indexed by `MessageKind.rawValue`.
     private(set) var messages = [Int](repeating: 0, count: MessageKind.allCases.count)
 
     init(seed: UInt64, options: SimulatedCluster.Options) {
@@ -64,7 +64,7 @@ final class ScenarioStage: @unchecked Sendable {
         outcome.findings.append(text)
     }
 
-    // MARK: time
+    // MARK: Time
 
     func begin() throws {
         for id in cluster.ids { try cluster.start(id) }
@@ -77,18 +77,18 @@ final class ScenarioStage: @unchecked Sendable {
         session = opened.index
     }
 
-    /// Lets so many election timeouts pass.
+    /// Runs the cluster for the given number of election timeouts.
     func rest(_ timeouts: Double) { cluster.run(forNanoseconds: UInt64(timeouts * Double(electionTimeout))) }
 
-    func wait(_ words: String, _ timeouts: UInt64, _ holds: () -> Bool) throws {
+    func wait(_ goal: String, _ timeouts: UInt64, _ holds: () -> Bool) throws {
         guard cluster.run(forNanoseconds: timeouts * electionTimeout, until: holds) || holds() else {
-            throw ScenarioError("\(words) is not reached in \(timeouts) election timeouts")
+            throw ScenarioError("\(goal) is not reached in \(timeouts) election timeouts")
         }
     }
 
-    // MARK: clients
+    // MARK: Clients
 
-    /// - Returns: the outcome; nil when none came within the time.
+    /// Proposes a command and waits for it. Returns nil if it is refused or times out.
     private func propose(_ command: [UInt8], on node: NodeID, timeouts: UInt64) -> Outcome? {
         let answer = Box<Outcome>()
         let isOver = Box<Bool>()
@@ -100,7 +100,7 @@ final class ScenarioStage: @unchecked Sendable {
         return answer.value
     }
 
-    /// Writes and waits for the answer.
+    /// Writes a key and waits for the result. Returns whether the write was applied in time.
     @discardableResult
     func write(_ key: UInt32 = 0, on node: NodeID, timeouts: UInt64 = 20, ballastBytes: Int = 0) -> Bool {
         sequence += 1
@@ -117,7 +117,7 @@ final class ScenarioStage: @unchecked Sendable {
         return true
     }
 
-    /// Writes; the history has the answer, whenever it comes.
+    /// Starts a write without waiting. The result is recorded in the history when it arrives.
     func beginWrite(_ key: UInt32 = 0, on node: NodeID) {
         sequence += 1
         let request = Request(
@@ -137,7 +137,7 @@ final class ScenarioStage: @unchecked Sendable {
         }
     }
 
-    /// Asks for `key` from now on until it is answered or refused; the history has the answer, whenever it comes.
+    /// Starts a read of `key` without waiting. The result or refusal is recorded in the history when it arrives.
     func beginRead(_ key: UInt32 = 0, on node: NodeID, isLeased: Bool, timeouts: UInt64 = 20) {
         let operation = history.invoke(
             Operation(
@@ -161,22 +161,22 @@ final class ScenarioStage: @unchecked Sendable {
         }
     }
 
-    // MARK: disks
+    // MARK: Disks
 
-    /// A bit turns in the first `bytes` bytes that the oldest log file of `node` holds beside its header.
+    /// Flips a random bit within the first `bytes` bytes after the header of the node's oldest log segment.
     func damageLog(of node: NodeID, withinBytes bytes: Int) throws {
         let disk = cluster.node(node).disk
         guard let file = try disk.list().filter({ $0.hasSuffix(".log") }).min() else {
             throw ScenarioError("\(node) has no log file")
         }
-        let place = 4_096 + dice.next(below: bytes)
-        guard disk.flipBit(in: file, atByte: place, bit: dice.next(below: 8)) else {
-            throw ScenarioError("\(file) of \(node) has no byte \(place)")
+        let offset = 4_096 + dice.next(below: bytes)
+        guard disk.flipBit(in: file, atByte: offset, bit: dice.next(below: 8)) else {
+            throw ScenarioError("\(file) of \(node) has no byte \(offset)")
         }
-        trace?("\(now / 1_000) us a bit of \(file) of \(node) turns at byte \(place)")
+        trace?("\(now / 1_000) us a bit of \(file) of \(node) turns at byte \(offset)")
     }
 
-    // MARK: network
+    // MARK: Network
 
     func cut(_ from: NodeID, _ to: NodeID) { cluster.network.cut(from: from, to: to) }
     func cutBoth(_ a: NodeID, _ b: NodeID) {
@@ -187,7 +187,7 @@ final class ScenarioStage: @unchecked Sendable {
     func heal() { cluster.network.joinAll() }
     func sent(_ kind: MessageKind) -> Int { messages[Int(kind.rawValue)] }
 
-    // MARK: end
+    // MARK: Results
 
     func judge() {
         for violation in cluster.watch.violations + canonical.violations { find(.correctness, violation) }

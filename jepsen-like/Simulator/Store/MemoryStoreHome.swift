@@ -3,17 +3,17 @@ import RaftAdapter
 import Simulator
 import StateMachine
 
-/// The product's own store on the disk of a simulated node: SQLite, its write-ahead file, generations and snapshots,
-/// all of it subject to that disk's faults and power cuts.
+/// Hosts the real SQLite store on a simulated disk, so that its database, write-ahead log, generations and snapshots
+/// are all subject to that disk's faults and power losses.
 ///
-/// No part of the store is mocked. It is opened for one life of a process. To end that life, just end it on the disk
-/// (`MemoryDisk.powerLoss`, `processKill`): what the dead store still holds open fails from then on, and `open` starts
-/// the next life.
+/// No part of the store is mocked. Each `open` corresponds to one process. To end the process, call
+/// `MemoryDisk.powerLoss` or `processKill`. All files that the old store has open then fail, and the next `open` starts
+/// a new process.
 public final class MemoryStoreHome: MachineHome {
-    /// Where the store is on the node's disk; the log has the root to itself.
+    /// The store's directory on the node's disk. The root directory is reserved for the log.
     public static let directory = "store"
 
-    /// Small caches and an early checkpoint, so that short runs meet what long ones do.
+    /// Small caches and early checkpoints, so that short runs exercise the same paths as long ones.
     public static var options: StoreOptions {
         var options = StoreOptions()
         options.cacheBytes = 1 << 20
@@ -31,9 +31,11 @@ public final class MemoryStoreHome: MachineHome {
     private let options: StoreOptions
     private var random: SplitMix64
 
+    /// Creates a host without opening the store.
     /// - Parameters:
-    ///   - disk: the node's; its log may be there too.
-    ///   - seed: of the randomness that SQLite asks its file system for.
+    ///   - disk: The node's disk, which may also hold its log.
+    ///   - seed: Seeds the random bytes that SQLite requests from its file system.
+    ///   - options: The options that the store is opened with.
     public init(disk: MemoryDisk, seed: UInt64, options: StoreOptions = MemoryStoreHome.options) {
         self.disk = disk
         self.options = options
@@ -42,14 +44,14 @@ public final class MemoryStoreHome: MachineHome {
 
     public func open(featureLevelMax: UInt16) throws -> any ReplicatedStateMachine { try openStore() }
 
-    /// As `open`, for those who look inside.
-    /// - Throws: what the product would refuse to start with.
+    /// Like `open`, but returns the concrete type so that callers can inspect the store.
+    /// - Throws: Any error that would prevent a real node from starting.
     public func openStore() throws(StoreError) -> MemoryMachine {
         let files = try SimulatedFileSystem(disk: disk, seed: random.next())
         return MemoryMachine(store: try MemoryStore.open(directory: Self.directory, options: options, files: files))
     }
 
-    // All that outlives the process is on the disk, which has met its fate already.
+    // All persistent state is on the simulated disk, which handles crashes, wipes and copies itself.
     public func end(_ end: EndOfProcess) {}
     public func wipe() {}
     public func copy() -> () -> Void { {} }

@@ -2,13 +2,13 @@ import CSQLite
 import Raft
 import Simulator
 
-/// SQLite's calls on an open file, as C functions.
+/// The `sqlite3_io_methods` callbacks for open files.
 ///
-/// Their table is made once and never changed. They only forward to `SimulatedSQLiteFile` and translate its errors to
-/// SQLite's codes.
+/// The table is created once and never modified. The callbacks only forward to `SimulatedSQLiteFile` and translate its
+/// errors into SQLite result codes.
 enum SQLiteFileMethods {
     struct Table: @unchecked Sendable {
-        // Sendable: initialised before anybody can see it, and constant from then on.
+        // Sendable: initialized before it is shared, and immutable afterwards.
         let pointer: UnsafeMutablePointer<sqlite3_io_methods>
     }
 
@@ -17,7 +17,7 @@ enum SQLiteFileMethods {
     static let table: Table = {
         let pointer = UnsafeMutablePointer<sqlite3_io_methods>.allocate(capacity: 1)
         var methods = sqlite3_io_methods()
-        // Version 2 has shared memory and no mapped files (version 3): those would pass the disk by.
+        // Version 2 supports shared memory. Version 3 adds memory-mapped files, which would bypass the simulated disk.
         methods.iVersion = 2
         setContentMethods(&methods)
         setLockMethods(&methods)
@@ -60,7 +60,8 @@ enum SQLiteFileMethods {
             }
         }
         methods.xFileControl = { _, _, _ in SQLITE_NOTFOUND }
-        // What SQLite's own layer says on Linux: pages of 4096 bytes, and a torn write spares what it was not writing.
+        // These match SQLite's Unix VFS on Linux: 4096-byte sectors, and a torn write does not damage neighbouring
+        // bytes.
         methods.xSectorSize = { _ in 4096 }
         methods.xDeviceCharacteristics = { _ in SQLITE_IOCAP_POWERSAFE_OVERWRITE }
     }
@@ -95,7 +96,7 @@ enum SQLiteFileMethods {
                 file.lockShared(slots, isExclusive: flags & SQLITE_SHM_EXCLUSIVE != 0) ? SQLITE_OK : SQLITE_BUSY
             }
         }
-        // One thread: it always sees what it wrote.
+        // No memory barrier is needed, because there is only one thread.
         methods.xShmBarrier = { _ in }
         methods.xShmUnmap = { slot, _ in
             SQLiteFileMethods.file(slot)?.unmapSharedMemory()
@@ -103,7 +104,7 @@ enum SQLiteFileMethods {
         }
     }
 
-    // MARK: plumbing
+    // MARK: Helpers
 
     private static func file(_ slot: Slot) -> SimulatedSQLiteFile? {
         SimulatedSQLiteFile.reference(slot)?.takeUnretainedValue()
@@ -132,7 +133,7 @@ enum SQLiteFileMethods {
         }
     }
 
-    /// A dead process holds no locks and shares no memory, and SQLite must not think that it does.
+    /// Runs `body` only if the file's process is alive, because a dead process must not acquire locks or shared memory.
     private static func withLiving(
         _ slot: Slot, _ failure: Int32, _ body: (SimulatedSQLiteFile) -> Int32
     ) -> Int32 {
@@ -141,8 +142,8 @@ enum SQLiteFileMethods {
     }
 }
 
-/// SQLite's extended result codes for failed input and output (its header defines them by expressions, which Swift does
-/// not import).
+/// SQLite's extended result codes for I/O errors. Its header defines them as macro expressions, which Swift does not
+/// import.
 enum SQLiteCode {
     static let readFailed = failure(1)
     static let shortRead = failure(2)
@@ -160,7 +161,7 @@ enum SQLiteCode {
 
     private static func failure(_ number: Int32) -> Int32 { SQLITE_IOERR | number << 8 }
 
-    /// A full disk has a code of its own.
+    /// Returns `SQLITE_FULL` for a full disk, and `code` for any other error.
     static func of(_ error: DiskError, otherwise code: Int32) -> Int32 {
         error.errorNumber == DiskFault.noSpace ? SQLITE_FULL : code
     }

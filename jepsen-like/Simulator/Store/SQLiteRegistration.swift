@@ -3,10 +3,10 @@ import Raft
 import StateMachine
 import Synchronization
 
-/// The entry of one simulated process in SQLite's list of file systems, and the calls that name a path.
+/// Registers one simulated process's VFS with SQLite, and implements the VFS callbacks that take a path.
 ///
-/// SQLite does not copy the C structures, so they live until `unregister`; connections keep their store's files alive,
-/// and those keep this registration. Every disk error must become SQLite's code for it.
+/// SQLite does not copy the C structures, so they must stay valid until `unregister`. Connections retain their store's
+/// file system, which retains this registration. Every disk error must be translated into the matching SQLite code.
 final class SQLiteRegistration {
     private static let count = Atomic<UInt64>(0)
 
@@ -19,7 +19,7 @@ final class SQLiteRegistration {
         name = "mneme-simulated-\(number)"
         let text = name.utf8CString
         cName = .allocate(capacity: text.count)
-        for (place, character) in text.enumerated() { (cName + place).initialize(to: character) }
+        for (index, character) in text.enumerated() { (cName + index).initialize(to: character) }
         table = .allocate(capacity: 1)
         table.initialize(to: sqlite3_vfs())
     }
@@ -34,26 +34,26 @@ final class SQLiteRegistration {
         table.pointee.szOsFile = Int32(SimulatedSQLiteFile.slotBytes)
         table.pointee.mxPathname = 512
         table.pointee.zName = UnsafePointer(cName)
-        // Unretained: the file system owns this registration and takes it back before it goes.
+        // Unretained: the file system owns this registration and unregisters it in its `deinit`.
         table.pointee.pAppData = Unmanaged.passUnretained(files).toOpaque()
         table.pointee.xOpen = { SQLiteRegistration.open($0, $1, $2, $3, $4) }
         table.pointee.xDelete = { SQLiteRegistration.delete($0, $1, $2) }
         table.pointee.xAccess = { SQLiteRegistration.access($0, $1, $2, $3) }
         table.pointee.xFullPathname = { _, path, bytesMax, out in
             guard let path, let out else { return SQLITE_CANTOPEN }
-            // Paths of a simulated disk are whole already.
+            // Paths on a simulated disk are already canonical.
             var length = 0
             while path[length] != 0 { length += 1 }
             guard length < Int(bytesMax) else { return SQLITE_CANTOPEN }
-            for place in 0...length { out[place] = path[place] }
+            for index in 0...length { out[index] = path[index] }
             return SQLITE_OK
         }
         table.pointee.xRandomness = { table, count, out in
             guard let files = SQLiteRegistration.files(table), let out else { return 0 }
-            for place in 0..<Int(count) { out[place] = CChar(truncatingIfNeeded: Int64(files.random.next() & 0xFF)) }
+            for index in 0..<Int(count) { out[index] = CChar(truncatingIfNeeded: Int64(files.random.next() & 0xFF)) }
             return count
         }
-        // Nothing can change while the only thread sleeps, so it does not.
+        // Sleeping returns immediately, because nothing can change while the only thread sleeps.
         table.pointee.xSleep = { _, microseconds in microseconds }
         table.pointee.xGetLastError = { _, _, _ in 0 }
         table.pointee.xCurrentTime = { table, out in
@@ -79,21 +79,22 @@ final class SQLiteRegistration {
         return Unmanaged<SimulatedFileSystem>.fromOpaque(data).takeUnretainedValue()
     }
 
-    /// SQLite counts milliseconds from noon of 24 November 4714 BC.
+    /// Returns the time as SQLite counts it: milliseconds since noon on 24 November 4714 BC.
     private static func julianMilliseconds(_ files: SimulatedFileSystem) -> sqlite3_int64 {
         210_866_760_000_000 + files.wallNanoseconds() / 1_000_000
     }
 
-    // MARK: calls that name a path
+    // MARK: Callbacks that take a path
 
     private static func open(
         _ table: UnsafeMutablePointer<sqlite3_vfs>?, _ name: UnsafePointer<CChar>?,
         _ slot: UnsafeMutablePointer<sqlite3_file>?, _ flags: Int32, _ flagsOut: UnsafeMutablePointer<Int32>?
     ) -> Int32 {
         guard let files = files(table), let slot else { return SQLITE_CANTOPEN }
-        // SQLite closes a file whose opening failed when it finds methods in the slot.
+        // If `pMethods` is set, SQLite calls `xClose` even after a failed open.
         slot.pointee.pMethods = nil
-        // Files without a name are for sorting and rollback beyond memory: this store keeps both in memory.
+        // Unnamed temporary files are for sorts and rollback journals that spill to disk. The store keeps both in
+        // memory.
         guard let name else { return SQLITE_CANTOPEN }
         do throws(DiskError) {
             let file = try SimulatedSQLiteFile(files: files, path: String(cString: name), flags: flags)
@@ -130,7 +131,7 @@ final class SQLiteRegistration {
         do throws(DiskError) {
             try files.requireAlive(.size, path)
             var isThere = try files.disk.exists(path)
-            // As SQLite's own layer has it: an empty journal is none.
+            // Like SQLite's Unix VFS, treat an empty journal as missing.
             if isThere, flags == SQLITE_ACCESS_EXISTS {
                 isThere = try files.disk.open(path, mode: .readOnly).sizeBytes() > 0
             }

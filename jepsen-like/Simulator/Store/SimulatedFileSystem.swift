@@ -3,30 +3,30 @@ import Raft
 import Simulator
 import StateMachine
 
-/// One process's view of a `MemoryDisk`: the files of the store, and the SQLite file system (VFS) that reaches the
-/// same.
+/// One process's view of a `MemoryDisk`. It provides the store's file operations and a SQLite VFS over the same files.
 ///
-/// The registration with SQLite, the locks and the shared memory end with the process. After a kill or a power cut
-/// every call fails, so that closing what the dead process left open changes nothing on the disk. No real file, clock
-/// or thread is used; every operation takes its place in the disk's order.
+/// The VFS registration, the locks and the shared memory end with the process. After a kill or a power loss every call
+/// fails, so closing the dead process's files cannot change the disk. No real file, clock or thread is used, and every
+/// operation goes through the simulated disk in order.
 public final class SimulatedFileSystem: StoreFiles, @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only, but for `deinit`, which no other use can overlap.
+    // Sendable: only used on the simulation thread, except for `deinit`, which cannot overlap any other use.
 
     let disk: MemoryDisk
     private let boot: Int
-    /// Nanoseconds since 1970, and what SQLite sleeps through: both in virtual time.
+    /// Returns the wall time that SQLite sees, in virtual nanoseconds since 1970.
     let wallNanoseconds: () -> Int64
     var random: SplitMix64
-    /// Open files by path; SQLite locks among them.
+    /// The open files by path. SQLite's file locks are resolved among them.
     var openFiles: [String: [SimulatedSQLiteFile]] = [:]
-    /// The shared memory of write-ahead logs, by the path of the database.
+    /// The shared memory of each write-ahead log, keyed by database path.
     var sharedMemory: [String: SharedMemory] = [:]
     private let registration: SQLiteRegistration
 
-    /// The view of a process that starts now.
+    /// Creates the view of a newly started process and registers its VFS.
     /// - Parameters:
-    ///   - seed: of the random bytes that SQLite asks its file system for.
-    ///   - wallNanoseconds: the clock SQLite sees; nothing that is replicated may depend on it.
+    ///   - disk: The disk that holds the files.
+    ///   - seed: Seeds the random bytes that SQLite requests from its file system.
+    ///   - wallNanoseconds: The clock that SQLite sees. No replicated state may depend on it.
     public init(
         disk: MemoryDisk, seed: UInt64, wallNanoseconds: @escaping () -> Int64 = { 1_700_000_000_000_000_000 }
     ) throws(StoreError) {
@@ -43,7 +43,7 @@ public final class SimulatedFileSystem: StoreFiles, @unchecked Sendable {
     public var sqliteFileSystem: String? { registration.name }
     public var isSingleThreaded: Bool { true }
 
-    /// Whether the process whose view this is still runs.
+    /// Whether the process that owns this view is still running.
     public var isAlive: Bool { disk.bootNumber == boot }
 
     func requireAlive(_ operation: DiskError.Operation, _ path: String) throws(DiskError) {
@@ -66,12 +66,12 @@ public final class SimulatedFileSystem: StoreFiles, @unchecked Sendable {
         }
     }
 
-    // A disk without power does not tell.
+    // The call fails on a disk without power, and the free space is then unknown.
     public func freeBytes(_ path: String) -> UInt64? { try? disk.freeBytes() }
     public func takePageSums(_ path: String) {}
     public func pageSumsProblem(_ path: String) -> String? { nil }
 
-    // MARK: directories
+    // MARK: Directories
 
     public func makeDirectory(_ path: String) throws(StoreError) {
         try perform("make directory \(path)", .createDirectory, path) { () throws(DiskError) in
@@ -102,7 +102,7 @@ public final class SimulatedFileSystem: StoreFiles, @unchecked Sendable {
         }
     }
 
-    // MARK: files
+    // MARK: Files
 
     public func exists(_ path: String) throws(StoreError) -> Bool {
         try perform("look for \(path)", .size, path) { () throws(DiskError) in try disk.exists(path) }

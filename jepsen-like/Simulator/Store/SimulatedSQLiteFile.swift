@@ -3,20 +3,20 @@ import Raft
 
 /// A file that SQLite has open on a simulated disk.
 ///
-/// It tracks its SQLite lock and its part in the shared memory, but caches nothing: what SQLite writes is on the disk's
-/// unsynced side at once, as with the page cache of a kernel.
+/// It tracks its SQLite lock level and its shared-memory locks, but caches no data. Writes go straight to the disk's
+/// unsynced image, as they would to a kernel's page cache.
 final class SimulatedSQLiteFile {
-    /// SQLite gives room for its own part and, behind it, for our reference.
+    /// The size that SQLite allocates per file: its `sqlite3_file` struct, followed by a reference to this object.
     static let slotBytes = MemoryLayout<sqlite3_file>.stride + MemoryLayout<UnsafeMutableRawPointer>.stride
 
     let files: SimulatedFileSystem
     let path: String
     private let file: any DiskFile
     private let isDeletedOnClose: Bool
-    /// A journal that was just created: its first sync is also one of its directory, as in SQLite's own layer.
+    /// True for a newly created journal. As in SQLite's Unix VFS, its first sync also syncs its directory.
     private var syncsDirectory: Bool
     var level: Int32 = SQLITE_LOCK_NONE
-    /// Slots of the shared memory that this connection holds, as bits.
+    /// A bit mask of the shared-memory slots on which this connection holds a shared lock.
     var sharedSlots: UInt32 = 0
     var exclusiveSlots: UInt32 = 0
 
@@ -43,9 +43,9 @@ final class SimulatedSQLiteFile {
         return String(path[..<slash])
     }
 
-    // MARK: the slot
+    // MARK: The sqlite3_file handle
 
-    /// From now on SQLite's handle is this file, until `close`.
+    /// Binds SQLite's handle to this file and retains the file until it is closed.
     func occupy(_ slot: UnsafeMutablePointer<sqlite3_file>) {
         let reference = Unmanaged.passRetained(self).toOpaque()
         UnsafeMutableRawPointer(slot).storeBytes(
@@ -60,12 +60,12 @@ final class SimulatedSQLiteFile {
         return Unmanaged.fromOpaque(pointer)
     }
 
-    // MARK: content
+    // MARK: Content
 
     func read(into buffer: UnsafeMutableRawPointer, count: Int, atBytes offset: Int64) throws(DiskError) -> Int {
         let bytes = try file.read(atBytes: UInt64(offset), count: count)
         bytes.withUnsafeBytes { if let base = $0.baseAddress { buffer.copyMemory(from: base, byteCount: $0.count) } }
-        // SQLite wants the rest of a short read to be zero.
+        // SQLite requires the rest of the buffer to be zeroed after a short read.
         (buffer + bytes.count).initializeMemory(as: UInt8.self, repeating: 0, count: count - bytes.count)
         return bytes.count
     }
@@ -95,12 +95,12 @@ final class SimulatedSQLiteFile {
 }
 
 extension SimulatedSQLiteFile {
-    // MARK: SQLite's database locks (its documentation, "File Locking And Concurrency", §3)
+    // MARK: Database locks (SQLite documentation, "File Locking And Concurrency", §3)
 
     private var others: [SimulatedSQLiteFile] { files.openFiles[path]?.filter { $0 !== self } ?? [] }
 
-    /// Goes up to `wanted`, or as far as the others let it.
-    /// - Returns: whether it got there.
+    /// Raises the lock level to `wanted`, or as far as other connections allow.
+    /// - Returns: Whether `wanted` was reached.
     func lock(_ wanted: Int32) -> Bool {
         if level >= wanted { return true }
         switch wanted {
@@ -111,7 +111,7 @@ extension SimulatedSQLiteFile {
         default:
             guard !isReservedByOther else { return false }
             guard !others.contains(where: { $0.level >= SQLITE_LOCK_SHARED }) else {
-                // Keeps new readers out while it waits for the old ones.
+                // A pending lock blocks new readers while existing readers finish.
                 level = SQLITE_LOCK_PENDING
                 return false
             }
@@ -125,9 +125,10 @@ extension SimulatedSQLiteFile {
     var isReserved: Bool { level >= SQLITE_LOCK_RESERVED || isReservedByOther }
     private var isReservedByOther: Bool { others.contains { $0.level >= SQLITE_LOCK_RESERVED } }
 
-    // MARK: shared memory of the write-ahead log
+    // MARK: Shared memory of the write-ahead log
 
-    /// Piece `number` of the index; nil when there is none and none is wanted.
+    /// Returns region `number` of the WAL index. A missing region is allocated if `extend` is true, and is nil
+    /// otherwise.
     func sharedMemory(piece number: Int, bytes: Int, isWanted: Bool) -> UnsafeMutableRawPointer? {
         let memory = files.sharedMemory[path] ?? SharedMemory()
         if !memory.users.contains(where: { $0 === self }) { memory.users.append(self) }
@@ -135,13 +136,12 @@ extension SimulatedSQLiteFile {
         return memory.piece(number, bytes: bytes, isWanted: isWanted)
     }
 
-    /// - Parameter slots: as bits.
-    /// - Returns: whether it got them all.
+    /// Locks the shared-memory slots in the bit mask `slots`. Returns false, and locks none, if any of them conflicts.
     func lockShared(_ slots: UInt32, isExclusive: Bool) -> Bool {
         guard let memory = files.sharedMemory[path] else { return false }
         for user in memory.users where user !== self {
-            let inTheWay = isExclusive ? user.sharedSlots | user.exclusiveSlots : user.exclusiveSlots
-            guard inTheWay & slots == 0 else { return false }
+            let conflicting = isExclusive ? user.sharedSlots | user.exclusiveSlots : user.exclusiveSlots
+            guard conflicting & slots == 0 else { return false }
         }
         if isExclusive { exclusiveSlots |= slots } else { sharedSlots |= slots }
         return true
@@ -152,7 +152,7 @@ extension SimulatedSQLiteFile {
         exclusiveSlots &= ~slots
     }
 
-    /// The last one to leave takes the memory with it, as the first one to come finds it empty on a real system.
+    /// Unmaps the shared memory. The last user frees it, because on a real system the first user finds it empty.
     func unmapSharedMemory() {
         sharedSlots = 0
         exclusiveSlots = 0
@@ -164,7 +164,7 @@ extension SimulatedSQLiteFile {
 
 /// The index of one write-ahead log, shared by the connections of one process.
 ///
-/// Its users hold addresses in it, so it must live exactly as long as they do.
+/// Its users hold pointers into it, so it must stay allocated for exactly as long as it has users.
 final class SharedMemory {
     private var pieces: [UnsafeMutableRawPointer] = []
     var users: [SimulatedSQLiteFile] = []
@@ -172,13 +172,13 @@ final class SharedMemory {
     func piece(_ number: Int, bytes: Int, isWanted: Bool) -> UnsafeMutableRawPointer? {
         if isWanted {
             while pieces.count <= number {
-                let piece = UnsafeMutableRawPointer.allocate(byteCount: bytes, alignment: 16)
-                piece.initializeMemory(as: UInt8.self, repeating: 0, count: bytes)
-                pieces.append(piece)
+                let region = UnsafeMutableRawPointer.allocate(byteCount: bytes, alignment: 16)
+                region.initializeMemory(as: UInt8.self, repeating: 0, count: bytes)
+                pieces.append(region)
             }
         }
         return pieces.indices.contains(number) ? pieces[number] : nil
     }
 
-    deinit { for piece in pieces { piece.deallocate() } }
+    deinit { for region in pieces { region.deallocate() } }
 }

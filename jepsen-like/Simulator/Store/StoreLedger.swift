@@ -2,14 +2,15 @@ import Raft
 import RaftAdapter
 import Simulator
 
-/// What every node applied, by index: one truth for all, against which a store is held at the end.
+/// Records the entry that the nodes applied at each index. Every store is checked against this log at the end of a run.
 ///
-/// The ledger only records; the machines that it wraps do all the work.
+/// The ledger only records. The wrapped state machines do all the work.
 public final class StoreLedger {
     public private(set) var entries: [CommittedCommand] = []
     public private(set) var findings: [String] = []
     public private(set) var counts: [Count: Int] = [:]
 
+    /// An event that a store run counts, to show which paths it covered.
     public enum Count: String, CaseIterable, Sendable {
         case applied, checkpoints, snapshotsMade, snapshotsInstalled, installsFailed, starts, powerCuts, kills, faults
         case acknowledged, readsOfOpenTransactions, commitsWithoutRoom, compactions
@@ -17,14 +18,14 @@ public final class StoreLedger {
 
     public init() {}
 
-    public func count(_ what: Count) { counts[what, default: 0] += 1 }
+    public func count(_ event: Count) { counts[event, default: 0] += 1 }
 
-    /// State-machine safety (paper figure 3): no two nodes apply different entries at one index.
+    /// Checks State Machine Safety (Raft paper, figure 3): no two nodes apply different entries at the same index.
     func applied(_ command: CommittedCommand, on node: NodeID) {
-        let place = Int(command.position.index.rawValue) - 1
-        if place < entries.count {
-            if entries[place] != command { find("\(node) applies another entry at \(command.position)") }
-        } else if place == entries.count {
+        let offset = Int(command.position.index.rawValue) - 1
+        if offset < entries.count {
+            if entries[offset] != command { find("\(node) applies another entry at \(command.position)") }
+        } else if offset == entries.count {
             entries.append(command)
         } else {
             find("\(node) applies \(command.position), but nobody applied \(entries.count + 1)")
@@ -36,7 +37,7 @@ public final class StoreLedger {
     }
 }
 
-/// A home whose machine tells the ledger.
+/// A host whose state machine reports to the ledger.
 final class LedgerHome: MachineHome {
     let store: MemoryStoreHome
     private let node: NodeID
@@ -58,9 +59,9 @@ final class LedgerHome: MachineHome {
     func copy() -> () -> Void { store.copy() }
 }
 
-/// Stands before the product's machine and writes down what it was given.
+/// Wraps the real state machine and records its calls in the ledger.
 final class LedgerMachine: ReplicatedStateMachine, @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
     let machine: MemoryMachine
     private let node: NodeID
     private let ledger: StoreLedger
@@ -83,7 +84,7 @@ final class LedgerMachine: ReplicatedStateMachine, @unchecked Sendable {
     }
 
     private func apply(_ commands: [CommittedCommand], mayEndEarly: Bool) throws(StateMachineError) -> [[UInt8]] {
-        // Noted first: a batch outlives a failure of the checkpoint that follows its commit.
+        // Record first, because a batch stays committed even if the checkpoint after it fails.
         for command in commands { ledger.applied(command, on: node) }
         let outcomes = try mayEndEarly ? machine.applyFirst(of: commands) : machine.apply(commands)
         ledger.count(.applied)

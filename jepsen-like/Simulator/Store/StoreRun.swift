@@ -3,22 +3,24 @@ import RaftAdapter
 import Simulator
 import StateMachine
 
-/// One seed of the storage profile: a cluster of whole nodes over the real SQLite store, with crashes, power cuts and
-/// failing disks under a stream of writes; then a calm, in which all must become equal and sound.
+/// Runs one seed of the storage test: a cluster of complete nodes on the real SQLite store.
 ///
-/// A stop that no injected fault explains is a failure.
+/// Crashes, power losses and disk faults are injected during a stream of writes. The faults then stop, and all stores
+/// must converge and pass their integrity checks. A node that halts counts as a failure unless an injected fault
+/// explains it.
 public final class StoreRun: @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
 
+    /// The findings and statistics of a store run.
     public struct Outcome: Sendable {
         public var findings: [String]
         public var counts: [StoreLedger.Count: Int]
         public var eventHash: UInt64
         public var virtualNanoseconds: UInt64
         public var lastIndex: UInt64
-        /// Of the rows of every node.
+        /// The digest of the rows that every node must hold.
         public var content: [UInt8]
-        /// What was seen to wait for room on a crowded disk.
+        /// The kinds of storage problem that nodes reported while a disk was full.
         public var problems: Set<StorageProblems.Kind>
     }
 
@@ -34,11 +36,11 @@ public final class StoreRun: @unchecked Sendable {
     private let hasSmallDisks: Bool
     private var problemsSeen: Set<StorageProblems.Kind> = []
 
-    /// A small disk holds the database of a run of the usual length two to three times, beside its budget.
+    /// Two to three times the database size of a default-length run, in addition to the storage budget.
     private static let smallDiskBytes = 3 << 20
 
-    /// - Parameter faultNanoseconds: virtual time under faults.
-    /// - Parameter hasSmallDisks: the disks have little room, and other programs take the rest now and then.
+    /// Creates the cluster without starting it. `faultNanoseconds` is the virtual time during which faults are
+    /// injected. With `hasSmallDisks`, disks are small and other programs occasionally fill them.
     public init(
         seed: UInt64, nodeCount: Int = 3, faultNanoseconds: UInt64 = 12_000_000_000, hasSmallDisks: Bool = false
     ) {
@@ -47,7 +49,7 @@ public final class StoreRun: @unchecked Sendable {
         options.node.snapshotChunkBytes = 16 << 10
         options.node.checkpointBytes = 24 << 10
         options.node.compactionKeepEntries = 10
-        // Tidying in the midst of the work meets far more faults than it would in quiet moments.
+        // Frequent housekeeping under load is hit by far more faults than housekeeping at idle times.
         options.node.tidyIntervalNanoseconds = 200_000_000
         options.node.quietEntriesMax = .max
         options.node.snapshotRetryNanosecondsMin = 100_000_000
@@ -69,16 +71,16 @@ public final class StoreRun: @unchecked Sendable {
         let streams = RandomStreams(seed: seed)
         workload = StoreWorkload(seed: streams.seed &* 3 &+ 1)
         dice = streams.stream(.faults)
-        var made: [NodeID: LedgerHome] = [:]
+        var created: [NodeID: LedgerHome] = [:]
         let ledger = ledger
         cluster = SimulatedCluster(seed: seed, options: options) { node, disk in
             if hasSmallDisks { disk.setCapacity(bytes: Self.smallDiskBytes) }
             let store = MemoryStoreHome(disk: disk, seed: seed ^ node.rawValue, options: storeOptions)
-            let home = LedgerHome(node: node, store: store, ledger: ledger)
-            made[node] = home
-            return home
+            let host = LedgerHome(node: node, store: store, ledger: ledger)
+            created[node] = host
+            return host
         }
-        homes = made
+        homes = created
     }
 
     public func perform() throws -> Outcome {
@@ -96,13 +98,13 @@ public final class StoreRun: @unchecked Sendable {
         return try judge()
     }
 
-    // MARK: clients
+    // MARK: Clients
 
     private func write() {
         cluster.time.schedule(afterNanoseconds: dice.between(2_000_000, 40_000_000)) { [self] in
             guard !isCalm else { return }
             let node = dice.pick(cluster.ids)
-            // As a server does: by what the asked node has applied.
+            // Like a real server, choose commands by the feature level that the receiving node has applied.
             workload.includesTables =
                 (cluster.machine(node) as? LedgerMachine)?.machine.store.featureLevel() == FeatureLevel.models
             let command = workload.nextBytes()
@@ -110,14 +112,15 @@ public final class StoreRun: @unchecked Sendable {
                 guard case .applied(let index, let outcome) = result else { return }
                 acknowledged.append((index, command, outcome))
                 ledger.count(.acknowledged)
-                // Most answers are not followed by a read, so that transactions stay open into the faults.
+                // Most writes are not followed by a read, so that transactions are still open when faults hit.
                 if index.rawValue % 5 == 0 { read(on: node, after: index) }
             }
             write()
         }
     }
 
-    /// Even a stale read has all that its node has answered. It may fail on a disk that does.
+    /// Checks that even a stale read sees every write that its node has acknowledged. The read may fail if the disk is
+    /// faulty.
     private func read(on node: NodeID, after answered: LogIndex) {
         guard let store = (cluster.machine(node) as? LedgerMachine)?.machine.store else { return }
         if store.hasOpenTransaction { ledger.count(.readsOfOpenTransactions) }
@@ -132,7 +135,7 @@ public final class StoreRun: @unchecked Sendable {
         }
     }
 
-    // MARK: faults
+    // MARK: Faults
 
     private func strike() {
         cluster.time.schedule(afterNanoseconds: dice.between(50_000_000, 700_000_000)) { [self] in
@@ -147,7 +150,8 @@ public final class StoreRun: @unchecked Sendable {
                 let error = DiskFault.Effect.error(DiskFault.inputOutputError)
                 fault(node, DiskFault(error, on: operation, namePrefix: "store", after: dice.next(below: 30)))
             default:
-                // Long enough for the others to cut their logs: it comes back to a snapshot.
+                // Isolate it long enough for the others to compact their logs, so that it must catch up from a
+                // snapshot.
                 cluster.network.isolate(node, from: cluster.ids)
                 cluster.time.schedule(afterNanoseconds: dice.between(500_000_000, 2_000_000_000)) { [self] in
                     cluster.network.joinAll()
@@ -157,7 +161,7 @@ public final class StoreRun: @unchecked Sendable {
         }
     }
 
-    /// Another program takes all that is free on one disk, or leaves too little for a snapshot, and goes away again.
+    /// Simulates another program that temporarily fills one disk, either completely or so that a snapshot does not fit.
     private func crowd() {
         cluster.time.schedule(afterNanoseconds: dice.between(100_000_000, 1_000_000_000)) { [self] in
             guard !isCalm else { return }
@@ -172,12 +176,13 @@ public final class StoreRun: @unchecked Sendable {
         }
     }
 
-    /// This looks after every event, because apply mostly waits only until the log has given up its reserve.
+    /// Records the current storage problems. It runs after every event, because apply is usually blocked only briefly,
+    /// until the log releases its reserved space.
     private func noteProblems() {
         for id in cluster.ids { problemsSeen.formUnion(cluster.raft(id)?.gauges.problems.current.map(\.kind) ?? []) }
     }
 
-    /// In a long run the disks grow with the data.
+    /// The disk capacity, which grows with the data in long runs.
     private var diskBytes: Int { max(Self.smallDiskBytes, ledger.entries.count << 12) }
 
     private func fault(_ node: NodeID, _ fault: DiskFault) {
@@ -192,12 +197,12 @@ public final class StoreRun: @unchecked Sendable {
         cluster.crash(node, end)
     }
 
-    /// A power cut in the middle of an operation takes the whole machine, whether or not the operation's caller minded.
+    /// Crashes every node whose disk lost power during an operation, even if the caller ignored the error.
     private func endPowerCuts() {
         for id in cluster.ids where cluster.isRunning(id) && cluster.node(id).disk.isPowerLost { end(id, .powerLoss) }
     }
 
-    /// Somebody switches machines on again.
+    /// Periodically restarts some of the nodes that are down.
     private func mend() {
         cluster.time.schedule(afterNanoseconds: dice.between(100_000_000, 400_000_000)) { [self] in
             for id in cluster.ids where !cluster.isRunning(id) && dice.next(below: 2) == 0 { start(id) }
@@ -209,19 +214,20 @@ public final class StoreRun: @unchecked Sendable {
         do {
             try cluster.start(id)
         } catch {
-            // A start needs a few bytes. A node that runs must never end for want of them.
+            // Starting needs some free space, so it may fail on a full disk. A running node must never halt for that
+            // reason.
             let isFull = hasSmallDisks && !isCalm && ["no space", "disk is full"].contains { "\(error)".contains($0) }
             if !isFull, !Self.isExplained("\(error)") { ledger.find("\(id) does not start: \(error)") }
         }
     }
 
-    /// Only the words of the disk's own faults.
+    /// Returns whether an error message comes from an injected disk fault.
     private static func isExplained(_ reason: String) -> Bool {
         ["the power", "injected error", "disk I/O error", "the process has ended", "unable to open database file"]
             .contains { reason.contains($0) }
     }
 
-    // MARK: the end
+    // MARK: Final checks
 
     private func calm() {
         isCalm = true
@@ -235,8 +241,8 @@ public final class StoreRun: @unchecked Sendable {
         let isEqual = cluster.run(forNanoseconds: 120_000_000_000) {
             guard let leader = cluster.leader, let leading = cluster.glance(leader) else { return false }
             return cluster.ids.allSatisfy { id in
-                guard let glance = cluster.glance(id) else { return false }
-                return glance.leader == leader && glance.last == leading.last && glance.applied == leading.last.index
+                guard let summary = cluster.glance(id) else { return false }
+                return summary.leader == leader && summary.last == leading.last && summary.applied == leading.last.index
             }
         }
         if !isEqual { ledger.find("the nodes do not become equal after the faults") }
@@ -256,7 +262,7 @@ public final class StoreRun: @unchecked Sendable {
             ledger.find("\(stop.node) stopped itself: \(stop.reason)")
         }
         for violation in cluster.watch.violations { ledger.find(violation) }
-        // The same log on a disk that never failed.
+        // Replay the same log on a fault-free disk as the reference.
         let reference = try MemoryStoreHome(disk: MemoryDisk(), seed: seed).openStore()
         var (outcomes, promises) = ([[UInt8]](), PromiseJudge())
         for entry in ledger.entries {
@@ -264,7 +270,7 @@ public final class StoreRun: @unchecked Sendable {
             outcomes.append(outcome)
             guard entry.kind == .command, !entry.command.isEmpty else { continue }
             let envelope = try CommandCodec.decode(entry.command)
-            // The clocks of these nodes are right; `PromiseRun` has others.
+            // All clocks are correct in this run. `PromiseRun` covers wrong clocks.
             try promises.look(
                 at: envelope, outcome: outcome, truth: envelope.timeNanoseconds, canTellTime: true,
                 store: reference.store)
@@ -272,9 +278,9 @@ public final class StoreRun: @unchecked Sendable {
         for (promise, text) in promises.findings { ledger.find("promise \(promise.rawValue): \(text)") }
         let content = try reference.store.contentDigest()
         for write in acknowledged {
-            let place = Int(write.index.rawValue) - 1
-            guard ledger.entries.indices.contains(place), ledger.entries[place].command == write.command,
-                outcomes[place] == write.outcome
+            let offset = Int(write.index.rawValue) - 1
+            guard ledger.entries.indices.contains(offset), ledger.entries[offset].command == write.command,
+                outcomes[offset] == write.outcome
             else {
                 ledger.find("the write acknowledged at \(write.index) is not what the log holds there")
                 continue

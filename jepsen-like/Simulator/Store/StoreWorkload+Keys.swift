@@ -1,8 +1,8 @@
 import JSON
 import StateMachine
 
-/// Keys, credentials and signatures in the store's workload. Names move on with the sequence, because what was revoked
-/// stays so.
+/// Generates access keys, credentials and signatures. Key and signer names change as the sequence advances, because
+/// revocation is permanent.
 extension StoreWorkload {
     private static let agents = ["ada", "bob", "cyd"]
     private static let signingKey = [UInt8](repeating: 7, count: Ed25519.keyBytes)
@@ -33,7 +33,8 @@ extension StoreWorkload {
         }
     }
 
-    /// Most commands come with the shared key, so that a closed cluster does not starve the other tables.
+    /// Draws a credential. Most commands use the shared key, so that the other tables are still exercised once
+    /// authentication is required.
     mutating func credential() -> Credential? {
         switch random.next(below: 16) {
         case 0..<3: return nil

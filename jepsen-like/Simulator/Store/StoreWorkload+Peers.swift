@@ -1,9 +1,10 @@
 import Raft
 import StateMachine
 
-/// What other stores push, over the same few ids and titles, with clocks that run apart; and how far they were told.
+/// Generates federation commands: pushes from peer stores with skewed clocks over the same few IDs and titles, and
+/// updates of peer replication progress.
 ///
-/// The commands must not depend on what the store holds.
+/// The commands must not depend on the store's contents.
 extension StoreWorkload {
     mutating func push() -> PushCommand {
         var command = PushCommand(
@@ -40,7 +41,7 @@ extension StoreWorkload {
 
     private mutating func pushedMemory() -> Memory {
         let command = store()
-        // An hour before or behind the others.
+        // The peer's clock is correct, an hour ahead or an hour behind.
         let at = time(plusSeconds: Int64(random.next(below: 3) - 1) * 3_600)
         return Memory(
             id: command.id, tier: command.tier, namespace: command.namespace, title: command.title,
@@ -74,7 +75,7 @@ extension StoreWorkload {
             subscribers: random.next(below: 2) == 0 ? [subscriber] : [], at: time())
     }
 
-    /// Of one of the last entries; one clock in four is off by hours to years.
+    /// Draws a clock reading for a round at a recent index. One reading in four is off by hours to years.
     mutating func clockAnswer() -> TellTimeCommand {
         let wrong = random.next(below: 4) == 0 ? Int64(random.next(below: 20_000) - 10_000) * 3_600_000_000_000 : 0
         return TellTimeCommand(

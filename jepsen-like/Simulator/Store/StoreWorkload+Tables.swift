@@ -2,10 +2,10 @@ import JSON
 import Raft
 import StateMachine
 
-/// Commands of feature level 2, over the same few ids and titles: links between them, policies that come and go,
-/// actions that wait, an archive that fills and empties.
+/// Generates the commands of feature level 2 and above over the same few IDs and titles: links, policies, pending
+/// actions and the archive.
 ///
-/// Every type of command and most refusals occur. The commands must not depend on what the store holds.
+/// Every command type and most denials occur. The commands must not depend on the store's contents.
 extension StoreWorkload {
     private static let namespaces = ["global", "team", "team/a", "team/a/b", "team-b"]
     private static let callers = ["ada", "bob", "cyd"]
@@ -53,25 +53,25 @@ extension StoreWorkload {
         case 34..<37: return keyCommand()
         case 37..<42: return modelCommand()
         default:
-            let results = (0..<3).map { place in
+            let results = (0..<3).map { index in
                 SettleCommand.Result(
-                    number: Int64(random.next(below: 1_000)) << 12 | Int64(place), isDelivered: place == 0)
+                    number: Int64(random.next(below: 1_000)) << 12 | Int64(index), isDelivered: index == 0)
             }
             return .settle(SettleCommand(results: results, at: time()))
         }
     }
 
-    /// Gives the request a caller and the terms of feature level 4.
+    /// Adds a caller and the command options of feature level 4 to a request.
     mutating func addTerms(to envelope: inout CommandEnvelope) {
-        var terms = CommandTerms()
-        terms.setLives = (0..<6).map { _ in id() }
-        terms.replacesRank = random.next(below: 4) == 0
-        terms.isDryRun = random.next(below: 8) == 0
-        if random.next(below: 4) == 0 { terms.position = namespace() }
+        var options = CommandTerms()
+        options.setLives = (0..<6).map { _ in id() }
+        options.replacesRank = random.next(below: 4) == 0
+        options.isDryRun = random.next(below: 8) == 0
+        if random.next(below: 4) == 0 { options.position = namespace() }
         if random.next(below: 2) == 0 {
-            (terms.tags, terms.namespace, terms.relation) = ([word()], namespace(), random.pick(Self.relations))
+            (options.tags, options.namespace, options.relation) = ([word()], namespace(), random.pick(Self.relations))
         }
-        envelope.terms = terms
+        envelope.terms = options
         envelope.caller = random.pick(Self.callers + ["system"])
     }
 
@@ -90,7 +90,7 @@ extension StoreWorkload {
         return MoveInCommand(MergeRowsCommand(rows: imports(), rule: .newer), rest: rest)
     }
 
-    /// Of what the command writes; now and then of another text, or of another model.
+    /// Draws vectors for the texts that `command` stores. Some deliberately belong to a different text or model.
     mutating func vectors(for command: Command) -> TextVectors? {
         var stores: [StoreCommand] = []
         switch command {
@@ -110,7 +110,7 @@ extension StoreWorkload {
         return TextVectors(model: random.next(below: 10) == 0 ? "other" : Self.model.tag, entries: entries)
     }
 
-    /// For texts that were proposed lately; some rows hold others by now, some are gone.
+    /// Draws vectors for recently proposed texts. Some of those rows have since been changed or deleted.
     private mutating func lateVectors() -> SetVectorsCommand {
         let items = (0..<min(3, written.count)).map { _ in
             let text = written[random.next(below: written.count)]
@@ -121,7 +121,8 @@ extension StoreWorkload {
         return SetVectorsCommand(model: Self.model.tag, items: items)
     }
 
-    /// Mostly about the model that the stores keep in memory, so that their indexes are checked against it.
+    /// Draws an embedding model command. Most target the model that the stores index in memory, so that those indexes
+    /// are checked.
     private mutating func modelCommand() -> Command {
         let tag = random.next(below: 3) == 0 ? "other" : Self.model.tag
         switch random.next(below: 12) {
@@ -130,7 +131,7 @@ extension StoreWorkload {
         case 2: return .modelStep(.tell(node: UInt64(1 + random.next(below: 3)), .init(files: [tag], loaded: [tag])))
         case 3, 4: return .modelStep(.drop(model: tag, rows: (0..<20).map { _ in Int64(random.next(below: 60)) }))
         case 5..<9:
-            // The usual ids change their texts so often that few passages would arrive in time, or last.
+            // Use a fresh ID. The shared IDs change text so often that few passages would arrive in time or survive.
             var command = store()
             (command.id, command.title) = ("lasting-\(sequence)", "lasting \(sequence)")
             let text = TextDigest(title: command.title, content: command.content)
@@ -243,7 +244,7 @@ extension StoreWorkload {
         LinkKey(sourceID: id(), targetID: id(), relation: random.pick(Self.relations))
     }
     private mutating func namespace() -> String { random.pick(Self.namespaces) }
-    /// Of an action that may have been queued lately.
+    /// Draws the ID of an action that may have been queued recently.
     private mutating func pendingID() -> String {
         "pending-\(max(1, Int(sequence) - random.next(below: 60)))"
     }

@@ -1,10 +1,10 @@
 import Raft
 import StateMachine
 
-/// Commands for the product's store, drawn from a seed: few ids and titles, so that they meet each other; retries under
-/// keys used before; conditions that hold and conditions that do not.
+/// Generates random commands for the real store from a seed.
 ///
-/// A command depends only on the seed and on how many were drawn before it.
+/// It uses few IDs and titles so that commands collide, retries earlier idempotency keys, and mixes version conditions
+/// that hold and fail. A command depends only on the seed and on the number of commands drawn before it.
 public struct StoreWorkload: Sendable {
     private static let baseNanoseconds: Int64 = 1_767_225_600_000_000_000
     private static let words = [
@@ -14,20 +14,21 @@ public struct StoreWorkload: Sendable {
 
     var random: SplitMix64
     private(set) var sequence: UInt64 = 0
-    /// The last commands with a key, for retries.
+    /// The most recent commands with an idempotency key, which can be retried.
     private var recent: [CommandEnvelope] = []
-    /// Texts that were proposed with a vector.
+    /// The texts that were recently proposed with a vector.
     var written: [(id: String, title: String, content: String)] = []
-    /// What has to follow the command before it.
+    /// A command that must be generated next, because it depends on the previous one.
     var sequel: Command?
-    /// Whose vectors the stores of the simulator keep in memory.
+    /// The embedding model whose vectors the simulated stores index in memory.
     public static let model = VectorModel(tag: "test-model", dimension: 16)
-    /// Distinct ids and titles.
+    /// The number of distinct IDs and titles.
     public var idCount = 12
     public var contentWordsMax = 120
-    /// Whether the cluster is at the level of all commands, so that there are more than those of memories.
+    /// Whether to generate all command types instead of only memory commands. It requires a feature level that supports
+    /// them.
     public var includesTables = false
-    /// Written into keys and ids, so that two workloads of one run share rows but no keys.
+    /// Included in idempotency keys, so that two workloads in one run share rows but not keys.
     public let client: UInt64
 
     public init(seed: UInt64, client: UInt64 = 0) {
@@ -54,7 +55,8 @@ public struct StoreWorkload: Sendable {
         return envelope
     }
 
-    /// The same request again, as a client sends it that got no answer; now and then another request under its key.
+    /// Repeats a recent request, like a client that got no response. One retry in four reuses the key for a different
+    /// request.
     private mutating func retry() -> CommandEnvelope {
         var envelope = recent[random.next(below: recent.count)]
         envelope.timeNanoseconds += Int64(random.next(below: 5)) * 1_000_000_000

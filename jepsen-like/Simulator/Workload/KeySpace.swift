@@ -1,19 +1,19 @@
 import Raft
 import SimulationCheckers
 
-/// Which keys are in use, and when a key has seen enough.
+/// Tracks the keys in use, and retires each after a number of operations.
 ///
-/// Keys are short-lived, because the search for a linearization grows with what is open on one key, and because
-/// retiring them keeps the state machine small however long a run is.
+/// Keys are short-lived for two reasons: the linearizability search grows with the number of open operations on one
+/// key, and retiring keys keeps the state machine small in runs of any length.
 ///
-/// Each slot has one live key and never goes back to an earlier one.
+/// Each slot has one live key and never returns to an earlier one.
 struct KeySpace {
     struct Live {
         var key: UInt32
         var operations = 0
         var open = 0
         var operationsMax: Int
-        /// What a client last saw or wrote there, for compare-and-set.
+        /// The value that a client last read or wrote, used as the expected value of compare-and-set.
         var lastValue: UInt32 = 0
     }
     private static let openMax = 5
@@ -30,15 +30,15 @@ struct KeySpace {
         }
     }
 
-    /// Out of step with one another, so that keys do not all change at the same time.
-    private static func draw(_ most: Int, _ random: inout SplitMix64) -> Int {
-        let count = max(4, most / 2 + random.next(below: most / 2 + 1))
+    /// Draws a key's operation limit. Limits vary so that keys do not all retire at the same time.
+    private static func draw(_ limit: Int, _ random: inout SplitMix64) -> Int {
+        let count = max(4, limit / 2 + random.next(below: limit / 2 + 1))
         return random.next(below: 10) == 0 ? count * 8 : count
     }
 
     mutating func nextKey(_ random: inout SplitMix64) -> UInt32 {
         let slot = random.next(below: live.count)
-        // Someone late, now and then: the key is gone by then.
+        // Occasionally use a key that has already been retired, like a slow client.
         let isLate = live[slot].key >= UInt32(live.count) && random.next(below: 50) == 0
         if isLate { return live[slot].key - UInt32(live.count) }
         if live[slot].operations >= live[slot].operationsMax || live[slot].open >= Self.openMax {
@@ -49,7 +49,7 @@ struct KeySpace {
         return live[slot].key
     }
 
-    /// A key as it is; looking on wears nothing out.
+    /// Picks a live key without counting an operation against its limit.
     func currentKey(_ random: inout SplitMix64) -> UInt32 { live[random.next(below: live.count)].key }
 
     mutating func uniqueValue() -> UInt32 {
@@ -58,8 +58,8 @@ struct KeySpace {
     }
 
     func lastValue(of key: UInt32) -> UInt32 {
-        let there = live[Int(key) % live.count]
-        return there.key == key ? there.lastValue : 0
+        let entry = live[Int(key) % live.count]
+        return entry.key == key ? entry.lastValue : 0
     }
 
     mutating func saw(_ value: UInt32, at key: UInt32) {

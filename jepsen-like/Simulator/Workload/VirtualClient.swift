@@ -1,28 +1,28 @@
 import Raft
 import SimulationCheckers
 
-/// One client: a plain state machine that says what it wants next and hears what became of it.
+/// A simulated client, as a state machine that produces the next operation and receives its result.
 ///
-/// It has a session and one operation under way at a time. It never uses a sequence number for two requests, or reports
-/// an unanswered request as answered.
+/// It has one session and one operation in flight at a time. It never reuses a sequence number for a different request,
+/// and never reports an unanswered request as answered.
 struct VirtualClient {
     enum Wish {
         case request(Request)
         case read(key: UInt32, ReadConsistency)
     }
-    /// What is under way.
+    /// The operation in flight.
     struct Current {
         var wish: Wish
-        /// Its number in the history.
+        /// The operation's index in the history.
         var operation: Int
-        /// Number of the copy that is out now.
+        /// The number of the current attempt.
         var attempt: UInt32 = 0
-        /// Some copy may take effect, or have taken effect, without this client having been told.
+        /// Whether an earlier attempt has an unknown result, and so may have taken effect or still take effect.
         var mayHaveHappened = false
-        /// In a row, without an answer; decides how long to wait.
+        /// The number of consecutive failed attempts, which determines the backoff.
         var failures = 0
     }
-    /// A request that was answered, to be sent again out of spite.
+    /// A completed request, retained so that it can be sent again to test deduplication.
     struct Answered {
         var request: Request
         var outcome: Outcome
@@ -30,19 +30,19 @@ struct VirtualClient {
     private static let answeredMax = 8
 
     let number: UInt32
-    /// The only node it talks to; nil for one that roams.
+    /// The only node that this client contacts, or nil if it picks a random node each time.
     var pinned: NodeID?
     let isReader: Bool
-    /// How many reads a reader has begun.
+    /// The number of reads that a read-only client has started.
     var readCount = 0
     var current: Current?
     private(set) var answered: [Answered] = []
     private var session: UInt64?
     private var sequence: UInt32 = 0
     private var burstLeft = 0
-    /// Keys to be read once more at the end.
+    /// The keys that remain to be read at the end of the run.
     var finalKeys: [UInt32]?
-    /// Nothing is left to be asked.
+    /// Whether the client has no operations left.
     var isFinished = false
 
     init(number: UInt32, pinned: NodeID?, isReader: Bool) {
@@ -51,7 +51,7 @@ struct VirtualClient {
         self.pinned = pinned
     }
 
-    // MARK: what next
+    // MARK: Generating operations
 
     mutating func next(_ options: WorkloadOptions, _ keys: inout KeySpace, _ random: inout SplitMix64) -> Wish {
         if isReader { return .read(key: keys.currentKey(&random), consistency(options, &random)) }
@@ -92,20 +92,20 @@ struct VirtualClient {
         return draw < options.staleReadsPerThousand + options.leaseReadsPerThousand ? .lease : .linearizable
     }
 
-    /// How long it thinks before it asks again: bursts with pauses between them.
+    /// Draws the think time before the next operation. Operations come in bursts with longer pauses between them.
     mutating func pause(_ options: WorkloadOptions, _ random: inout SplitMix64) -> UInt64 {
-        let most = options.thinkNanosecondsMax
+        let limit = options.thinkNanosecondsMax
         if burstLeft == 0 {
             burstLeft = 1 + random.next(below: 20)
-            return random.between(most, most * 30)
+            return random.between(limit, limit * 30)
         }
         burstLeft -= 1
-        return random.between(1, most)
+        return random.between(1, limit)
     }
 
-    // MARK: what became of it
+    // MARK: Handling results
 
-    /// A copy was decided, with an outcome that is not `expired`.
+    /// Records that an attempt was applied with an outcome other than `expired`.
     mutating func decided(_ request: Request, _ outcome: Outcome) {
         if request.action == .open {
             session = outcome.index
@@ -117,11 +117,11 @@ struct VirtualClient {
 
     mutating func lostSession() { session = nil }
 
-    /// An old request to be sent once more, as a new copy.
+    /// Picks a completed request to send again as a new attempt.
     mutating func repeated(_ random: inout SplitMix64) -> Answered? {
         guard !answered.isEmpty else { return nil }
-        let place = random.next(below: answered.count)
-        answered[place].request.attempt += 1
-        return answered[place]
+        let index = random.next(below: answered.count)
+        answered[index].request.attempt += 1
+        return answered[index]
     }
 }

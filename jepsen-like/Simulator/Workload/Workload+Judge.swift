@@ -1,24 +1,24 @@
 import Raft
 import SimulationCheckers
 
-/// The judgement at the end of a run: every checker over the same history.
+/// The end-of-run checks, which run every checker over the same history.
 ///
-/// An undecided check is not a pass, and no checker stands in for another.
+/// An undecided check does not count as a pass, and no checker substitutes for another.
 extension Workload {
-    /// - Parameter log: what the machines of the run applied.
+    /// Checks the clients' history against itself and against `log`, which holds the entries that the nodes applied.
     public func judge(_ log: CanonicalLog) -> Verdict {
-        var verdict = Verdict()
-        for violation in log.violations + violations { verdict.violated(violation) }
-        verdict.add(RegisterChecker.check(history))
-        verdict.add(ListChecker.check(history))
-        verdict.add(
+        var result = Verdict()
+        for violation in log.violations + violations { result.violated(violation) }
+        result.add(RegisterChecker.check(history))
+        result.add(ListChecker.check(history))
+        result.add(
             LogChecker.check(
                 history, log: log.requests(), lastIndex: log.lastIndex.rawValue, limits: options.limits,
                 refused: refused))
-        verdict.add(SessionChecker.check(history))
+        result.add(SessionChecker.check(history))
         if let slack = options.stalenessSlackNanoseconds {
-            verdict.add(StalenessChecker.check(history, slackNanoseconds: slack))
+            result.add(StalenessChecker.check(history, slackNanoseconds: slack))
         }
-        return verdict
+        return result
     }
 }

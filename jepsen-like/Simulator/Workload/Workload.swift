@@ -1,12 +1,13 @@
 import Raft
 import SimulationCheckers
 
-/// The clients of one run and all they saw.
+/// Drives the clients of one run and records their history.
 ///
-/// Every request is repeated under the same session and sequence until it is answered, for ever if need be. A request
-/// that may have happened never counts as failed. Clients never look inside a node.
+/// Each request is retried with the same session and sequence number until it is answered, without limit. A request
+/// that may have taken effect is never recorded as failed. Clients never inspect a node's internal state.
 public final class Workload: @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: only used on the simulation thread.
+    /// Counts of the clients' attempts and their results.
     public struct Statistics: Sendable, Equatable {
         public var answered = 0
         public var copies = 0
@@ -24,7 +25,8 @@ public final class Workload: @unchecked Sendable {
     public let options: WorkloadOptions
     public private(set) var history = History()
     public private(set) var statistics = Statistics()
-    /// What clients noticed at once: an answer that differs from the first one, bytes that are no outcome.
+    /// Violations that clients detect directly: a duplicate request with a different response, or an undecodable
+    /// outcome.
     public private(set) var violations: [String] = []
     private(set) var refused: Set<LogChecker.Refused> = []
     private unowned let cluster: any WorkloadCluster
@@ -43,7 +45,7 @@ public final class Workload: @unchecked Sendable {
             slots: options.limits.slots, operationsPerKeyMax: options.operationsPerKeyMax, random: &random)
         let nodes = cluster.workloadNodes
         for number in 0..<options.clients {
-            // Somebody has to write.
+            // The first client always writes.
             let isReader = random.chance(perThousand: options.readersPerThousand) && number > 0
             let isPinned = random.chance(perThousand: options.pinnedPerThousand) || isReader
             let node = isPinned ? nodes[number % nodes.count] : nil
@@ -51,10 +53,10 @@ public final class Workload: @unchecked Sendable {
         }
     }
 
-    /// Each request of the budget was answered, and every client has read all keys once more.
+    /// Whether all requests have been answered and every client has completed its final read of all keys.
     public var isFinished: Bool { clients.allSatisfy(\.isFinished) }
 
-    /// What the clients still wait for, for a report.
+    /// Descriptions of the operations still in flight, for failure reports.
     public var waiting: [String] {
         clients.compactMap { client in client.current.map { history.operations[$0.operation].description } }
     }
@@ -63,11 +65,11 @@ public final class Workload: @unchecked Sendable {
         for client in clients.indices { scheduleNext(client) }
     }
 
-    // MARK: asking
+    // MARK: Sending requests
 
     private func scheduleNext(_ client: Int) {
         var delay = clients[client].pause(options, &random)
-        // Now and then nobody asks anything for a while: idle leaders have bugs of their own.
+        // Occasionally pause all clients, because some bugs appear only on an idle leader.
         if random.next(below: 300) == 0 {
             quietUntilNanoseconds = cluster.nowNanoseconds + random.between(500_000_000, 5_000_000_000)
         }
@@ -78,13 +80,13 @@ public final class Workload: @unchecked Sendable {
     }
 
     private func begin(_ client: Int) {
-        let wish: VirtualClient.Wish
+        let intent: VirtualClient.Wish
         if clients[client].isReader, goesOnReading(client) {
             clients[client].readCount += 1
-            wish = clients[client].next(options, &keys, &random)
+            intent = clients[client].next(options, &keys, &random)
         } else if begun < options.requests, !clients[client].isReader {
-            wish = clients[client].next(options, &keys, &random)
-            if case .request(let request) = wish, request.action == .open {} else { begun += 1 }
+            intent = clients[client].next(options, &keys, &random)
+            if case .request(let request) = intent, request.action == .open {} else { begun += 1 }
         } else {
             var left = clients[client].finalKeys ?? keys.live.map(\.key)
             guard let key = left.popLast() else {
@@ -92,9 +94,9 @@ public final class Workload: @unchecked Sendable {
                 return
             }
             clients[client].finalKeys = left
-            wish = .read(key: key, .linearizable)
+            intent = .read(key: key, .linearizable)
         }
-        begin(client, wish)
+        begin(client, intent)
     }
 
     private func goesOnReading(_ client: Int) -> Bool {
@@ -102,11 +104,11 @@ public final class Workload: @unchecked Sendable {
             && !clients.allSatisfy { $0.isReader || $0.isFinished || $0.finalKeys != nil }
     }
 
-    private func begin(_ client: Int, _ wish: VirtualClient.Wish) {
+    private func begin(_ client: Int, _ intent: VirtualClient.Wish) {
         let number = clients[client].number
         let node = node(for: client)
         let operation: Operation
-        switch wish {
+        switch intent {
         case .request(let request):
             operation = Operation(
                 client: number, sequence: request.sequence, action: request.action, key: request.key,
@@ -115,8 +117,8 @@ public final class Workload: @unchecked Sendable {
             operation = Operation(
                 client: number, action: .read, key: key, consistency: consistency, node: node.rawValue)
         }
-        let place = history.invoke(operation, atNanoseconds: cluster.nowNanoseconds)
-        clients[client].current = VirtualClient.Current(wish: wish, operation: place)
+        let index = history.invoke(operation, atNanoseconds: cluster.nowNanoseconds)
+        clients[client].current = VirtualClient.Current(wish: intent, operation: index)
         ask(client, on: node)
     }
 
@@ -129,21 +131,21 @@ public final class Workload: @unchecked Sendable {
         return clients[client].pinned ?? nodes[random.next(below: nodes.count)]
     }
 
-    /// Sends the next copy of what is under way.
+    /// Sends the next attempt of the client's pending operation.
     private func ask(_ client: Int, on node: NodeID) {
         guard var current = clients[client].current else { return }
         current.attempt += 1
         clients[client].current = current
-        let (operation, attempt, wish) = (current.operation, current.attempt, current.wish)
+        let (operation, attempt, intent) = (current.operation, current.attempt, current.wish)
         statistics.copies += 1
         cluster.schedule(afterNanoseconds: options.timeoutNanoseconds + 100_000_000) { [self] in
             guard isOut(client, operation, attempt) else { return }
-            switch wish {
+            switch intent {
             case .request(let request): answer(client, operation, attempt, request, .unknown)
             case .read: answer(client, operation, attempt, .timedOut)
             }
         }
-        switch wish {
+        switch intent {
         case .request(var request):
             request.attempt = attempt
             request.loggedAtNanoseconds = cluster.wallNanoseconds(on: node)
@@ -161,9 +163,9 @@ public final class Workload: @unchecked Sendable {
     }
 
     private func command(_ request: Request, on node: NodeID) -> [UInt8] {
-        let ballast = options.ballastBytesMax == 0 ? 0 : random.next(below: options.ballastBytesMax + 1)
+        let padding = options.ballastBytesMax == 0 ? 0 : random.next(below: options.ballastBytesMax + 1)
         let level = cluster.featureLevel(on: node)
-        return RegisterCommand.encode(request, ballastBytes: ballast, featureLevel: level)
+        return RegisterCommand.encode(request, ballastBytes: padding, featureLevel: level)
     }
 
     private func isOut(_ client: Int, _ operation: Int, _ attempt: UInt32) -> Bool {
@@ -175,15 +177,15 @@ public final class Workload: @unchecked Sendable {
         guard var current = clients[client].current else { return }
         current.failures += 1
         if mayHaveHappened { current.mayHaveHappened = true }
-        // No copy is out while it waits: what still comes is late.
+        // No attempt is current during the backoff, so any response that still arrives counts as late.
         current.attempt += 1
         clients[client].current = current
-        let (operation, attempt, wish) = (current.operation, current.attempt, current.wish)
+        let (operation, attempt, intent) = (current.operation, current.attempt, current.wish)
         let longest = min(UInt64(10_000_000) << UInt64(min(current.failures, 6)), 500_000_000)
         cluster.schedule(afterNanoseconds: random.between(longest / 4, longest)) { [self] in
             guard isOut(client, operation, attempt) else { return }
             let node = node(for: client)
-            if case .read(let key, let consistency) = wish {
+            if case .read(let key, let consistency) = intent {
                 let read = Operation(
                     client: clients[client].number, action: .read, key: key, consistency: consistency,
                     node: node.rawValue)
@@ -193,12 +195,12 @@ public final class Workload: @unchecked Sendable {
         }
     }
 
-    // MARK: hearing
+    // MARK: Handling responses
 
     private func answer(
         _ client: Int, _ operation: Int, _ attempt: UInt32, _ sent: Request, _ result: ProposalResult
     ) {
-        // A refusal is a promise, also when nobody waits for it any more.
+        // A refusal guarantees that the attempt is never applied, so it is recorded even if it arrives late.
         if case .refused = result { note(refused: sent) }
         guard isOut(client, operation, attempt), let current = clients[client].current else {
             statistics.late += 1
@@ -253,7 +255,7 @@ public final class Workload: @unchecked Sendable {
         }
         let now = cluster.nowNanoseconds
         guard case .ready(let reading, let age) = result else {
-            // Nothing was read and nothing changed; the next try is another read, with another beginning.
+            // A failed read has no effect. The retry is recorded as a new operation with its own start time.
             statistics.refusals += 1
             history.fail(operation, atNanoseconds: now)
             return askAgain(client, mayHaveHappened: false)
@@ -268,7 +270,7 @@ public final class Workload: @unchecked Sendable {
         scheduleNext(client)
     }
 
-    // MARK: old requests once more
+    // MARK: Duplicate requests
 
     private func scheduleRepeat(_ client: Int) {
         let isLong = random.next(below: 4) == 0

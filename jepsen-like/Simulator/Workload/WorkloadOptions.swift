@@ -1,45 +1,46 @@
 import Raft
 import SimulationCheckers
 
-/// How much the clients of one run ask, of what, and how often.
+/// The number, mix and pace of the clients' operations in one run.
 ///
 /// All random choices come from the seed.
 public struct WorkloadOptions: Sendable {
     public var clients = 4
-    /// Requests of all clients together; each is asked until it is answered. Opening sessions and the reads at the end
-    /// come on top.
+    /// The total number of requests over all clients. Each is retried until it is answered. Opening sessions and the
+    /// final reads are not counted.
     public var requests = 200
     public var limits = RegisterLimits()
-    /// How long a client waits for one answer before it asks again.
+    /// How long a client waits for a response before it retries.
     public var timeoutNanoseconds: UInt64 = 1_000_000_000
-    /// Between two requests of a client within a burst; between bursts it is up to thirty times as long.
+    /// The maximum think time between two requests in a burst. The pause between bursts is up to thirty times as long.
     public var thinkNanosecondsMax: UInt64 = 20_000_000
-    /// Out of a thousand requests.
+    /// The operation mix per thousand requests. The remainder are plain writes.
     public var readsPerThousand = 400
     public var swapsPerThousand = 150
     public var appendsPerThousand = 250
-    /// Out of a thousand reads.
+    /// The consistency mix per thousand reads. The remainder are linearizable.
     public var leaseReadsPerThousand = 0
     public var staleReadsPerThousand = 100
-    /// How often, out of a thousand finished requests, an old one is sent once more.
+    /// The probability per thousand that an earlier request is sent again after a request completes.
     public var duplicatesPerThousand = 100
-    /// How many clients, out of a thousand, talk to one node only.
+    /// The probability per thousand that a client contacts only one node.
     public var pinnedPerThousand = 500
-    /// How many clients, out of a thousand, only read, from one node each. Whoever writes through a node that is cut off
-    /// waits there and asks nothing more; only readers go on asking a leader that is none any longer.
+    /// The probability per thousand that a client only reads, from one fixed node. A writer on a partitioned node
+    /// blocks there, so only readers keep querying a deposed leader.
     public var readersPerThousand = 250
-    /// Registers take values 1 to 5, so that compare-and-set succeeds often; otherwise every write is unique.
+    /// Whether registers take only the values 1 to 5, so that compare-and-set often succeeds. Otherwise every written
+    /// value is unique.
     public var hasFewValues = false
-    /// Commands are up to this much longer than they need be.
+    /// The maximum number of padding bytes added to a command.
     public var ballastBytesMax = 0
-    /// How many operations a key sees before it is retired, at most; one key in ten sees eight times as many.
+    /// The maximum number of operations on a key before it is retired. One key in ten gets eight times as many.
     public var operationsPerKeyMax = 60
-    /// When set, stale reads are held to the age they report, with this much slack.
+    /// If set, stale reads are checked against the age that they report, with this tolerance.
     public var stalenessSlackNanoseconds: UInt64?
 
     public init() {}
 
-    /// A mix as one seed draws it.
+    /// Draws random options from a seed.
     public static func drawn(seed: UInt64) -> WorkloadOptions {
         var random = SplitMix64(seed: seed ^ 0x776f_726b_6c6f_6164)
         var options = WorkloadOptions()

@@ -2,31 +2,31 @@ import ArgumentParser
 import Foundation
 import Fuzzers
 
-/// `mneme-fuzz`: hostile input by the million.
+/// `mneme-fuzz`: runs the fuzzers on large numbers of adversarial inputs.
 ///
 /// If an input crashes the process, that input is named on standard error.
 @main
 struct MnemeFuzz: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "mneme-fuzz",
-        abstract: "Feed hostile input to the decoders, the full-text queries and every HTTP route.",
+        abstract: "Fuzz the decoders, the full-text queries and every HTTP route.",
         discussion: """
             mneme-fuzz --count 1000000
-            mneme-fuzz --target bodies --seed 7 --first 41 --count 1     # one input again
+            mneme-fuzz --target bodies --seed 7 --first 41 --count 1     # rerun one input
 
-            The same seed and number give the same input; for bodies, the same inputs before it as well. Exit code 1 when one
-            was not answered as it must be.
+            The same seed and number give the same input. For bodies, the preceding inputs must also be the same. The \
+            exit code is 1 if any input was handled incorrectly.
             """)
 
     enum Target: String, ExpressibleByArgument, CaseIterable { case commands, queries, bodies }
 
-    @Option(help: "commands, queries or bodies; without it all three.")
+    @Option(help: "commands, queries or bodies. By default, all three.")
     var target: Target?
-    @Option(help: "Decides every input.")
+    @Option(help: "The seed from which all inputs are derived.")
     var seed: UInt64 = 1
-    @Option(help: "Number of the first input.")
+    @Option(help: "The number of the first input.")
     var first: UInt64 = 1
-    @Option(help: "Inputs of each target.")
+    @Option(help: "The number of inputs per target.")
     var count: UInt64 = 1_000_000
 
     func validate() throws {

@@ -4,7 +4,7 @@ import StateMachine
 
 /// `mneme-mesh-sim`: federated stores on virtual time, one seed per run.
 ///
-/// It is not a subcommand of `mneme-sim`, because it needs the HTTP API and would triple the time to build that.
+/// It is separate from `mneme-sim` because it depends on the HTTP API, which would triple that tool's build time.
 @main
 struct MeshSimCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,12 +1,12 @@
 import ArgumentParser
 import Simulator
 
-/// How much faster than real time: standing still, under load, and in the mix of a campaign.
+/// Measures the simulator's speed relative to real time: idle, under load, and with a campaign's mix of profiles.
 struct BenchCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "bench", abstract: "Measure the speed of the simulator on one core.")
 
-    @Option(help: "Seeds of the mix.")
+    @Option(help: "The number of seeds to run with mixed profiles.")
     var seeds = 60
 
     func run() throws {
@@ -34,7 +34,7 @@ struct BenchCommand: ParsableCommand {
             })
     }
 
-    private func measure(_ words: String, _ plans: [Plan]) {
+    private func measure(_ label: String, _ plans: [Plan]) {
         var virtual = 0.0
         var core = 0.0
         var events = 0
@@ -51,7 +51,7 @@ struct BenchCommand: ParsableCommand {
             messages += outcome.messages
         }
         print(
-            "\(words): \(Int(virtual)) simulated s in \(Int(core * 1_000)) ms of a core = "
+            "\(label): \(Int(virtual)) simulated s in \(Int(core * 1_000)) ms of a core = "
                 + "\(Int(virtual / core)) x real time; "
                 + "\(Int(Double(events) / core)) events/s, \(Int(Double(answered) / virtual)) requests and "
                 + "\(Int(Double(messages) / virtual)) messages per simulated s")

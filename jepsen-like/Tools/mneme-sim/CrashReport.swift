@@ -1,23 +1,23 @@
 import Foundation
 import Simulator
 
-/// Says which run it was when the process dies in the middle of one.
+/// Prints the seed and the replay command if the process crashes during a run.
 ///
-/// The handler must not allocate or lock, so what it needs is prepared beforehand. The run has one thread, so nothing
-/// changes while the handler reads it.
+/// The signal handler's inputs are stored in advance. The run is single-threaded, so nothing changes while the handler
+/// reads them.
 enum CrashReport {
-    // nonisolated(unsafe): set and read on the one thread that runs the simulation, or by a signal that interrupted it.
+    // nonisolated(unsafe): accessed only on the simulation thread, or by a signal handler that interrupted it.
     nonisolated(unsafe) private static var simulation: Simulation?
-    // nonisolated(unsafe): as above.
+    // nonisolated(unsafe): accessed only on the simulation thread, or by a signal handler that interrupted it.
     nonisolated(unsafe) private static var arguments: [String] = []
 
-    static func watch(_ simulation: Simulation, arguments: [String]) {
+    static func begin(_ simulation: Simulation, arguments: [String]) {
         self.simulation = simulation
         self.arguments = arguments
         for number in [SIGILL, SIGTRAP, SIGABRT, SIGSEGV, SIGBUS, SIGFPE] {
             signal(number) { number in
                 CrashReport.tell(number)
-                // The exit code of a crash, whatever the signal was.
+                // Use the exit code for a crash, regardless of the signal.
                 _exit(127)
             }
         }

@@ -1,21 +1,23 @@
 import ArgumentParser
 import Simulator
 
-/// The same seed twice here and once in another process: three equal hashes, or the run depends on something it must not.
+/// Checks determinism by running each seed twice in this process and once in another. All three event hashes must be
+/// equal.
 struct DeterminismCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "determinism", abstract: "Run every seed three times and compare the event hashes.",
         discussion: """
-            Set iteration and the like differ between processes, so one of the three runs in a process of its own.
-            --print shows the hashes, to compare builds: the output of a debug and of a release build must be equal.
+            Set iteration order and similar details differ between processes, so one of the three runs uses a separate \
+            process.
+            Use --print to compare builds: a debug build and a release build must print the same hashes.
             """)
 
-    @Option(help: "a..b, both included.")
+    @Option(help: "The seed range a..b, inclusive.")
     var seeds: SeedRange
     @OptionGroup var flags: PlanFlags
     @Flag(name: .customLong("print"), help: "Print each hash.")
     var prints = false
-    @Flag(help: "Only once, and not in another process: for comparing builds by --print.")
+    @Flag(help: "Run each seed only once, in this process. Use with --print to compare builds.")
     var once = false
 
     func run() throws {

@@ -3,24 +3,25 @@ import Foundation
 import ModelChecker
 import RaftCore
 
-/// The exhaustive check: every reachable state of small worlds, by the core's own code.
+/// Runs the model checker, which explores every reachable state of small models using the real Raft core.
 struct ExploreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "explore",
-        abstract: "Explore every interleaving of small settings, and check every promise in each state.",
+        abstract: "Explore every interleaving of small models, and check all invariants in each state.",
         discussion: """
-            Without names all settings are explored. A broken promise is printed with the shortest way to it, one event a
-            line; one that the core's own assertions notice is printed the same way before the process ends.
+            Without names, all settings are explored. A violation is printed with the shortest trace that leads to it, \
+            one event per line. If one of the core's own assertions fails, the trace is printed before the process \
+            exits.
             """)
 
-    @Argument(help: "Settings to explore; --list names them.")
+    @Argument(help: "The settings to explore. --list shows their names.")
     var names: [String] = []
-    @Flag(help: "Only list the settings.")
+    @Flag(help: "List the settings without exploring them.")
     var list = false
     @Option(help: "Stop a setting after this many states.")
     var statesMax: Int?
     #if MUTANTS
-    @Flag(help: "Inject each bug of the list in turn; every one must be found.")
+    @Flag(help: "Inject each known mutant in turn. Every one must be detected.")
     var mutants = false
     #endif
 
@@ -46,7 +47,7 @@ struct ExploreCommand: ParsableCommand {
             if let statesMax { setting.statesMax = statesMax }
             let report = ExplorationWatch.explore(setting)
             for line in report.lines { print(line) }
-            // The next setting takes its time; whoever reads along through a pipe shall not wait for it.
+            // Flush now, so that a reader on a pipe does not have to wait for the next setting to finish.
             fflush(nil)
             if report.violation != nil { failures += 1 }
         }
@@ -76,19 +77,19 @@ struct ExploreCommand: ParsableCommand {
     #endif
 }
 
-/// Tells the way to the state in which the core stopped the process.
+/// Prints the trace to the current state if an assertion in the core aborts the process.
 enum ExplorationWatch {
-    // nonisolated(unsafe): one thread explores; the handler runs on that thread, stopped at a trap of the core, where no
-    // lock or allocation is half done. A pointer, because the explorer is being changed at that moment.
+    // nonisolated(unsafe): a single thread explores, and the handler runs on that thread at a trap in the core, where
+    // no lock or allocation is in progress. It is a pointer because the explorer is being mutated at that moment.
     nonisolated(unsafe) private static var explorer: UnsafeMutablePointer<Explorer>?
 
     static func explore(_ setting: ModelSetting) -> ExplorationReport {
-        let place = UnsafeMutablePointer<Explorer>.allocate(capacity: 1)
-        place.initialize(to: Explorer(setting))
-        explorer = place
+        let pointer = UnsafeMutablePointer<Explorer>.allocate(capacity: 1)
+        pointer.initialize(to: Explorer(setting))
+        explorer = pointer
         for number in [SIGILL, SIGTRAP] {
             signal(number) { number in
-                // A second trap, on the way to telling of the first, ends the process at once.
+                // A second trap while printing the trace ends the process immediately.
                 signal(number, SIG_DFL)
                 ExplorationWatch.tell()
                 _exit(127)
@@ -97,10 +98,10 @@ enum ExplorationWatch {
         defer {
             explorer = nil
             for number in [SIGILL, SIGTRAP] { signal(number, SIG_DFL) }
-            place.deinitialize(count: 1)
-            place.deallocate()
+            pointer.deinitialize(count: 1)
+            pointer.deallocate()
         }
-        return place.pointee.explore()
+        return pointer.pointee.explore()
     }
 
     private static func tell() {

@@ -2,22 +2,23 @@ import ArgumentParser
 import Foundation
 import Simulator
 
-/// Every seed that ever failed, run again.
+/// Reruns every seed that has ever failed, as a regression test.
 struct LedgerCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ledger", abstract: "Run the seeds of jepsen-like/seeds.jsonl; all must be clean by now.")
+        commandName: "ledger", abstract: "Rerun the regression seeds in jepsen-like/seeds.jsonl. All of them must pass."
+    )
 
     /// One line of the file.
     private struct Line: Decodable {
         var seed: UInt64
         var profile: String
-        /// Further arguments, as `shrink` printed them; may be missing.
+        /// Optional extra arguments, as printed by `shrink`.
         var arguments: String?
         var problem: String
         var fix: String
     }
 
-    @Option(help: "The ledger.")
+    @Option(help: "The file of regression seeds.")
     var file = "jepsen-like/seeds.jsonl"
 
     func run() throws {

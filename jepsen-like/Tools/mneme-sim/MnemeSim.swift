@@ -1,19 +1,19 @@
 import ArgumentParser
 import Simulator
 
-/// `mneme-sim`: whole nodes on virtual time, one seed per run.
+/// `mneme-sim`: deterministic simulation of complete nodes on virtual time, with one run per seed.
 @main
 struct MnemeSim: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "mneme-sim",
-        abstract: "Simulate whole clusters on virtual time, with faults, and judge what they did.",
+        abstract: "Simulate whole clusters on virtual time, inject faults, and check the results.",
         discussion: """
             mneme-sim run --seeds 1..1000
             mneme-sim run --seeds 1..1000 --profile member --jobs 2
             mneme-sim --seed 17 --profile swarm --trace
             mneme-sim shrink --seed 17 --profile swarm
 
-            One seed is one run: the same seed, profile and build give the same event hash.
+            Each seed is one run. The same seed, profile and build give the same event hash.
             Exit codes: 0 clean, 3 unrecoverable by design, 127 crash, 128 liveness, 129 correctness.
             """,
         subcommands: [
@@ -25,7 +25,7 @@ struct MnemeSim: ParsableCommand {
         defaultSubcommand: ReplayCommand.self)
 }
 
-/// The seeds of a campaign, `a..b`, both ends included.
+/// An inclusive range of seeds, written `a..b`.
 struct SeedRange: ExpressibleByArgument {
     var first: UInt64
     var last: UInt64
@@ -48,29 +48,29 @@ struct SeedRange: ExpressibleByArgument {
 extension Profile: ExpressibleByArgument {}
 
 struct PlanFlags: ParsableArguments {
-    @Option(help: "tiny, swarm, member, storage, liveness, long or idle; without it each seed draws one.")
+    @Option(help: "tiny, swarm, member, storage, liveness, long or idle. By default, each seed picks one.")
     var profile: Profile?
-    @Option(help: "Kinds of faults that do not happen, separated by commas.")
+    @Option(help: "Comma-separated kinds of fault to leave out.")
     var without: String?
-    @Flag(help: "No crash follows anything the protocol does.")
+    @Flag(help: "Do not crash nodes after protocol events.")
     var withoutTriggers = false
-    @Flag(help: "Sizes and switches as in a plain cluster.")
+    @Flag(help: "Use the default size limits and feature switches instead of random ones.")
     var withoutKnobs = false
-    @Flag(help: "Every node has this build from the beginning.")
+    @Flag(help: "Start every node with the current build.")
     var withoutOlderBuilds = false
-    @Flag(help: "A quick network that loses nothing but what faults take.")
+    @Flag(help: "Use a fast network that loses messages only through injected faults.")
     var withoutNetworkTrouble = false
-    @Option(help: "Founding members.")
+    @Option(help: "The number of initial members.")
     var nodes: Int?
-    @Option(help: "Clients.")
+    @Option(help: "The number of clients.")
     var clients: Int?
-    @Option(help: "Requests of all clients together.")
+    @Option(help: "The total number of requests over all clients.")
     var requests: Int?
-    @Option(help: "No fault begins after this many milliseconds.")
+    @Option(help: "Inject no faults after this many simulated milliseconds.")
     var faultsEnd: UInt64?
-    @Option(help: "Numbers of planned faults that do not happen, separated by commas.")
+    @Option(help: "Comma-separated numbers of the planned faults to leave out.")
     var drop: String?
-    @Option(help: "Numbers of triggered crashes that do not happen, separated by commas.")
+    @Option(help: "Comma-separated numbers of the triggered crashes to leave out.")
     var dropTriggers: String?
 
     func changes() throws -> PlanChanges {

@@ -1,4 +1,4 @@
-// All trials of all mutants over several processes, the table at the end, and the control.
+// Runs all trials of all mutants in several processes, prints the results table, and runs the control without a mutant.
 
 #if MUTANTS
 import Foundation
@@ -9,7 +9,7 @@ import Synchronization
 final class MutantCampaign: Sendable {
     private struct State {
         var next = 0
-        /// By place in `cases`, then by trial.
+        /// Indexed like `cases`, then keyed by trial number.
         var results: [[Int: MutantTrial.Result]]
         var problem: String?
         var controlFindings: [String] = []
@@ -22,7 +22,7 @@ final class MutantCampaign: Sendable {
         var count: UInt64
     }
 
-    /// Beyond every trial's.
+    /// Higher than the seeds of any trial.
     private static let controlFirstSeed: UInt64 = 1_000_000_000_000
     private static let controlSeedsAtOnce: UInt64 = 20
 
@@ -42,9 +42,9 @@ final class MutantCampaign: Sendable {
         state = Mutex(State(results: cases.map { _ in [:] }))
     }
 
-    /// - Returns: whether every mutant was killed in every trial, and the control was silent.
-    ///
-    /// - Parameter controlHoursMin: how long the control is simulated at least; nil leaves it out.
+    /// Runs all trials, followed by the control.
+    /// - Parameter controlHoursMin: The minimum simulated time for the control, or nil to skip the control.
+    /// - Returns: Whether every mutant was killed in every trial and the control had no findings.
     func run(controlHoursMin: Int?) throws -> Bool {
         inParallel { [self] in work() }
         if let problem = state.withLock({ $0.problem }) { throw WorkerError(problem) }
@@ -55,7 +55,7 @@ final class MutantCampaign: Sendable {
         inParallel { [self] in control(runs) }
         let nanosecondsMin = UInt64(controlHoursMin) * 3_600_000_000_000
         state.withLock { $0.next = 0 }
-        inParallel { [self] in goOnWithControl(until: nanosecondsMin) }
+        inParallel { [self] in extendControl(until: nanosecondsMin) }
         if let problem = state.withLock({ $0.problem }) { throw WorkerError(problem) }
         return printControl() && killed
     }
@@ -72,7 +72,7 @@ final class MutantCampaign: Sendable {
         for done in threads { done.wait() }
     }
 
-    private func take() -> Int? {
+    private func nextJob() -> Int? {
         state.withLock { state in
             guard state.problem == nil else { return nil }
             defer { state.next += 1 }
@@ -81,30 +81,30 @@ final class MutantCampaign: Sendable {
     }
 
     private func work() {
-        while let number = take(), number < cases.count * trials {
-            let (place, trial) = (number / trials, number % trials)
-            // The exhaustive check has no chance in it: once is as good as twenty times.
-            if case .explored = cases[place].way(assertionsAreOn: assertionsAreOn), trial > 0 { continue }
+        while let number = nextJob(), number < cases.count * trials {
+            let (caseIndex, trial) = (number / trials, number % trials)
+            // The model checker is deterministic, so one trial is enough.
+            if case .explored = cases[caseIndex].strategy(assertionsAreOn: assertionsAreOn), trial > 0 { continue }
             do {
                 let result = try MutantTrial(
-                    testCase: cases[place], number: trial, assertionsAreOn: assertionsAreOn
+                    testCase: cases[caseIndex], number: trial, assertionsAreOn: assertionsAreOn
                 ).run()
-                state.withLock { $0.results[place][trial] = result }
-                if isVerbose { tell(cases[place], trial, result) }
+                state.withLock { $0.results[caseIndex][trial] = result }
+                if isVerbose { printTrial(cases[caseIndex], trial, result) }
             } catch {
                 state.withLock { $0.problem = "\(error)" }
             }
         }
     }
 
-    private func tell(_ testCase: MutantCase, _ trial: Int, _ result: MutantTrial.Result) {
+    private func printTrial(_ testCase: MutantCase, _ trial: Int, _ result: MutantTrial.Result) {
         let label = MutantLabel(number: testCase.number).text
-        let verdict = result.property.map { "\(result.layer) \($0), seed \(result.seed)" } ?? "survived"
-        print("\(label) trial \(trial + 1): \(verdict), \(result.seedCount) seeds, \(time(result.nanoseconds))")
+        let summary = result.property.map { "\(result.layer) \($0), seed \(result.seed)" } ?? "survived"
+        print("\(label) trial \(trial + 1): \(summary), \(result.seedCount) seeds, \(time(result.nanoseconds))")
         for other in result.others.prefix(3) { print("    beside it: \(other)") }
     }
 
-    // MARK: table
+    // MARK: Results table
 
     private func time(_ nanoseconds: UInt64) -> String {
         let seconds = Double(nanoseconds) * 1e-9
@@ -118,9 +118,9 @@ final class MutantCampaign: Sendable {
         print("|---|---|---|---|---|---|---|---|")
         let results = state.withLock { $0.results }
         var survivors: [String] = []
-        for (place, testCase) in cases.enumerated() {
+        for (caseIndex, testCase) in cases.enumerated() {
             guard let mutant = testCase.mutant else { continue }
-            let all = results[place].values
+            let all = results[caseIndex].values
             let caught = all.filter { $0.property != nil }
             let times = caught.map(\.nanoseconds).sorted()
             let median = times.isEmpty ? "–" : time(times[times.count / 2])
@@ -128,7 +128,10 @@ final class MutantCampaign: Sendable {
             let isKilled = caught.count == all.count && !all.isEmpty
             if !isKilled { survivors.append(mutant.label) }
             print(
-                "| \(mutant.description) | \(mutant.fault) | \(words(caught)) | \(whereabouts(testCase)) | \(median) "
+                """
+                | \(mutant.description) | \(mutant.fault) | \(describeCatches(caught)) | \(describeStrategy(testCase)) \
+                | \(median) 
+                """
                     + "| \(most) | \(caught.count)/\(all.count) | \(isKilled ? "killed" : "**survived**") |")
         }
         let count = cases.count - survivors.count
@@ -136,32 +139,32 @@ final class MutantCampaign: Sendable {
         return survivors.isEmpty
     }
 
-    private func words(_ caught: [MutantTrial.Result]) -> String {
+    private func describeCatches(_ caught: [MutantTrial.Result]) -> String {
         var counts: [String: Int] = [:]
         for result in caught { counts["\(result.layer) \(result.property ?? "")", default: 0] += 1 }
         let sorted = counts.sorted { ($0.value, $1.key) > ($1.value, $0.key) }
         return sorted.isEmpty ? "–" : sorted.map { "\($0.key) (\($0.value))" }.joined(separator: ", ")
     }
 
-    private func whereabouts(_ testCase: MutantCase) -> String {
-        switch testCase.way(assertionsAreOn: assertionsAreOn) {
+    private func describeStrategy(_ testCase: MutantCase) -> String {
+        switch testCase.strategy(assertionsAreOn: assertionsAreOn) {
         case .random(let recipes, let budget): "\(recipes.map(\.rawValue).joined(separator: ", ")); \(budget.letter)"
         case .scenario(let name): "scenario \(name)"
         case .explored: "every interleaving"
         }
     }
 
-    // MARK: control
+    // MARK: Control
 
-    /// The seeds that caught something or were spent, each recipe's once.
+    /// Returns the seed ranges that the trials used, once per recipe, so that the control can rerun them.
     private func controlRuns() -> [ControlRun] {
         let results = state.withLock { $0.results }
         var most: [String: [Int: ControlRun]] = [:]
-        for (place, testCase) in cases.enumerated() {
-            for (trial, result) in results[place] {
+        for (caseIndex, testCase) in cases.enumerated() {
+            for (trial, result) in results[caseIndex] {
                 let run = ControlRun(
                     number: testCase.number, first: MutantTrial.firstSeed(trial), count: result.seedCount)
-                let key = whereabouts(testCase) + (isExplored(testCase) ? "\(testCase.number)" : "")
+                let key = describeStrategy(testCase) + (isExplored(testCase) ? "\(testCase.number)" : "")
                 if (most[key]?[trial]?.count ?? 0) < run.count { most[key, default: [:]][trial] = run }
             }
         }
@@ -169,12 +172,12 @@ final class MutantCampaign: Sendable {
     }
 
     private func isExplored(_ testCase: MutantCase) -> Bool {
-        if case .explored = testCase.way(assertionsAreOn: assertionsAreOn) { return true }
+        if case .explored = testCase.strategy(assertionsAreOn: assertionsAreOn) { return true }
         return false
     }
 
     private func control(_ runs: [ControlRun]) {
-        while let number = take(), number < runs.count {
+        while let number = nextJob(), number < runs.count {
             var run = runs[number]
             while run.count > 0 {
                 let before = run.count
@@ -184,14 +187,14 @@ final class MutantCampaign: Sendable {
         }
     }
 
-    /// Fresh seeds of every recipe in turn.
-    private func goOnWithControl(until nanosecondsMin: UInt64) {
+    /// Extends the control with new seeds of each recipe in turn, until it has simulated `nanosecondsMin`.
+    private func extendControl(until nanosecondsMin: UInt64) {
         let random = cases.filter {
-            if case .random = $0.way(assertionsAreOn: assertionsAreOn) { return true }
+            if case .random = $0.strategy(assertionsAreOn: assertionsAreOn) { return true }
             return false
         }
         guard !random.isEmpty else { return }
-        while state.withLock({ $0.controlNanoseconds < nanosecondsMin }), let number = take() {
+        while state.withLock({ $0.controlNanoseconds < nanosecondsMin }), let number = nextJob() {
             var run = ControlRun(
                 number: random[number % random.count].number,
                 first: Self.controlFirstSeed + UInt64(number) * Self.controlSeedsAtOnce, count: Self.controlSeedsAtOnce)

@@ -1,6 +1,6 @@
-// Per mutant: where it is looked for, for how long, and which broken promises count as having found it.
+// For each mutant: how to search for it, the time budget, and the violations that count as detecting it.
 //
-// A failure counts only if it names what the mutant breaks.
+// A failure counts only if it names a property that the mutant breaks.
 
 #if MUTANTS
 import ModelChecker
@@ -9,49 +9,51 @@ import Simulator
 
 struct MutantCase {
     enum Budget: UInt64 {
-        /// Simulated minutes, summed over seeds.
+        /// The raw values are simulated minutes, summed over all seeds.
         case a = 10
         case b = 120
         case c = 1_200
         var nanoseconds: UInt64 { rawValue * 60_000_000_000 }
     }
-    enum Way {
-        /// Seeds of these recipes in turn.
+    enum Strategy {
+        /// Runs random seeds, cycling through these recipes.
         case random([MutantRecipe], Budget)
-        /// A scripted scenario, which must fail at once.
+        /// Runs a scripted scenario, which must fail on the first seed.
         case scenario(String)
-        /// The exhaustive check, whatever the seed.
+        /// Runs the model checker, which does not depend on the seed.
         case explored
     }
 
     var number: Int
-    var way: Way
-    /// With the local assertions off, if another.
-    var wayWithoutAssertions: Way?
-    /// See `MutantProperty.name`.
+    var strategy: Strategy
+    /// The strategy to use when the core's assertions are off, if it differs.
+    var strategyWithoutAssertions: Strategy?
+    /// The properties whose violation counts as detecting the mutant, as returned by `MutantProperty.name`.
     var properties: [String]
 
     var mutant: Mutant? { Mutant.all.first { $0.number == number } }
 
-    func way(assertionsAreOn: Bool) -> Way { assertionsAreOn ? way : wayWithoutAssertions ?? way }
+    func strategy(assertionsAreOn: Bool) -> Strategy {
+        assertionsAreOn ? strategy : strategyWithoutAssertions ?? strategy
+    }
 
-    init(_ number: Int, _ way: Way, withoutAssertions: Way? = nil, _ properties: [String]) {
+    init(_ number: Int, _ strategy: Strategy, withoutAssertions: Strategy? = nil, _ properties: [String]) {
         self.number = number
-        self.way = way
-        wayWithoutAssertions = withoutAssertions
+        self.strategy = strategy
+        strategyWithoutAssertions = withoutAssertions
         self.properties = properties
     }
 }
 
-/// What a finding is about, in few words.
+/// Classifies a finding by the property that it violates.
 enum MutantProperty {
     static func name(_ finding: String) -> String {
         if let number = finding.firstMatch(of: /invariant (\d+)/) { return "invariant \(number.1)" }
-        for words in known where finding.contains(words) { return words }
+        for phrase in known where finding.contains(phrase) { return phrase }
         return "other"
     }
 
-    /// In the order in which they are looked for.
+    /// The phrases to look for in a finding. The first match wins.
     private static let known = [
         "the vote of term", "linearizability", "acknowledged write lost", "exactly once", "answer differs from the log",
         "one proposal, two entries", "refused, yet in the log", "failed, yet decided", "real time", "replay",

@@ -1,4 +1,4 @@
-// What kinds of runs the mutants meet: drawn plans, some of them narrowed to where a class of bugs lives.
+// The kinds of run used to find mutants: random plans, some of them biased towards one class of bugs.
 //
 // A recipe must not depend on the mutant's number, so that the control runs exactly the same plans.
 
@@ -7,31 +7,31 @@ import Raft
 import Simulator
 
 enum MutantRecipe: String, CaseIterable {
-    /// As the campaign draws them.
+    /// The unmodified profiles of a normal campaign.
     case tiny, swarm, member, storage, liveness
-    /// Elections all the time: no PreVote, short timeouts, crashes on votes.
+    /// Frequent elections: usually no PreVote, short timeouts, and crashes after votes.
     case contested
-    /// Votes on slow disks, and power cuts just after them.
+    /// Votes on slow disks, with power losses right after them.
     case voting
-    /// Leaders that come and go with divergent logs, one entry per message.
+    /// Frequent leader changes with divergent logs, and one entry per message.
     case divergent
-    /// Leaders that are cut off and go on being asked.
+    /// Partitioned leaders that keep receiving requests.
     case isolated
-    /// A leader that keeps one follower, which is asked for reads, while the others elect another leader.
+    /// A leader stays connected to one follower, which receives reads, while the other nodes elect a new leader.
     case companion
-    /// Four or five voters and every other message twice.
+    /// Four or five voters, with half of all messages duplicated.
     case doubled
-    /// Snapshots all the time.
+    /// Frequent snapshots.
     case compacting
-    /// Snapshots that are overtaken by entries.
+    /// Snapshots that are overtaken by appends.
     case overtaking
-    /// Processes that come back at once, and power that goes.
+    /// Quick restarts and power losses.
     case restarting
-    /// One change of members after the other, while leaders crash.
+    /// Successive membership changes while leaders crash.
     case joint
-    /// Damaged and full disks.
+    /// Corrupted and full disks.
     case broken
-    /// An earlier build on some nodes, which are brought to this one.
+    /// Some nodes start with an older build and are upgraded.
     case upgraded
 
     func plan(seed: UInt64) -> Plan {
@@ -64,8 +64,8 @@ enum MutantRecipe: String, CaseIterable {
         }
     }
 
-    /// Time passes quickly: ten milliseconds a tick, six ticks to an election, answers within two of them.
-    private func hurry(_ plan: inout Plan) {
+    /// Shortens all timing: 10 ms ticks, an election timeout of six ticks, and responses within two ticks.
+    private func shortenTiming(_ plan: inout Plan) {
         plan.cluster.node.tickNanoseconds = 10_000_000
         plan.cluster.core.tickNanoseconds = 10_000_000
         plan.cluster.core.heartbeatTicks = 1
@@ -81,7 +81,7 @@ enum MutantRecipe: String, CaseIterable {
         plan.workload.clients = max(plan.workload.clients, 4)
     }
 
-    private func odd(_ plan: inout Plan, _ random: inout SplitMix64) {
+    private func chooseNodeCount(_ plan: inout Plan, _ random: inout SplitMix64) {
         plan.nodeCount =
             switch self {
             case .companion: 5
@@ -92,14 +92,14 @@ enum MutantRecipe: String, CaseIterable {
         plan.cluster.olderBuilds.removeAll { $0.rawValue > UInt64(plan.nodeCount) }
     }
 
-    /// A fault of these kinds about every 150 ms, in place of those drawn.
-    private func strike(
+    /// Replaces the planned faults with faults of the given kinds, by default about every 150 ms.
+    private func replaceFaults(
         _ plan: inout Plan, _ kinds: [FaultKind], _ targets: [FaultTarget], _ random: inout SplitMix64,
         meanNanoseconds: UInt64 = 150_000_000
     ) {
         plan.faults = []
         plan.faultsEndNanoseconds = 15_000_000_000
-        // Long enough for what is late; whether everything is answered in the end is not asked here.
+        // Leave time for late messages. These recipes do not check that every request is eventually answered.
         plan.safetyNanosecondsMax = 17_000_000_000
         var at: UInt64 = 200_000_000
         while at < plan.faultsEndNanoseconds {
@@ -107,17 +107,17 @@ enum MutantRecipe: String, CaseIterable {
                 PlannedFault(
                     number: plan.faults.count, atNanoseconds: at, kind: random.pick(kinds),
                     target: random.pick(targets), durationNanoseconds: random.between(20_000_000, 600_000_000),
-                    dice: random.next()))
+                    seed: random.next()))
             at += 20_000_000 + random.between(0, 2 * meanNanoseconds)
         }
     }
 
-    private func crash(_ plan: inout Plan, on moments: [NodeMoment], perThousand: Int) {
-        for moment in moments { plan.triggersPerThousand[Int(moment.rawValue)] = perThousand }
+    private func crash(_ plan: inout Plan, on events: [NodeMoment], perThousand: Int) {
+        for event in events { plan.triggersPerThousand[Int(event.rawValue)] = perThousand }
     }
 
     private func contest(_ plan: inout Plan, _ random: inout SplitMix64) {
-        hurry(&plan)
+        shortenTiming(&plan)
         plan.cluster.core.preVote = random.next(below: 4) == 0
         plan.cluster.core.leaseReads = false
         plan.workload.leaseReadsPerThousand = 0
@@ -127,7 +127,7 @@ enum MutantRecipe: String, CaseIterable {
             crash(&plan, on: [.configurationAppended, .configurationCommitted], perThousand: random.pick([0, 150]))
             return
         }
-        odd(&plan, &random)
+        chooseNodeCount(&plan, &random)
         plan.cluster.network.duplicatePerThousand = random.pick([0, 100, 300])
         plan.cluster.network.lateDuplicateNanosecondsMax = random.pick([0, 1_000_000_000])
         if self == .voting {
@@ -135,14 +135,14 @@ enum MutantRecipe: String, CaseIterable {
             plan.cluster.diskNanosecondsMax = 10_000_000
             plan.cluster.network.delayNanosecondsMean = 500_000
             crash(&plan, on: [.grantedVote], perThousand: random.pick([200, 400]))
-            strike(&plan, [.kill, .isolate, .pause], [.leader], &random)
+            replaceFaults(&plan, [.kill, .isolate, .pause], [.leader], &random)
             return
         }
         if self == .doubled {
             plan.cluster.core.preVote = false
             plan.cluster.network.duplicatePerThousand = 500
         }
-        strike(
+        replaceFaults(
             &plan, [.kill, .powerLoss, .isolate, .halves, .oneWayIn, .oneWayOut, .clog, .leaderMinusOne, .pause],
             [.leader, .leader, .nextLeader, .lastVoter, .anyone], &random)
     }
@@ -153,14 +153,14 @@ enum MutantRecipe: String, CaseIterable {
         crash(&plan, on: [.grantedVote], perThousand: random.pick([0, 50]))
         crash(&plan, on: [.appended, .firstAppendOfTerm], perThousand: random.pick([0, 20]))
         crash(&plan, on: [.becameLeader], perThousand: random.pick([0, 300]))
-        strike(
+        replaceFaults(
             &plan, [.kill, .powerLoss, .isolate, .halves, .leaderPlusOne, .clog, .loss, .oneWayIn],
             [.leader, .leader, .nextLeader, .anyone], &random, meanNanoseconds: random.pick([60_000_000, 200_000_000]))
     }
 
     private func isolate(_ plan: inout Plan, _ random: inout SplitMix64) {
-        hurry(&plan)
-        odd(&plan, &random)
+        shortenTiming(&plan)
+        chooseNodeCount(&plan, &random)
         plan.cluster.core.checkQuorum = random.next(below: 2) == 0
         plan.workload.clients = 8
         plan.workload.pinnedPerThousand = 1_000
@@ -173,18 +173,19 @@ enum MutantRecipe: String, CaseIterable {
             plan.cluster.core.checkQuorum = false
             plan.workload.requests = 1_500
             plan.workload.clients = 12
-            strike(&plan, [.leaderPlusOne, .leaderPlusOne, .kill], [.leader], &random, meanNanoseconds: 300_000_000)
+            replaceFaults(
+                &plan, [.leaderPlusOne, .leaderPlusOne, .kill], [.leader], &random, meanNanoseconds: 300_000_000)
             return
         }
-        strike(
+        replaceFaults(
             &plan,
             [.isolate, .isolate, .leaderPlusOne, .oneWayIn, .oneWayOut, .pause, .clog, .halves, .applyStall, .kill],
             [.leader, .leader, .anyone], &random, meanNanoseconds: 300_000_000)
     }
 
     private func compact(_ plan: inout Plan, _ random: inout SplitMix64) {
-        hurry(&plan)
-        odd(&plan, &random)
+        shortenTiming(&plan)
+        chooseNodeCount(&plan, &random)
         plan.cluster.node.checkpointBytes = random.pick([300, 1_000])
         plan.cluster.node.compactionKeepEntries = random.pick([0, 3])
         plan.cluster.node.snapshotChunkBytes = random.pick([64, 1_024])
@@ -199,12 +200,12 @@ enum MutantRecipe: String, CaseIterable {
             overtake(&plan, &random)
             return
         }
-        strike(
+        replaceFaults(
             &plan, [.kill, .powerLoss, .isolate, .isolate, .clog, .oneWayIn, .pause],
             [.anyone, .anyone, .leader, .snapshotParty], &random, meanNanoseconds: 300_000_000)
     }
 
-    /// Entries that come late, or twice, while a snapshot that has them is on its way.
+    /// Delays or duplicates appends while a snapshot that covers them is in transit.
     private func overtake(_ plan: inout Plan, _ random: inout SplitMix64) {
         plan.cluster.network.isOrdered = false
         plan.cluster.network.clogMessagesMax = 1_000
@@ -217,13 +218,13 @@ enum MutantRecipe: String, CaseIterable {
         plan.cluster.core.inflightMessagesMax = 256
         plan.cluster.core.appendBytesMax = 200
         plan.triggersPerThousand = plan.triggersPerThousand.map { _ in 0 }
-        strike(&plan, [.clog, .clog, .loss, .applyStall], [.leader, .anyone], &random)
+        replaceFaults(&plan, [.clog, .clog, .loss, .applyStall], [.leader, .anyone], &random)
     }
 
-    /// Small files and a state machine that remembers little by itself, so that all hangs on the log.
+    /// Uses small segments and rare checkpoints, so that recovery depends on the log.
     private func damage(_ plan: inout Plan, _ random: inout SplitMix64) {
-        hurry(&plan)
-        odd(&plan, &random)
+        shortenTiming(&plan)
+        chooseNodeCount(&plan, &random)
         plan.cluster.log.segmentBytes = 16 << 10
         plan.cluster.log.recordBytesMax = 2 << 10
         plan.cluster.log.batchBytesMax = 4 << 10
@@ -234,23 +235,23 @@ enum MutantRecipe: String, CaseIterable {
         plan.workload.readsPerThousand = 100
         plan.workload.clients = 8
         plan.triggersPerThousand = plan.triggersPerThousand.map { _ in 0 }
-        strike(
+        replaceFaults(
             &plan, [.bitRot, .bitRot, .powerLoss, .powerLoss, .kill, .diskFull, .syncError, .powerCutInWrite],
             [.anyone, .leader], &random, meanNanoseconds: 400_000_000)
     }
 
     private func upgrade(_ plan: inout Plan, _ random: inout SplitMix64) {
-        hurry(&plan)
-        odd(&plan, &random)
+        shortenTiming(&plan)
+        chooseNodeCount(&plan, &random)
         plan.triggersPerThousand = plan.triggersPerThousand.map { _ in 0 }
-        strike(
+        replaceFaults(
             &plan, [.kill, .powerLoss, .isolate, .transfer], [.leader, .anyone], &random, meanNanoseconds: 500_000_000)
         plan.mixBuilds(&random)
     }
 
     private func restart(_ plan: inout Plan, _ random: inout SplitMix64) {
-        hurry(&plan)
-        odd(&plan, &random)
+        shortenTiming(&plan)
+        chooseNodeCount(&plan, &random)
         plan.cluster.diskNanosecondsMax = random.pick([2_000_000, 10_000_000])
         crash(&plan, on: [.appended, .committed, .applied], perThousand: random.pick([5, 20]))
         crash(&plan, on: [.checkpointed, .logCut], perThousand: random.pick([0, 150]))
@@ -258,7 +259,7 @@ enum MutantRecipe: String, CaseIterable {
             plan.cluster.node.checkpointBytes = 300
             plan.cluster.node.compactionKeepEntries = random.pick([0, 3])
         }
-        strike(
+        replaceFaults(
             &plan, [.powerLoss, .powerLoss, .kill, .crashAll, .crashMajority, .diskStall], [.anyone, .leader], &random,
             meanNanoseconds: 400_000_000)
     }

@@ -1,4 +1,4 @@
-// All mutants and how each is found.
+// The table of all mutants, with the strategy that finds each.
 
 #if MUTANTS
 extension MutantCase {

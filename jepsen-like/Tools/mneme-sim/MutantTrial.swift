@@ -1,4 +1,4 @@
-// One trial in worker processes: seeds from its own range until the mutant is caught for the right reason.
+// One trial of a mutant. Worker processes run seeds from the trial's own range until the expected violation is found.
 
 #if MUTANTS
 import Foundation
@@ -12,19 +12,20 @@ struct MutantTrial {
 
     struct Result {
         var property: String?
-        /// L1: the process ended itself; L2: seen from outside; L3: it did not get on; explored: by the model checker.
+        /// How the mutant was caught. L1: a node's own check; L2: an external checker; L3: a liveness check; explored:
+        /// the model checker.
         var layer = ""
         var seed: UInt64 = 0
         var seedCount: UInt64 = 0
         var nanoseconds: UInt64 = 0
-        /// What failed for another reason on the way.
+        /// The findings that did not match the mutant's expected properties.
         var others: [String] = []
     }
 
     static func firstSeed(_ trial: Int) -> UInt64 { UInt64(trial) * 1_000_000 + 1 }
 
     private var budgetNanoseconds: UInt64 {
-        switch testCase.way(assertionsAreOn: assertionsAreOn) {
+        switch testCase.strategy(assertionsAreOn: assertionsAreOn) {
         case .random(_, let budget): budget.nanoseconds
         case .scenario, .explored: 1
         }
@@ -38,7 +39,7 @@ struct MutantTrial {
             try runOnce(from: next, &result)
             if result.seedCount == before { throw WorkerError("the worker of \(testCase.number) ran no seed") }
             next = Self.firstSeed(number) + result.seedCount
-            if case .random = testCase.way(assertionsAreOn: assertionsAreOn) { continue }
+            if case .random = testCase.strategy(assertionsAreOn: assertionsAreOn) { continue }
             break
         }
         return result
@@ -69,8 +70,9 @@ struct MutantTrial {
     }
 
     private func layer(_ outcome: RunOutcome, _ property: String) -> String {
-        if case .explored = testCase.way(assertionsAreOn: assertionsAreOn) { return "explored" }
-        // The node's own log or recovery said no: a local check, whoever reported it.
+        if case .explored = testCase.strategy(assertionsAreOn: assertionsAreOn) { return "explored" }
+        // The node's own log or recovery code detected the problem, so it is a local check regardless of how it was
+        // reported.
         if ["the vote of term", "refuses to start", "stopped itself"].contains(property) { return "L1" }
         switch outcome.runClass {
         case .crash: return "L1"
@@ -85,7 +87,7 @@ struct WorkerError: Error, CustomStringConvertible {
     init(_ description: String) { self.description = description }
 }
 
-/// `mutant-work` in a process of its own: a broken invariant ends it, and that is an outcome too.
+/// Runs `mutant-work` in a child process. A failed assertion ends that process, which also counts as an outcome.
 struct MutantWorker {
     var mutant: Int
     var recipesOf: Int
@@ -94,7 +96,7 @@ struct MutantWorker {
     var milliseconds: UInt64
     var assertionsAreOn: Bool
 
-    /// Calls `report` for each seed, the one at which the process died included.
+    /// Calls `report` for each seed, including the seed at which the process crashed.
     func perform(_ report: (RunOutcome) -> Void) throws {
         let process = Process()
         process.executableURL = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
@@ -121,7 +123,7 @@ struct MutantWorker {
         }
     }
 
-    /// "died on signal 4 in seed 7 profile swarm at 1234 simulated ms; …"
+    /// Parses the time from a finding such as "died on signal 4 in seed 7 profile swarm at 1234 simulated ms; …".
     private static func timeOfDeath(_ findings: [String]) -> UInt64 {
         for finding in findings {
             if let match = finding.firstMatch(of: /at (\d+) simulated ms/), let milliseconds = UInt64(match.1) {

@@ -1,4 +1,4 @@
-// One trial of one mutant, or of the control: seeds one after the other until something is found or the budget is spent.
+// One trial of a mutant or of the control. It runs seeds in order until the mutant is caught or the budget is spent.
 
 #if MUTANTS
 import ArgumentParser
@@ -10,18 +10,19 @@ import Simulator
 struct MutantWorkCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "mutant-work",
-        abstract: "Run seeds with one bug injected, and print one line each, for other commands or to look at one.",
+        abstract:
+            "Run seeds with one mutant injected and print one line per seed. Used by other commands and for debugging.",
         shouldDisplay: false)
 
-    @Option(help: "M01 to M76; M00 is none.")
+    @Option(help: "The mutant, M01 to M76, or M00 for none.")
     var mutant: MutantLabel
-    @Option(help: "Whose recipes are run, if another's.")
+    @Option(help: "Use the recipes of this mutant instead.")
     var recipesOf: MutantLabel?
-    @Option(help: "a..b; ends earlier when the mutant is caught or the time is spent.")
+    @Option(help: "The seed range a..b. Stops early when the mutant is caught or the budget is spent.")
     var seeds: SeedRange
-    @Option(help: "Simulated milliseconds that may still be spent.")
+    @Option(help: "The remaining budget in simulated milliseconds.")
     var milliseconds: UInt64 = .max / 1_000_000
-    @Option(help: "on or off: the core's own assertions.")
+    @Option(help: "Whether the core's own assertions are on or off.")
     var assertions: MutantsCommand.AssertionSwitch = .on
     @Flag(help: "Print the trace, as replay does.")
     var trace = false
@@ -34,10 +35,10 @@ struct MutantWorkCommand: ParsableCommand {
         Mutant.assertionsAreOn = assertions == .on
         var spent: UInt64 = 0
         for seed in seeds.first...seeds.last {
-            let way = testCase.way(assertionsAreOn: assertions == .on)
-            tell("begin \(seed) \(Profile.swarm.rawValue)")
+            let strategy = testCase.strategy(assertionsAreOn: assertions == .on)
+            emit("begin \(seed) \(Profile.swarm.rawValue)")
             let outcome: RunOutcome
-            switch way {
+            switch strategy {
             case .random(let recipes, _):
                 outcome = perform(recipes[Int(seed % UInt64(recipes.count))].plan(seed: seed))
             case .scenario(let name):
@@ -48,8 +49,8 @@ struct MutantWorkCommand: ParsableCommand {
             case .explored:
                 outcome = explore(seed)
             }
-            for finding in outcome.findings { tell("finding \(finding.replacing("\n", with: " "))") }
-            tell(RunLine.encode(outcome, coreNanoseconds: 0))
+            for finding in outcome.findings { emit("finding \(finding.replacing("\n", with: " "))") }
+            emit(RunLine.encode(outcome, cpuNanoseconds: 0))
             spent += outcome.virtualNanoseconds
             let names = outcome.findings.map(MutantProperty.name)
             if names.contains(where: testCase.properties.contains) || spent / 1_000_000 >= milliseconds { return }
@@ -61,7 +62,7 @@ struct MutantWorkCommand: ParsableCommand {
         return { print($0) }
     }
 
-    private func tell(_ line: String) { FileHandle.standardOutput.write(Data((line + "\n").utf8)) }
+    private func emit(_ line: String) { FileHandle.standardOutput.write(Data((line + "\n").utf8)) }
 
     private func perform(_ plan: Plan) -> RunOutcome {
         let simulation = Simulation(plan: plan)
@@ -69,12 +70,12 @@ struct MutantWorkCommand: ParsableCommand {
             print(plan)
             simulation.trace = tracer
         }
-        CrashReport.watch(simulation, arguments: [])
+        CrashReport.begin(simulation, arguments: [])
         defer { CrashReport.end() }
         return simulation.perform()
     }
 
-    /// The control explores the same setting without the bug.
+    /// Runs the model checker. For the control, it explores the same setting without the mutant.
     private func explore(_ seed: UInt64) -> RunOutcome {
         var outcome = RunOutcome(seed: seed, profile: .swarm)
         guard let hunt = MutantHunt.all.first(where: { $0.mutant == (recipesOf ?? mutant).number }) else {

@@ -4,36 +4,37 @@ import RaftCore
 import Simulator
 import Synchronization
 
-/// Whether the harness would notice: each bug of the list in turn, until it is caught or its budget is spent.
+/// Mutation testing of the simulator. It injects each known bug in turn until the bug is caught or its budget is spent.
 struct MutantsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "mutants", abstract: "Inject one bug at a time and see that it is caught.",
+        commandName: "mutants", abstract: "Inject one bug at a time and check that it is caught.",
         discussion: """
-            Needs a build with the bugs compiled in: make mutants, or
+            Requires a build with the mutants compiled in: make mutants, or
             scripts/mutants build mneme-sim
 
-            A trial runs seeds of its own until a run fails for a reason that names what the mutant breaks. The budget is
-            in simulated time summed over seeds: A 10 min, B 2 h, C 20 h; a scenario must fail at once. Afterwards the
-            same seeds run without a mutant and must be silent, and more of them if --control-hours asks for it.
-            Exit code 1 when a mutant survives or the control is not silent.
+            Each trial runs its own seeds until a run violates a property that the mutant breaks. The budget is \
+            simulated time summed over seeds: A 10 min, B 2 h, C 20 h. A scenario must fail on its first seed. A \
+            control then runs the same seeds without a mutant and must have no findings. --control-hours adds more \
+            seeds to the control.
+            The exit code is 1 if a mutant survives or the control has a finding.
             """)
 
-    @Option(help: "Mutants, separated by commas: M06,M12.")
+    @Option(help: "Comma-separated mutants to run, such as M06,M12.")
     var only: String?
-    @Option(help: "Trials of each.")
+    @Option(help: "The number of trials per mutant.")
     var trials = 20
-    @Option(help: "Worker processes.")
+    @Option(help: "The number of worker processes.")
     var jobs = 2
-    @Option(help: "on or off: the core's own assertions. Off, only what looks from outside can catch a mutant.")
+    @Option(help: "Whether the core's own assertions are on or off. If off, only external checkers can catch a mutant.")
     var assertions: AssertionSwitch = .on
-    @Option(help: "The control goes on with seeds of all recipes until it has simulated this many hours.")
+    @Option(help: "Extend the control with seeds of all recipes until it has simulated this many hours.")
     var controlHours = 0
-    @Flag(help: "Leave the control out.")
+    @Flag(help: "Skip the control.")
     var withoutControl = false
     @Flag(help: "Print each trial as it ends.")
     var verbose = false
 
-    /// What it starts in processes of its own.
+    /// The subcommands that this command runs in child processes.
     static var workers: [any ParsableCommand.Type] {
         #if MUTANTS
         return [MutantWorkCommand.self]

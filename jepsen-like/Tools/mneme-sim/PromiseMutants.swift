@@ -1,6 +1,6 @@
-// Bugs of the store that break a promise to somebody, and whether the judge of promises notices each.
+// Mutation tests for the store: bugs that break a user-facing guarantee, each of which `PromiseChecker` must detect.
 //
-// A bug counts as found only if the judge reports the particular promise that it breaks.
+// A bug counts as detected only if the checker reports the specific guarantee that it breaks.
 
 #if MUTANTS
 import StateMachine
@@ -12,7 +12,7 @@ enum PromiseMutants {
         (71, .door), (72, .importedLife), (73, .votes), (74, .tag), (76, .policy),
     ]
 
-    /// - Returns: whether each was found in nine of ten attempts at least.
+    /// Returns whether every mutant was detected in at least nine of ten attempts.
     static func hunt(attempts: Int, steps: Int) throws -> Bool {
         try broken.map { number, promise in
             try StoreMutant.hunt(number, breaking: promise.rawValue, attempts: attempts) { seed in
@@ -23,20 +23,20 @@ enum PromiseMutants {
     }
 }
 
-/// Bugs of open transactions and of the cluster's model, each with the words of its finding.
+/// Mutants in open transactions and in the cluster's embedding model, each with a phrase that its finding must contain.
 enum StoreRunMutants {
     private static let transactions = [(110, "a read saw only"), (111, "a checkpoint names"), (112, "without a gap")]
     private static let models = [(113, "recall has row"), (114, "recall has row"), (115, "the choice of the model")]
 
-    /// - Returns: whether each was found in nine of ten attempts at least.
+    /// Returns whether every mutant was detected in at least nine of ten attempts.
     static func hunt(attempts: Int) throws -> Bool {
-        // A start forgets what was wrong in memory alone, so only about one run in ten ends with such a bug in sight.
+        // A restart clears in-memory corruption, so only about one run in ten ends with such a bug still visible.
         try [(transactions, true, 10), (models, false, 50)].flatMap { bugs, hasSmallDisks, seedCount in
-            try bugs.map { number, words in
-                try StoreMutant.hunt(number, breaking: words, attempts: attempts, seedCount: UInt64(seedCount)) {
+            try bugs.map { number, phrase in
+                try StoreMutant.hunt(number, breaking: phrase, attempts: attempts, seedCount: UInt64(seedCount)) {
                     seed in
                     try StoreRun(seed: seed, hasSmallDisks: hasSmallDisks).perform().findings.contains {
-                        $0.contains(words)
+                        $0.contains(phrase)
                     }
                 }
             }
@@ -45,7 +45,7 @@ enum StoreRunMutants {
 }
 
 extension StoreMutant {
-    /// Prints a row of a table, and returns whether the bug was found in nine of ten attempts at least.
+    /// Prints one table row, and returns whether the mutant was detected in at least nine of ten attempts.
     fileprivate static func hunt(
         _ number: Int, breaking promise: String, attempts: Int, seedCount: UInt64 = 10,
         isFound: (_ seed: UInt64) throws -> Bool

@@ -2,26 +2,26 @@ import ArgumentParser
 import StateMachine
 import StoreSimulation
 
-/// Promises to people, under wrong clocks.
+/// Checks the store's user-facing guarantees while clocks are wrong.
 struct PromisesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "promises",
-        abstract: "Use a store while clocks are wrong, and hold it to what people were promised.",
+        abstract: "Run a store with wrong clocks and check its user-facing guarantees.",
         discussion: """
             mneme-sim promises --seeds 1..10000
             mneme-sim promises --seeds 1..10 --level 2
 
-            Level 2 has the rules of the first release, which break every promise: all of them must be found.
+            Level 2 uses the rules of the first release, which break every guarantee, so all must be reported.
             """)
 
-    @Option(help: "Seeds, a..b.")
+    @Option(help: "The seed range a..b, inclusive.")
     var seeds = SeedRange(first: 1, last: 100)
-    @Option(help: "Requests, each seed.")
+    @Option(help: "The number of requests per seed.")
     var steps = 400
-    @Option(help: "Feature level of the cluster, 2 or 3.")
+    @Option(help: "The feature level of the cluster, 2 or higher.")
     var level = FeatureLevel.max
     #if MUTANTS
-    @Option(help: "Look for every bug that breaks a promise, so many times, ten seeds each.")
+    @Option(help: "Search for each mutant that breaks a guarantee this many times, with ten seeds per attempt.")
     var mutantAttempts: Int?
     #endif
 

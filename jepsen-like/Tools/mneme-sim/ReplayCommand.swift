@@ -2,18 +2,18 @@ import ArgumentParser
 import Foundation
 import Simulator
 
-/// One seed, looked at closely.
+/// Runs a single seed, optionally with a trace or a diagram.
 struct ReplayCommand: ParsableCommand {
     static let configuration = CommandConfiguration(commandName: "replay", abstract: "Run one seed.")
 
     @Option(help: "The seed.")
     var seed: UInt64
     @OptionGroup var flags: PlanFlags
-    @Flag(help: "Print one line per change of state per node, and every fault.")
+    @Flag(help: "Print every fault and every change of a node's state.")
     var trace = false
     @Flag(help: "Print the whole plan before the run.")
     var plan = false
-    @Option(help: "Write a picture of the last two simulated seconds here.")
+    @Option(help: "Write an HTML diagram of the last two simulated seconds to this file.")
     var html: String?
 
     func run() throws {
@@ -25,12 +25,12 @@ struct ReplayCommand: ParsableCommand {
         let simulation = Simulation(plan: drawn)
         if trace { simulation.trace = { print($0) } }
         if html != nil { simulation.keepDiagram() }
-        CrashReport.watch(simulation, arguments: try flags.changes().arguments)
+        CrashReport.begin(simulation, arguments: try flags.changes().arguments)
         let began = processorNanoseconds()
         let outcome = simulation.perform()
         let seconds = Double(processorNanoseconds() - began) * 1e-9
         CrashReport.end()
-        print(RunLine.summary(outcome, coreSeconds: seconds))
+        print(RunLine.summary(outcome, cpuSeconds: seconds))
         for finding in outcome.findings { print("  \(finding)") }
         if let html, let diagram = simulation.diagram {
             let page = diagram.page(
@@ -43,7 +43,7 @@ struct ReplayCommand: ParsableCommand {
     }
 }
 
-/// Time that this process has had a core, in nanoseconds: what a run costs, whoever else uses the machine.
+/// Returns this process's CPU time in nanoseconds, which measures a run's cost regardless of other load on the machine.
 func processorNanoseconds() -> UInt64 {
     var time = timespec()
     clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time)

@@ -3,22 +3,22 @@ import Foundation
 import Simulator
 import Synchronization
 
-/// A campaign: many seeds, several processes, one summary.
+/// Runs a campaign: many seeds in several worker processes, with one summary.
 struct RunCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "run", abstract: "Run many seeds and sum up.",
+        commandName: "run", abstract: "Run many seeds and print a summary.",
         discussion: "mneme-sim run --seeds 1..10000 --jobs 2 --probes")
 
-    @Option(help: "a..b, both included.")
+    @Option(help: "The seed range a..b, inclusive.")
     var seeds: SeedRange
     @OptionGroup var flags: PlanFlags
-    @Option(help: "Worker processes.")
+    @Option(help: "The number of worker processes.")
     var jobs = 2
-    @Option(help: "Begin no more seeds after this many real seconds.")
+    @Option(help: "Start no new seeds after this many seconds of real time.")
     var seconds: Double?
     @Flag(help: "Fail when a coverage probe was never hit.")
     var probes = false
-    @Flag(help: "Print every seed.")
+    @Flag(help: "Print the result of every seed.")
     var verbose = false
 
     func validate() throws {
@@ -44,7 +44,7 @@ struct RunCommand: ParsableCommand {
     }
 }
 
-/// The shared part of a campaign's threads.
+/// The state shared by a campaign's threads.
 final class Campaign: Sendable {
     private struct State {
         var next: UInt64
@@ -119,11 +119,11 @@ final class Campaign: Sendable {
             for finding in outcome.findings.prefix(4) { print("    \(finding.prefix(600))") }
             print("    " + CrashReport.replay(seed: outcome.seed, profile: outcome.profile, changes.arguments))
         } else if isVerbose {
-            print(RunLine.summary(outcome, coreSeconds: Double(core) * 1e-9))
+            print(RunLine.summary(outcome, cpuSeconds: Double(core) * 1e-9))
         }
     }
 
-    /// Returns the exit code.
+    /// Prints the campaign's summary and returns the exit code.
     func printSummary(requireProbes: Bool) -> Int32 {
         let (total, failures, problem) = state.withLock { ($0.total, $0.failures, $0.problem) }
         if let problem {
@@ -133,7 +133,9 @@ final class Campaign: Sendable {
         let virtual = Double(total.virtualNanoseconds) * 1e-9
         let work = Double(total.workNanoseconds) * 1e-9
         print(
-            "seeds \(seeds.first)..: \(total.seeds) runs, \(failures.count) failed, \(total.unrecoverable) unrecoverable"
+            """
+            seeds \(seeds.first)..: \(total.seeds) runs, \(failures.count) failed, \(total.unrecoverable) unrecoverable
+            """
         )
         print(
             "\(Int(virtual)) simulated s (\(Int(virtual / 3_600)) h) in \(Int(elapsed)) real s; "

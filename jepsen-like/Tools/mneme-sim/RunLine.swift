@@ -1,20 +1,20 @@
 import Foundation
 import Simulator
 
-/// An outcome as a line between a worker and whoever started it, and as a line for people.
+/// Formats a run's outcome as one line, either for the parent of a worker process or for a human reader.
 enum RunLine {
-    static func summary(_ outcome: RunOutcome, coreSeconds: Double) -> String {
+    static func summary(_ outcome: RunOutcome, cpuSeconds: Double) -> String {
         let virtual = Double(outcome.virtualNanoseconds) * 1e-9
         return "seed \(outcome.seed) \(outcome.profile.rawValue): \(outcome.runClass.word), "
             + "hash \(String(outcome.eventHash, radix: 16)), \(outcome.events) events, \(outcome.answered) answered, "
-            + "\(outcome.leaders) leaders, \(Int(virtual)) simulated s in \(Int(coreSeconds * 1_000)) ms of a core = "
-            + "\(Int(virtual / max(1e-6, coreSeconds))) x real time"
+            + "\(outcome.leaders) leaders, \(Int(virtual)) simulated s in \(Int(cpuSeconds * 1_000)) ms of a core = "
+            + "\(Int(virtual / max(1e-6, cpuSeconds))) x real time"
     }
 
-    static func encode(_ outcome: RunOutcome, coreNanoseconds: UInt64) -> String {
+    static func encode(_ outcome: RunOutcome, cpuNanoseconds: UInt64) -> String {
         let numbers: [UInt64] = [
             outcome.seed, UInt64(outcome.runClass.rawValue), outcome.eventHash, UInt64(outcome.events),
-            outcome.virtualNanoseconds, coreNanoseconds, UInt64(outcome.answered), UInt64(outcome.leaders),
+            outcome.virtualNanoseconds, cpuNanoseconds, UInt64(outcome.answered), UInt64(outcome.leaders),
             UInt64(outcome.undecided), UInt64(outcome.triggeredCrashes),
         ]
         func list(_ values: [Int]) -> String { values.map { "\($0)" }.joined(separator: ",") }
@@ -22,7 +22,7 @@ enum RunLine {
             + list(outcome.counters.faults) + " " + list(outcome.counters.probes)
     }
 
-    static func decode(_ line: String) -> (outcome: RunOutcome, coreNanoseconds: UInt64)? {
+    static func decode(_ line: String) -> (outcome: RunOutcome, cpuNanoseconds: UInt64)? {
         let words = line.split(separator: " ")
         guard words.count == 14, words[0] == "end", let profile = Profile(rawValue: String(words[1])) else {
             return nil

@@ -1,18 +1,19 @@
 import ArgumentParser
 import Simulator
 
-/// Scripted scenarios: what random faults meet too rarely, or what only a measure shows.
+/// Runs scripted scenarios, which cover situations that random faults rarely reach and properties that no invariant
+/// checks.
 struct ScenarioCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "scenario", abstract: "Run a scripted scenario; without a name, all of them.")
+        commandName: "scenario", abstract: "Run one scripted scenario, or all of them if no name is given.")
 
-    @Argument(help: "Its name; --list shows them.")
+    @Argument(help: "The scenario to run. --list shows the names.")
     var name: String?
-    @Option(help: "a..b; the seed decides delays and clocks.")
+    @Option(help: "The seed range a..b. The seed determines delays and clocks.")
     var seeds = SeedRange(first: 1, last: 1)
-    @Flag(help: "Only list them.")
+    @Flag(help: "List the scenarios without running them.")
     var list = false
-    @Flag(help: "Print what happens.")
+    @Flag(help: "Print the trace.")
     var trace = false
 
     func validate() throws {

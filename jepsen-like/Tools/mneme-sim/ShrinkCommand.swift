@@ -2,7 +2,8 @@ import ArgumentParser
 import Foundation
 import Simulator
 
-/// Makes a failing run small: fault kinds, knobs, nodes, clients, requests, time, and at last single faults.
+/// Shrinks a failing run by removing fault kinds, tuning options, nodes, clients, requests, time, and finally single
+/// faults.
 struct ShrinkCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "shrink", abstract: "Find a smaller plan that fails in the same way.")
@@ -10,7 +11,7 @@ struct ShrinkCommand: ParsableCommand {
     @Option(help: "The failing seed.")
     var seed: UInt64
     @OptionGroup var flags: PlanFlags
-    @Option(help: "Runs to spend at most.")
+    @Option(help: "The maximum number of runs to try.")
     var attempts = 300
 
     func run() throws {
@@ -53,7 +54,8 @@ struct Shrinker {
         return found
     }
 
-    /// What kind of failure it is: its class and the invariant it names, so that another bug does not take its place.
+    /// Identifies a failure by its class and the start of its first finding, so that shrinking does not switch to a
+    /// different bug.
     private func signature(_ outcome: RunOutcome) -> (RunClass, Substring) {
         (outcome.runClass, (outcome.findings.first ?? "").prefix(12))
     }
@@ -66,22 +68,22 @@ struct Shrinker {
         return true
     }
 
-    /// Keeps `next` when the run still fails in the same way.
-    private mutating func attempt(_ next: PlanChanges, _ words: String) throws -> Bool {
+    /// Adopts `next` if the run still fails in the same way.
+    private mutating func attempt(_ next: PlanChanges, _ label: String) throws -> Bool {
         guard attemptsLeft > 0, next != changes else { return false }
         attemptsLeft -= 1
         guard let outcome = try outcome(next) else { return false }
         let (runClass, found) = signature(outcome)
         guard runClass == wanted.runClass, found == wanted.words else { return false }
         changes = next
-        print("  still fails \(words): \(plan.faults.count) faults, \(outcome.triggeredCrashes) triggered crashes")
+        print("  still fails \(label): \(plan.faults.count) faults, \(outcome.triggeredCrashes) triggered crashes")
         return true
     }
 
-    private mutating func attempt(_ words: String, _ change: (inout PlanChanges) -> Void) throws -> Bool {
+    private mutating func attempt(_ label: String, _ change: (inout PlanChanges) -> Void) throws -> Bool {
         var next = changes
         change(&next)
-        return try attempt(next, words)
+        return try attempt(next, label)
     }
 
     mutating func shrink() throws {
@@ -120,17 +122,17 @@ struct Shrinker {
         }
     }
 
-    /// Delta debugging: halves, then quarters, down to single faults.
+    /// Drops faults by delta debugging: first halves, then quarters, down to single faults.
     private mutating func dropFaults() throws {
         func left() -> [Int] {
             plan.faults.filter { $0.atNanoseconds < plan.faultsEndNanoseconds }.map(\.number)
         }
         var size = max(1, left().count / 2)
         while attemptsLeft > 0 {
-            var place = 0
-            while place < left().count, attemptsLeft > 0 {
-                let group = Array(left()[place..<min(left().count, place + size)])
-                if try !attempt("without faults \(group.prefix(6))", { $0.droppedFaults += group }) { place += size }
+            var offset = 0
+            while offset < left().count, attemptsLeft > 0 {
+                let group = Array(left()[offset..<min(left().count, offset + size)])
+                if try !attempt("without faults \(group.prefix(6))", { $0.droppedFaults += group }) { offset += size }
             }
             if size == 1 { break }
             size = max(1, size / 2)

@@ -1,27 +1,27 @@
 import ArgumentParser
 import StoreSimulation
 
-/// Whole clusters over the real SQLite store on simulated disks.
+/// Simulates whole clusters on the real SQLite store and simulated disks.
 struct StoreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "store",
-        abstract: "Run clusters over the real SQLite store on simulated disks.",
+        abstract: "Run clusters on the real SQLite store and simulated disks.",
         discussion: """
-            Every node's database lives on the same simulated disk as its log: power cuts, kills, failing and filling \
-            disks meet both. At the end every store passes SQLite's integrity check, the full-text index equals the \
-            rows, and all nodes hold equal content.
+            Each node's database is on the same simulated disk as its log, so power losses, kills, disk errors and \
+            full disks affect both. At the end, every store must pass SQLite's integrity check, its full-text index \
+            must match its rows, and all nodes must hold the same content.
             """)
 
-    @Option(help: "Seeds, a..b.")
+    @Option(help: "The seed range a..b, inclusive.")
     var seeds = SeedRange(first: 1, last: 20)
-    @Option(help: "Nodes.")
+    @Option(help: "The number of nodes.")
     var nodes = 3
-    @Option(help: "Simulated seconds under faults, each seed.")
+    @Option(help: "The simulated seconds of fault injection per seed.")
     var seconds: UInt64 = 12
-    @Flag(help: "Disks with little room, which other programs fill now and then.")
+    @Flag(help: "Use small disks, which other programs occasionally fill.")
     var smallDisks = false
     #if MUTANTS
-    @Option(help: "Look for every bug of open transactions and of models, so many times.")
+    @Option(help: "Search for each open-transaction and embedding-model mutant this many times.")
     var mutantAttempts: Int?
     #endif
 
@@ -47,7 +47,7 @@ struct StoreCommand: ParsableCommand {
                 seed: seed, nodeCount: nodes, faultNanoseconds: seconds * 1_000_000_000, hasSmallDisks: smallDisks)
             let outcome = try run.perform()
             virtualNanoseconds += outcome.virtualNanoseconds
-            for (what, count) in outcome.counts { counts[what, default: 0] += count }
+            for (event, count) in outcome.counts { counts[event, default: 0] += count }
             guard !outcome.findings.isEmpty else { continue }
             failed += 1
             for finding in outcome.findings.prefix(5) { print("seed \(seed): \(finding)") }

@@ -1,11 +1,11 @@
 import Foundation
 import Simulator
 
-/// One worker process: seeds in, outcomes out. When it dies, that is the outcome of the seed it was at, and the next
-/// worker goes on after it.
+/// Runs a range of seeds in a child process. If the process crashes, the crash is the outcome of the current seed, and
+/// a new process continues with the next one.
 struct Worker {
     var seeds: SeedRange
-    /// Arguments beside the seeds.
+    /// The command-line arguments other than the seeds.
     var arguments: [String]
 
     /// Calls `report` for every seed, in order.
@@ -38,7 +38,7 @@ struct Worker {
     }
 }
 
-/// What a worker wrote, line by line.
+/// Parses a worker's output line by line.
 struct WorkerOutput {
     private var rest = Data()
     private var current: (seed: UInt64, profile: Profile)?

@@ -1,43 +1,43 @@
 import JSON
 import StateMachine
 
-/// Something that somebody was told they could rely on.
+/// A guarantee that the store makes to its users.
 public enum Promise: String, CaseIterable, Sendable {
-    /// What has time left is not collected, whatever one clock says.
+    /// A memory that has not expired is never garbage-collected, even if one clock is wrong.
     case life
-    /// A request that is repeated under its key gets its first answer for a day.
+    /// A request that is retried with the same idempotency key gets its original response for a day.
     case key
-    /// Being recalled never shortens a life.
+    /// Recalling a memory never shortens its TTL.
     case recall
-    /// Nor is it a change that a condition would notice.
+    /// Recalling a memory does not change its version, so conditional writes are unaffected.
     case tag
-    /// A life that waited for approval begins when it is approved.
+    /// The TTL of a memory that waited for approval starts when it is approved.
     case approvedLife
-    /// What waited for approval keeps the version that it was meant for.
+    /// An action that waited for approval still applies only to the version that it expected.
     case condition
-    /// Who may approve is said where the memory is now.
+    /// The approver is determined by the memory's current namespace.
     case approver
-    /// A policy ends when somebody ends it.
+    /// A policy remains in effect until it is explicitly removed.
     case policy
-    /// It holds for many memories at once as for one.
+    /// A policy applies to batch writes as it does to single writes.
     case door
-    /// What was imported can be seen.
+    /// An imported memory that has not expired is visible.
     case importedLife
-    /// An action that has its votes is decided.
+    /// A pending action is decided once it has enough votes.
     case votes
 }
 
-/// Holds each entry of a log against what people were promised. Replicas that agree prove nothing here: all of them may
-/// have forgotten the same.
+/// Checks the effect of each log entry against the guarantees in `Promise`.
 ///
-/// The rules are written from the promises, not from the code that keeps them, and never ask the store for its reasons.
+/// Comparing replicas cannot find these bugs, because all replicas would make the same mistake. The rules are derived
+/// from the guarantees, not from the implementation, and never rely on the store's own explanations.
 public struct PromiseJudge {
-    /// A clock may be off by an hour before what destroys by time has to notice.
+    /// How early a memory may be collected. A clock can be an hour off before time-based deletion has to detect it.
     private static let toleranceNanoseconds: Int64 = 2 * 3_600 * 1_000_000_000
-    /// A little less than keys are kept.
+    /// Slightly less than the retention period of idempotency keys.
     private static let keyNanoseconds: Int64 = 20 * 3_600 * 1_000_000_000
 
-    /// What the store holds, as far as promises are about it.
+    /// The part of the store's contents that the guarantees concern.
     private struct Sight {
         struct Policy: Hashable {
             var memoryID: String
@@ -45,7 +45,7 @@ public struct PromiseJudge {
             var value: JSONValue
         }
         var memories: [String: Memory] = [:]
-        /// By namespace.
+        /// Keyed by namespace.
         var policies: [String: Policy] = [:]
 
         init() {}
@@ -70,17 +70,20 @@ public struct PromiseJudge {
 
     public init() {}
 
+    /// Checks one applied command, and records the first violation of each guarantee in `findings`.
     /// - Parameters:
-    ///   - truth: what time it really was, nanoseconds since 1970.
-    ///   - canTellTime: most clocks were right, so that the store could know.
-    ///   - store: after the entry.
+    ///   - envelope: The command that was applied.
+    ///   - bytes: Its encoded outcome.
+    ///   - trueTime: The actual time, in nanoseconds since 1970.
+    ///   - canTellTime: Whether a majority of clocks was correct, so that the store could know the time.
+    ///   - store: The store after applying the command.
     public mutating func look(
         at envelope: CommandEnvelope, outcome bytes: [UInt8], truth: Int64, canTellTime: Bool, store: MemoryStore
     ) throws {
         let after = try store.read { reader throws(StoreError) in try Sight(reader) }
         defer { before = after }
         let outcome = try OutcomeCodec.decode(bytes)
-        // A caller who is not let in neither uses up an idempotency key nor is told its outcome.
+        // A request that fails authentication neither consumes an idempotency key nor receives the key's outcome.
         if case .refused(.notAdmitted, _) = outcome { return }
         if try !isFirst(envelope, bytes, truth: truth) { return }
         switch envelope.command {
@@ -92,7 +95,7 @@ public struct PromiseJudge {
         case .storeBatch(let commands): look(at: commands, outcome)
         case .importRows(let command): look(at: command, after)
         case .mergeRows(let command):
-            // What is skipped is said.
+            // Skipped rows are reported to the caller, so only imports without skipped rows are checked.
             if case .merged(let report) = outcome, report.skipped == 0 { look(at: command.rows, after) }
         default: break
         }
@@ -101,7 +104,7 @@ public struct PromiseJudge {
 
     private mutating func find(_ promise: Promise, _ text: String) { findings[promise] = findings[promise] ?? text }
 
-    /// - Returns: false for a repetition, which does nothing.
+    /// Checks idempotency. Returns false for a retry, which has no effect.
     private mutating func isFirst(_ envelope: CommandEnvelope, _ outcome: [UInt8], truth: Int64) throws -> Bool {
         guard let idempotency = envelope.idempotency else { return true }
         guard let first = answers[idempotency.key] else {
@@ -109,13 +112,14 @@ public struct PromiseJudge {
             return true
         }
         if truth - first.truth >= Self.keyNanoseconds {
-            // Still kept, and as old as ever; or carried out anew, which is right by now.
+            // After the retention period, replaying the stored outcome and executing the request again are both
+            // correct.
             if first.outcome != outcome {
                 answers[idempotency.key] = (idempotency.requestDigest, envelope.command, outcome, truth)
             }
             return first.outcome != outcome
         }
-        // Another command may come with the same digest, because the version that it expects is no part of that.
+        // A different command can have the same digest, because the digest excludes the expected version.
         if first.command != envelope.command, try OutcomeCodec.decode(outcome) == .idempotencyMismatch { return false }
         if first.digest == idempotency.requestDigest, first.outcome != outcome {
             find(.key, "the request under \(idempotency.key) was carried out twice")
@@ -192,7 +196,7 @@ public struct PromiseJudge {
         }
     }
 
-    /// Whatever is not about the policy, or about the memory that holds it, leaves it.
+    /// Checks that a command that does not target a policy leaves all policies unchanged.
     private mutating func lookAtPolicies(_ command: Command, _ after: Sight) {
         var written: [StoreCommand] = []
         switch command {
@@ -212,7 +216,7 @@ public struct PromiseJudge {
 }
 
 extension Int64 {
-    /// An end may lie at the end of time.
+    /// Subtracts without overflow, because an expiry can be `Int64.max`.
     fileprivate func subtractingSaturated(_ other: Int64) -> Int64 {
         let (difference, overflow) = subtractingReportingOverflow(other)
         return overflow ? (self < other ? .min : .max) : difference

@@ -3,13 +3,11 @@ import RaftAdapter
 import Simulator
 import StateMachine
 
-/// One store as people use it while clocks are wrong: lives that they set, policies, actions that wait, requests that
-/// are repeated; and a judge that remembers what each of them was promised.
+/// Runs a user workload against one store while clocks are wrong, and checks it with a `PromiseChecker`.
 ///
-/// At feature level 2 the store keeps the rules of its first release, which break every one of these promises: so the
-/// judge shows what it can find.
-///
-/// The run demands only what a user would expect to be kept.
+/// The workload has explicit expiries, policies, pending approvals and retried requests. The run requires only
+/// behaviour that a user would expect. At feature level 2 the store follows the rules of its first release, which break
+/// every one of these guarantees. Running at that level therefore shows that the checker can detect each violation.
 public struct PromiseRun {
     private static let namespaces = ["open", "approved", "voted", "strict"]
     private static let agents = ["ada", "bob", "cyd"]
@@ -28,7 +26,7 @@ public struct PromiseRun {
         machine = try MemoryStoreHome(disk: MemoryDisk(), seed: seed).openStore()
     }
 
-    /// - Returns: the promises that were broken, with the first case of each.
+    /// Runs `steps` random actions. Returns each violated guarantee with a description of its first violation.
     public mutating func perform(steps: Int = 400) throws -> [Promise: String] {
         index = 1
         let configuration = Configuration(voters: [1, 2, 3].map { NodeID($0) }).refining(
@@ -46,7 +44,7 @@ public struct PromiseRun {
         return judge.findings
     }
 
-    // MARK: what happens
+    // MARK: Actions
 
     private mutating func commit(_ envelope: CommandEnvelope) throws {
         index += 1
@@ -79,7 +77,7 @@ public struct PromiseRun {
                 node: 0)
         }
         for namespace in Self.namespaces.dropFirst() {
-            // With the life that memories have when nobody says anything else.
+            // The memory that holds the policy has the default TTL.
             try commit(.store(rules(namespace, node: 0)), node: 0)
             try setPolicy(namespace)
         }
@@ -114,7 +112,8 @@ public struct PromiseRun {
         }
     }
 
-    /// A row that nobody moved or changed meanwhile would show nothing.
+    /// Requests a deletion that needs approval, and usually updates or moves the memory before the decision. An
+    /// unchanged memory would reveal no bug.
     private mutating func askForDeletion(_ node: Int) throws {
         guard let memory = try some(in: "approved") else { return }
         for namespace in ["approved", "strict"] { try setPolicy(namespace) }
@@ -130,7 +129,7 @@ public struct PromiseRun {
 
     private mutating func ask(_ action: GovernedCommand.Action, _ node: Int) throws {
         var request = governed(action, node)
-        // Nobody approves their own, and all three have to be able to vote.
+        // Agents cannot approve their own requests, and all three registered agents must be able to vote.
         request.caller = "dan"
         pending = pending.suffix(6) + [request.pendingID]
         try commit(.governed(request), node: node)
@@ -173,7 +172,7 @@ public struct PromiseRun {
         try commit(keepsAll ? .mergeRows(MergeRowsCommand(rows: rows, rule: .replace)) : .importRows(rows), node: node)
     }
 
-    /// The clocks' answers reach the log together; at level 2 nobody asks.
+    /// Commits a clock round with all three nodes' readings. Feature level 2 has no clock rounds.
     private mutating func tellTime() throws {
         guard level >= FeatureLevel.changes else { return }
         try commit(.askTime(AskTimeCommand(voters: [1, 2, 3])), node: 0)
@@ -184,7 +183,7 @@ public struct PromiseRun {
         }
     }
 
-    /// Another agent may have written since, and nothing of it may be lost.
+    /// Retries an earlier request. The retry must not overwrite another agent's later write.
     private mutating func repeatRequest(_ node: Int) throws {
         guard !keyed.isEmpty else { return }
         var envelope = world.random.pick(keyed)
@@ -192,7 +191,7 @@ public struct PromiseRun {
         try commit(envelope)
     }
 
-    // MARK: what is said
+    // MARK: Building commands
 
     private func text(_ node: Int) -> String { Timestamp.text(nanoseconds: world.clock(of: node)) }
     private func real(plusSeconds seconds: Int64 = 0) -> String {
@@ -204,16 +203,18 @@ public struct PromiseRun {
         GovernedCommand(action: action, caller: "ada", pendingID: "pending-\(index)", at: text(node))
     }
 
-    /// The end is the client's own, or as long as asked for by the clock of its node.
+    /// Builds a store command. Its expiry is either absolute and based on the true time, or a TTL added to the node's
+    /// clock.
     private mutating func store(in namespace: String, _ node: Int) -> StoreCommand {
-        let life = Int64(3_600 * (3 + world.random.next(below: 400)))
+        let ttlSeconds = Int64(3_600 * (3 + world.random.next(below: 400)))
         let waits = namespace != "open"
         return StoreCommand(
             id: "memory-\(index)-\(world.random.next(below: 1_000))", tier: world.random.pick([.short, .mid]),
             namespace: namespace, title: "title \(world.random.next(below: 8))", content: "content \(index)", tags: [],
             priority: 5, confidence: 1, source: "api", at: text(node),
             expiresAt: waits
-                ? Timestamp.text(nanoseconds: world.clock(of: node) + life * 1_000_000_000) : real(plusSeconds: life),
+                ? Timestamp.text(nanoseconds: world.clock(of: node) + ttlSeconds * 1_000_000_000)
+                : real(plusSeconds: ttlSeconds),
             metadata: #"{"agent_id":"ada"}"#)
     }
 

@@ -2,9 +2,9 @@ import Raft
 import Simulator
 import StateMachine
 
-/// Three nodes' clocks, right or wrong by minutes to years, for seconds or for ever.
+/// The clocks of three nodes. A clock can be wrong by minutes to years, either briefly or permanently.
 ///
-/// Two wrong clocks must never agree, because then nobody could tell that they are wrong.
+/// Two wrong clocks must never agree, because a wrong majority would be undetectable.
 struct PromiseWorld {
     enum Trouble: CaseIterable {
         case none, one, oneForMoments, most
@@ -24,7 +24,7 @@ struct PromiseWorld {
         if trouble == .most { for place in 0..<2 { errors[place] = wrong() + Int64(place) * 3_600 * Self.second } }
     }
 
-    /// Most clocks are right.
+    /// Whether a majority of the clocks is correct.
     var canTellTime: Bool { errors.count { $0 == 0 } >= 2 }
 
     mutating func step() {
@@ -45,7 +45,7 @@ struct PromiseWorld {
 
     func clock(of node: Int) -> Int64 { truth + errors[node] }
 
-    /// Five minutes to five years, either way.
+    /// Draws a clock error of five minutes to five years, in either direction.
     private mutating func wrong() -> Int64 {
         let units: [Int64] = [300, 3_600, 86_400, 86_400 * 30, 86_400 * 365]
         let size = random.pick(units) * Int64(1 + random.next(below: 5)) * Self.second
