@@ -36,8 +36,6 @@ extension Explorer {
         return lines
     }
 
-    public var statesSoFar: Int { visited.count }
-
     /// Returns the trace to the state being expanded, for use when the Raft core aborts the process.
     public mutating func traceToHere() -> [String] { trace(to: rowNumber, lastEvent: event) }
 

@@ -52,7 +52,9 @@ enum NodeChecks {
                 use the node's HTTP port, or start the node on another port; \
                 \(MachineChecks.whoListens(on: endpoint.port))
                 """
-            return .problem(.port, reason, reason.contains("TLS") ? "mneme doctor --certs DIR" : advice)
+            return .problem(.port, reason, advice)
+        case .tlsRequired:
+            return .problem(.port, ClientError.tlsAdvice, "mneme doctor --certs DIR")
         default:
             return .problem(.node, "\(error)", "read the node's standard error")
         }

@@ -1,3 +1,4 @@
+import MnemeCrypto
 import Synchronization
 
 /// Caches the vectors of recently embedded texts, keyed by the SHA-256 of the text.
@@ -15,7 +16,7 @@ public final class EmbeddingCache: Sendable {
     }
 
     private struct Slot {
-        var key: ContentHash
+        var key: [UInt8]
         var vector: [Float]
         /// The reference bit of the CLOCK algorithm, which approximates LRU without moving entries on a hit. A hit sets
         /// it, and the hand clears it when it passes.
@@ -24,7 +25,7 @@ public final class EmbeddingCache: Sendable {
 
     private struct State {
         var slots: [Slot] = []
-        var places: [ContentHash: Int] = [:]
+        var places: [[UInt8]: Int] = [:]
         var hand = 0
         var hits = 0
         var misses = 0
@@ -49,8 +50,8 @@ public final class EmbeddingCache: Sendable {
     /// Returns the vector of `text`, calling `embed` on a cache miss. Two callers that miss the same text at the same
     /// time both compute it, because waiting for each other would cost more than it saves.
     public func vector(of text: String, orElse embed: (String) -> [Float]) -> [Float] {
-        // If SHA-256 is unavailable, bypass the cache.
-        guard capacity > 0, let key = ContentHash(of: text) else { return embed(text) }
+        guard capacity > 0 else { return embed(text) }
+        let key = SHA256Digest.of(Array(text.utf8))
         if let known = look(up: key) { return known }
         let vector = embed(text)
         state.withLock { EmbeddingCache.insert(key, vector, into: &$0, capacity: capacity) }
@@ -59,7 +60,7 @@ public final class EmbeddingCache: Sendable {
 
     /// Returns the vectors of several texts. All misses go to `embed` in one call, which must return them in order.
     public func vectors(of texts: [String], orElse embed: ([String]) -> [[Float]]) -> [[Float]] {
-        let keys = texts.map { capacity > 0 ? ContentHash(of: $0) : nil }
+        let keys = texts.map { capacity > 0 ? SHA256Digest.of(Array($0.utf8)) : nil }
         var vectors = keys.map { $0.flatMap(look(up:)) ?? [] }
         let missing = texts.indices.filter { vectors[$0].isEmpty }
         for (index, vector) in zip(missing, embed(missing.map { texts[$0] })) {
@@ -70,7 +71,7 @@ public final class EmbeddingCache: Sendable {
         return vectors
     }
 
-    private func look(up key: ContentHash) -> [Float]? {
+    private func look(up key: [UInt8]) -> [Float]? {
         state.withLock { state in
             guard let index = state.places[key] else {
                 state.misses += 1
@@ -82,7 +83,7 @@ public final class EmbeddingCache: Sendable {
         }
     }
 
-    private static func insert(_ key: ContentHash, _ vector: [Float], into state: inout State, capacity: Int) {
+    private static func insert(_ key: [UInt8], _ vector: [Float], into state: inout State, capacity: Int) {
         // Another caller may have inserted the same vector first.
         guard state.places[key] == nil else { return }
         let slot = Slot(key: key, vector: vector)

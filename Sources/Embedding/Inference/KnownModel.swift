@@ -1,3 +1,5 @@
+import MnemeCrypto
+
 /// A model that Mneme knows by name, with the location where it is published and the files that it consists of.
 ///
 /// Every file is pinned by size and SHA-256, so it can safely come from any mirror or copy.
@@ -21,13 +23,13 @@ public struct KnownModel: Hashable, Sendable {
         public func isAt(_ path: String) -> Bool {
             // An unreadable file does not match, whatever the reason.
             guard let file = try? MappedFile(path: path, byteCountMax: byteCount) else { return false }
-            return withExtendedLifetime(file) { ContentHash(of: file.bytes)?.hexadecimal == sha256 }
+            return withExtendedLifetime(file) { SHA256Digest.hexadecimal(of: file.bytes) == sha256 }
         }
 
         /// Maps a tokeniser's vocabulary file and verifies its checksum.
         func mapped(in directory: String) throws(EmbeddingError) -> MappedFile {
             let file = try MappedFile(path: "\(directory)/\(name)", byteCountMax: 1 << 24)
-            guard ContentHash(of: file.bytes)?.hexadecimal == sha256 else {
+            guard SHA256Digest.hexadecimal(of: file.bytes) == sha256 else {
                 throw EmbeddingError(
                     file: file.path, message: "does not match the model's vocabulary (SHA-256 differs)")
             }

@@ -1,4 +1,5 @@
 import JSON
+import MnemeCrypto
 
 /// The tensors of a safetensors file, which consists of an eight-byte header length, a JSON header and the tensor data.
 ///
@@ -75,12 +76,7 @@ struct ModelFile: Sendable {
     var path: String { file.path }
 
     /// Hashes the whole file, which reads all of it.
-    func contentHash() throws(EmbeddingError) -> ContentHash {
-        guard let hash = ContentHash(of: file.bytes) else {
-            throw EmbeddingError(file: file.path, message: "cannot be hashed: libcrypto does not offer SHA-256")
-        }
-        return hash
-    }
+    func contentHash() -> String { SHA256Digest.hexadecimal(of: file.bytes) }
 
     /// Returns the shape of a tensor, or nil if the file has no tensor of this name.
     func shape(of name: String) -> [Int]? { tensors[name]?.shape }

@@ -20,12 +20,6 @@ extension WriteAheadLog {
         }
     }
 
-    /// Appends a record that marks all earlier data as durable. Call it when the log becomes idle: until another write
-    /// follows, recovery cannot distinguish later damage to the last batch from an interrupted write.
-    public func markDurable() throws(LogError) {
-        try appendRecord(.mark(durable: state.lastIndex))
-    }
-
     func appendRecovered(_ hardState: HardState) throws(LogError) {
         try appendRecord(.hardState(hardState))
     }

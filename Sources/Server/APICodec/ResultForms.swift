@@ -1,24 +1,7 @@
 import JSON
 import Operations
 
-/// Helpers for the JSON encodings of results, which HTTP routes and MCP tools share.
-extension JSONValue {
-    public static func count(_ value: Int) -> JSONValue { .integer(Int64(value)) }
-    public static func strings(_ values: [String]) -> JSONValue { .array(values.map { .string($0) }) }
-    public static func nullable(_ value: String?) -> JSONValue { value.map { .string($0) } ?? .null }
-
-    /// Encodes an unsigned integer, or null for nil.
-    public static func number(_ value: UInt64?) -> JSONValue {
-        value.map { value in Int64(exactly: value).map { .integer($0) } ?? .unsigned(value) } ?? .null
-    }
-
-    /// Returns this object with `key` set to `value`, or unchanged if `value` is nil.
-    public consuming func adding(_ key: String, _ value: JSONValue?) -> JSONValue {
-        guard let value, var object = objectValue else { return self }
-        object[key] = value
-        return .object(object)
-    }
-}
+// The JSON encodings of results, which HTTP routes and MCP tools share.
 
 private func rounded(_ value: Double) -> JSONValue { .double((value * 1_000_000).rounded() / 1_000_000) }
 

@@ -24,11 +24,28 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
         case cluster(ClusterRefusal)
 
         static func denied(by reason: String, action: String = "") -> Reason {
-            let prefix = reason.hasPrefix(Permit.objectionPrefix) ? "" : "governance: "
-            return .denied("\(action)denied by \(prefix)\(OutcomeText.shown(reason))")
+            switch Denier(storedReason: reason) {
+            case .key: .denied("\(action)denied by \(OutcomeText.shown(reason))")
+            case .governance: .denied("\(action)denied by governance: \(OutcomeText.shown(reason))")
+            }
         }
     }
 
+    /// What denied a request. An outcome stores only the text of the denial.
+    private enum Denier {
+        case key, governance
+
+        init(storedReason: String) { self = storedReason.hasPrefix(Permit.objectionPrefix) ? .key : .governance }
+    }
+
+    /// The exact condition, for an interface that words it differently from `reason`.
+    public enum Cause: Equatable, Sendable {
+        case memoryNotFound
+        case embedderNotLoaded
+        case refused(Refusal, detail: String)
+    }
+
+    public var cause: Cause?
     public var reason: Reason
     /// The store state in which the error arose, or nil if the store was not accessed.
     public var stamp: StateStamp?
@@ -36,7 +53,8 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
     /// The text for logs. Interfaces build their responses from `reason` instead.
     public var description: String { if case .service(.storage(let text)) = reason { text } else { "\(reason)" } }
 
-    init(_ reason: Reason, at stamp: StateStamp? = nil) {
+    init(_ reason: Reason, cause: Cause? = nil, at stamp: StateStamp? = nil) {
+        self.cause = cause
         self.reason = reason
         self.stamp = stamp
     }
@@ -49,7 +67,7 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
 
     static func invalid(_ text: String) -> OperationError { OperationError(.invalid(text)) }
     static func notFound(at stamp: StateStamp? = nil) -> OperationError {
-        OperationError(.notFound("not found"), at: stamp)
+        OperationError(.notFound("not found"), cause: .memoryNotFound, at: stamp)
     }
 }
 
@@ -62,7 +80,12 @@ func check(_ problem: String?, of field: String? = nil) throws(OperationError) {
 extension MemoryOperations {
     /// Converts an outcome other than the operation's success case into an error.
     func refusal(_ committed: Committed) -> OperationError {
-        OperationError(reason(committed.outcome), at: committed.stamp)
+        var error = OperationError(reason(committed.outcome), at: committed.stamp)
+        if committed.outcome == .notFound { error.cause = .memoryNotFound }
+        if case .refused(let refusal, let detail) = committed.outcome {
+            error.cause = .refused(refusal, detail: detail)
+        }
+        return error
     }
 
     private func reason(_ outcome: Outcome) -> OperationError.Reason {

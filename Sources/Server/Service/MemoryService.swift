@@ -64,8 +64,6 @@ public enum ServiceError: Error, Hashable, Sendable {
     case tooLarge(bytes: Int, bytesMax: Int)
     /// A field exceeds a command limit that the route did not check earlier, and nothing was written. HTTP 400.
     case invalid(reason: String)
-    /// The request needs a feature that this build does not implement. HTTP 501.
-    case notBuilt(String)
     /// This node cannot guarantee the staleness bound that the read requested. HTTP 503.
     case tooStale(ageMilliseconds: UInt64?, ageMillisecondsMax: UInt64)
     /// A read of the local database failed. HTTP 500.

@@ -52,10 +52,9 @@ extension MemoryStore {
     /// that were applied, whereas this covers the current content, so it detects a lost, duplicated or corrupted row.
     /// Call it only on the apply queue.
     public func contentDigest() throws(StoreError) -> [UInt8] {
-        let hash = try SHA256()
-        try hash.begin()
-        try eachRow { line throws(StoreError) in try hash.add(line) }
-        return try hash.finish()
+        let hash = SHA256Digest()
+        try eachRow { hash.add($0) }
+        return hash.finish()
     }
 
     /// Serializes every row of every replicated table. Stores with equal content give equal bytes, regardless of their

@@ -26,9 +26,6 @@ struct Candidate {
     var isExpanded: Bool { word & 1 == 1 }
 
     @inline(__always)
-    var expanded: Candidate { Candidate(word: word | 1) }
-
-    @inline(__always)
     var unexpanded: Candidate { Candidate(word: word & ~1) }
 }
 
@@ -100,8 +97,6 @@ struct CandidatePool {
         }
         count = kept
     }
-
-    mutating func keepFirst(_ kept: Int) { count = min(count, max(0, kept)) }
 }
 
 /// A binary max-heap of the candidates that have not been expanded yet.

@@ -1,3 +1,5 @@
+import MnemeTLSInterface
+
 /// A failure to set up TLS or to secure a connection, with a description that helps the operator fix it.
 public enum TLSError: Error, Equatable, Sendable, CustomStringConvertible {
     /// A certificate, key, CA or allowlist file cannot be used. The text names the file and the reason.
@@ -64,8 +66,7 @@ public enum TLSError: Error, Equatable, Sendable, CustomStringConvertible {
         case .truncated: "the connection was closed without a TLS shutdown: the last data may be incomplete"
         case .closedInHandshake: "the connection was closed during the TLS handshake"
         case .handshakeTimeout(let milliseconds): "the TLS handshake did not complete within \(milliseconds) ms"
-        // Released clients match the start of this text.
-        case .plainHTTP: "a plain HTTP request came to a port for TLS: use https://"
+        case .plainHTTP: "\(plainHTTPRejection): use https://"
         case .notTLS: "the peer does not speak TLS"
         case .failed(let reason): "TLS failed: \(reason)"
         }

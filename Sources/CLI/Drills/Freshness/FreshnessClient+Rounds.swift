@@ -65,7 +65,7 @@ extension FreshnessClient {
     /// Records a fault for a write that had to succeed but was rejected.
     private mutating func refused(_ done: Done, _ id: String) {
         // A 404 means that the cluster cannot find an acknowledged memory, so it counts as a miss.
-        let kind = done.reply.text.hasPrefix("404") ? FreshnessFault.Kind.miss : .wrong
+        let kind: FreshnessFault.Kind = if case .answered(404, _, _) = done.reply.answer { .miss } else { .wrong }
         ledger.fault(
             kind,
             """

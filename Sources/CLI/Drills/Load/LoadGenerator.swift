@@ -65,7 +65,7 @@ public enum LoadGenerator {
                     target: "/api/v1/memories?namespace=\(LoadRequests.namespace)&limit=\(pageSize)&offset=\(ids.count)"
                 )
                 if let key = ClientOptions().apiKey { request.headers.append(.init("X-API-Key", key)) }
-                let bytes = try request.encoded(for: connection.endpoint)
+                let bytes = try request.prepared(for: connection.endpoint)
                 let response = try await connection.exchange(bytes, timeout: .seconds(30)).get()
                 guard response.status == 200 else {
                     throw ToolError("cannot list memories: \(response.status): \(response.bodyText.prefix(200))")

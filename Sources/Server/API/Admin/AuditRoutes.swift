@@ -16,7 +16,7 @@ enum AuditRoutes {
     private static func audit(_ call: RouteCall) async throws -> APIResponse {
         _ = try call.understood(query: ["agent_id", "key", "id", "namespace", "since", "until", "before", "limit"])
         var auditQuery = AuditQuery()
-        var query = call.query
+        let query = call.query
         auditQuery.agentID = try query.text("agent_id")
         auditQuery.key = try query.text("key")
         auditQuery.id = try query.text("id")

@@ -1,8 +1,8 @@
 import APICodec
 import HTTPServer
 import JSON
-import MCP
 import Operations
+import Version
 
 /// The `/cluster/v1` routes for this node's status, metrics, digests, peers and webhooks.
 enum NodeRoutes {
@@ -35,7 +35,7 @@ enum NodeRoutes {
             "peers": .array(status.members.map(MembershipRoutes.document)), "role": .string(status.role),
             "storage": storageDocument(status.storage), "tls": tls,
             "term": .number(status.term), "uptime_ms": .number(status.uptimeMilliseconds),
-            "vectors": status.vectors.map(document) ?? .null, "version": .string(Offer.productVersion),
+            "vectors": status.vectors.map(document) ?? .null, "version": .string(productVersion),
         ]
         return .json(200, body.encoded())
     }

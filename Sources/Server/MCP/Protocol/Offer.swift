@@ -1,4 +1,5 @@
 import JSON
+import Version
 
 /// The tools, prompts and features that the MCP server offers, and the replies that need no store.
 ///
@@ -18,11 +19,10 @@ public struct Offer: Sendable {
     public var profile = Profile.full
     /// The feature tier, or nil to use every feature that the node has.
     public var tier: FeatureTier?
-    public var server = (name: "mneme", version: Offer.productVersion)
+    public var server = (name: "mneme", version: productVersion)
     /// Whether the transport has a session, which `resources/subscribe` requires. Only stdio has one.
     public var hasSession = false
 
-    public static let productVersion = "0.1.0"
     private static let instructions =
         "Long-term memory shared by your user's agents. Call memory_recall before you answer about earlier work, and "
         + "memory_get for the text of a hit. Call memory_store for decisions, preferences and corrections; use tier "

@@ -100,7 +100,7 @@ public struct BackupRestore: Sendable {
         let output = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard output >= 0 else { throw ContentCopy.failure("create", path) }
         defer { close(output) }
-        var decoder = try BackupDecoder()
+        var decoder = BackupDecoder()
         var chunk = [UInt8](repeating: 0, count: Self.pieceBytes)
         while true {
             let count = read(input, &chunk, chunk.count)

@@ -1,10 +1,10 @@
 import BackupFormat
 import Dispatch
 import Logging
-import MCP
 import Operations
 import Raft
 import Synchronization
+import Version
 
 /// Creates the backups that this node serves, one at a time.
 ///
@@ -88,7 +88,7 @@ final class NodeBackups: BackupSource {
         manifest.index = snapshot.index
         manifest.term = snapshot.term
         manifest.digest = hexadecimal(moment.applied.digest)
-        manifest.version = Offer.productVersion
+        manifest.version = productVersion
         manifest.schemaVersion = Int(snapshot.format)
         manifest.stateBytes = Int(snapshot.sizeBytes)
         manifest.stateSHA256 = hexadecimal(snapshot.sha256)

@@ -1,4 +1,5 @@
 import Raft
+import Service
 import StateMachine
 import Synchronization
 
@@ -7,7 +8,7 @@ import Synchronization
 /// Only a clock comparison that this node requested corrects the clock, because another node's comparison may be stale
 /// by the time it is applied here. After the wall clock jumps, it is on probation (distrusted) for a while. This type
 /// does no I/O; `ClockSyncJob` drives it.
-final class ClusterClock: Clock {
+final class ClusterClock: Clock, TimeSource {
     private static let second: UInt64 = 1_000_000_000
     /// A clock within this distance of the agreed time is not corrected. A comparison that takes longer is discarded.
     private static let toleranceNanoseconds = 10 * second

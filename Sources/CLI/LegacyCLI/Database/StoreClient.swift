@@ -1,0 +1,143 @@
+import APICodec
+import Client
+import ClusterTools
+import Import
+import JSON
+import PersonalNode
+import Posix
+
+/// An error response from a node.
+struct ErrorResponse: Error, CustomStringConvertible {
+    var status: Int
+    var description: String
+}
+
+/// A client for a store's public API. The store is a cluster, or a local node that is restarted if it has exited.
+struct StoreClient: Sendable {
+    /// The maximum number of rows in one response.
+    static let pageRowsMax = 1_000
+    /// The startup timeout, which allows for replaying a long log.
+    static let startTimeout = Duration.seconds(120)
+
+    let endpoints: [Endpoint]
+    let options: ClientOptions
+    let node: PersonalNode?
+    private let client: MemoryClient
+
+    init(endpoints: [Endpoint], options: ClientOptions, node: PersonalNode? = nil) {
+        var options = options
+        // An export is a single large response. With only one node, a slow request cannot be retried elsewhere.
+        options.limits.responseBytesMax = 1 << 30
+        if endpoints.count == 1 { options.attemptTimeoutMilliseconds = options.callTimeoutMilliseconds }
+        self.endpoints = endpoints
+        self.options = options
+        self.node = node
+        client = MemoryClient(endpoints: endpoints, options: options)
+    }
+
+    init(starting node: PersonalNode, options: ClientOptions) async throws(ToolError) {
+        try await node.reach(until: .now + Self.startTimeout)
+        self.init(endpoints: [node.directory.endpoint], options: options, node: node)
+    }
+
+    var agentID: String { options.agentID ?? "" }
+
+    static func path(_ parent: String, _ id: String) -> String { "/api/v1/\(parent)/" + QueryString.percentEncoded(id) }
+
+    func get(_ path: String, _ query: [(String, String?)] = []) async throws -> JSONValue {
+        var text = QueryString()
+        for (name, value) in query { text.add(name, value) }
+        return try await answer(to: ClientRequest(method: "GET", target: path + text.text))
+    }
+
+    /// Sends a write with an idempotency key, so that it takes effect once even if it is retried.
+    @discardableResult
+    func send(_ method: String, _ path: String, _ body: JSONValue? = nil) async throws -> JSONValue {
+        try await answer(
+            to: ClientRequest(
+                method: method, target: path, body: body?.encoded(), idempotencyKey: IdempotencyKey.random()))
+    }
+
+    /// Returns `memory` and `links` for an id or id prefix, or nil if nothing matches.
+    func find(_ id: String) async throws -> JSONValue? {
+        guard !id.isEmpty else { throw ToolError("id cannot be empty") }
+        do { return try await get(Self.path("memories", id)).keeping("links", "memory") } catch let refused
+            as ErrorResponse
+            where refused.status == 404
+        {
+            return nil
+        }
+    }
+
+    /// - Parameter requiresFullID: whether to require the full id and reject a prefix.
+    func memory(_ id: String, requiresFullID: Bool = false) async throws -> JSONValue {
+        guard let memory = try await find(id)?["memory"], !requiresFullID || memory.string("id") == id else {
+            throw CommandFailure("not found: \(id)")
+        }
+        return memory
+    }
+
+    /// Fetches up to `limit` rows of a list, across as many pages as necessary.
+    func rows(
+        _ path: String, _ key: String, _ query: [(String, String?)] = [], limit: Int, offset: Int = 0
+    ) async throws -> [JSONValue] {
+        var rows = [JSONValue]()
+        var cursor = ""
+        while rows.count < limit {
+            let wanted = min(limit - rows.count, Self.pageRowsMax)
+            // Cursor paging must start at the first row, so a request with an offset pages by offset.
+            let position: (String, String?) = offset > 0 ? ("offset", "\(offset + rows.count)") : ("cursor", cursor)
+            let page = try await get(path, query + [("limit", "\(wanted)"), position])
+            rows += page.rows(key)
+            cursor = page.string("next")
+            if page.rows(key).count < wanted || (offset == 0 && cursor.isEmpty) { break }
+        }
+        return rows
+    }
+
+    func memories(namespace: String?, tier: String? = nil, limit: Int) async throws -> [JSONValue] {
+        try await rows("/api/v1/memories", "memories", [("namespace", namespace), ("tier", tier)], limit: limit)
+    }
+
+    /// Imports complete rows with their ids, timestamps and sources. A memory with the same title is replaced and
+    /// archived.
+    func importRows(_ export: JSONValue) async throws -> Importer.Report {
+        try await node?.reach(until: .now + Self.startTimeout)
+        return try await Importer(endpoints, onConflict: "replace", options: options).run(export: export)
+    }
+
+    /// Calls an MCP tool, for operations that have no HTTP route.
+    func tool(_ name: String, _ arguments: JSONValue) async throws -> JSONValue {
+        let parameters: JSONValue = ["arguments": arguments, "name": .string("memory_" + name)]
+        let reply = try await send(
+            "POST", "/mcp", ["id": 1, "jsonrpc": "2.0", "method": "tools/call", "params": parameters])
+        let text = reply["result"]?.rows("content").first?.string("text") ?? reply.text
+        guard let result = reply["result"], result["isError"] != true else { throw Self.failure(400, text) }
+        return try JSONValue.parse(text)
+    }
+
+    private func answer(to request: ClientRequest) async throws -> JSONValue {
+        let response = try await response(to: request)
+        let body: JSONValue?
+        do { body = try JSONValue.parse(response.bodyBytes) } catch { body = nil }
+        if (200..<300).contains(response.status), let body { return body }
+        var text = body?["error"]?.stringValue ?? "HTTP status \(response.status) \(response.bodyText.prefix(300))"
+        if response.status == 401 { text += "; give the key with \(ClientOptions.keyVariable)" }
+        throw Self.failure(response.status, text)
+    }
+
+    private func response(to request: ClientRequest) async throws -> HTTPResponse {
+        do { return try await client.send(request).response } catch {
+            guard let node, !Task.isCancelled else { throw error }
+            try await node.reach(until: .now + Self.startTimeout)
+            return try await client.send(request).response
+        }
+    }
+
+    /// Converts an error response. Policy denials are printed without the `Error:` prefix, as scripts expect.
+    private static func failure(_ status: Int, _ text: String) -> any Error {
+        let beginnings = ["store", "delete", "promote"].map { "\($0) denied by " } + ["approve rejected"]
+        return beginnings.contains(where: text.hasPrefix)
+            ? CommandFailure(text.escapedLine) : ErrorResponse(status: status, description: text.escapedLine)
+    }
+}
