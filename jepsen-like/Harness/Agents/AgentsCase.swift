@@ -71,8 +71,8 @@ public final class AgentsCase: Sendable {
 
     /// Runs one agent and returns the titles that it stored, keyed by memory id.
     private func store(as number: Int, with first: AgentProcess) async throws -> [String: String] {
-        var (agent, dice, titles) = (first, Dice(seed: seed, stream: "agent \(number)"), [String: String]())
-        var deaths = Set((0..<memories).shuffled(using: &dice).prefix(Self.killsEach))
+        var (agent, rng, titles) = (first, Dice(seed: seed, stream: "agent \(number)"), [String: String]())
+        var deaths = Set((0..<memories).shuffled(using: &rng).prefix(Self.killsEach))
         // Kill the first three agents on their first request: one of them may be the process that is starting the node.
         if number < 3 { deaths.insert(0) }
         for step in 0..<memories {
@@ -83,7 +83,7 @@ public final class AgentsCase: Sendable {
             ]
             if deaths.contains(step) {
                 await agent.send("tools/call", ["arguments": arguments, "name": "memory_store"])
-                await pause(dice.wait(meanMilliseconds: step == 0 ? 100 : 3))
+                await pause(rng.wait(meanMilliseconds: step == 0 ? 100 : 3))
                 agent.child.send(SIGKILL)
                 kills.withLock { $0.agents += 1 }
                 agent = try start([executable, "mcp"], home: home)
@@ -107,8 +107,8 @@ public final class AgentsCase: Sendable {
     }
 
     private func ask(_ target: String) async throws -> JSONValue {
-        let answer = try await MemoryClient(endpoints: [socket]).send(ClientRequest(method: "GET", target: target))
-        return try JSONValue.parse(answer.response.bodyBytes)
+        let result = try await MemoryClient(endpoints: [socket]).send(ClientRequest(method: "GET", target: target))
+        return try JSONValue.parse(result.response.bodyBytes)
     }
 
     private func check(_ acknowledged: [String: String]) async throws {

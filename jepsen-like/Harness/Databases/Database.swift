@@ -63,18 +63,18 @@ public protocol Database: Sendable {
     /// The proxy that injects faults into messages between nodes, if the run uses one.
     var proxy: FaultProxy? { get }
 
-    func endpoint(of place: Int) -> Endpoint
-    func dataDirectory(of place: Int) -> String
+    func endpoint(of nodeIndex: Int) -> Endpoint
+    func dataDirectory(of nodeIndex: Int) -> String
     /// Starts or restarts the node.
-    func start(_ place: Int) async throws(HarnessError)
+    func start(_ nodeIndex: Int) async throws(HarnessError)
     /// Returns the node's status, or nil if the node does not respond.
-    func standing(of place: Int) async -> Standing?
+    func standing(of nodeIndex: Int) async -> Standing?
     /// Sends the operation once, without retries.
     func perform(_ operation: StoreOperation, on connection: NodeConnection) async -> Answer
 }
 
 extension Database {
-    public func name(of place: Int) -> String { nodes[place].name }
+    public func name(of nodeIndex: Int) -> String { nodes[nodeIndex].name }
 
     /// Kills all nodes and stops the proxy.
     public func stop() async {
@@ -94,37 +94,37 @@ extension Database {
     /// Queries all nodes concurrently. An element is nil if that node does not respond.
     public func standings() async -> [Standing?] {
         await withTaskGroup(of: (Int, Standing?).self) { group in
-            for place in nodes.indices { group.addTask { (place, await standing(of: place)) } }
+            for nodeIndex in nodes.indices { group.addTask { (nodeIndex, await standing(of: nodeIndex)) } }
             var found = [Standing?](repeating: nil, count: nodes.count)
-            for await (place, nodeStatus) in group { found[place] = nodeStatus }
+            for await (nodeIndex, nodeStatus) in group { found[nodeIndex] = nodeStatus }
             return found
         }
     }
 
     /// Waits until the given nodes respond, one of them is the leader, and all have applied the leader's commit index.
-    public func settled(_ places: [Int], within limit: Duration) async throws(HarnessError) {
+    public func settled(_ nodeIndices: [Int], within limit: Duration) async throws(HarnessError) {
         let deadline = ContinuousClock.now + limit
         var target: UInt64?
         while true {
             let found = await standings()
-            let wanted = places.map { found[$0] }
+            let wanted = nodeIndices.map { found[$0] }
             if let leading = wanted.compactMap(\.self).filter(\.isLeader).max(by: { $0.term < $1.term }) {
                 let goal = target ?? leading.committed
                 target = goal
                 if wanted.allSatisfy({ ($0?.applied ?? 0) >= goal }) { return }
             }
-            for place in places {
+            for nodeIndex in nodeIndices {
                 // A node that exited will not restart by itself, and the end of its log is more useful than a timeout.
-                if let end = nodes[place].unexpectedEnds.last, !nodes[place].isRunning {
-                    throw HarnessError("\(end)\(NodeLogs.tail(nodes[place].logPath))", isFinding: true)
+                if let end = nodes[nodeIndex].unexpectedEnds.last, !nodes[nodeIndex].isRunning {
+                    throw HarnessError("\(end)\(NodeLogs.tail(nodes[nodeIndex].logPath))", isFinding: true)
                 }
             }
             guard ContinuousClock.now < deadline, await pause(.milliseconds(50)) else {
-                let seen = zip(places, wanted).map { place, status in
+                let seen = zip(nodeIndices, wanted).map { nodeIndex, status in
                     status.map { "\($0.node) \($0.role) term \($0.term) applied \($0.applied)/\($0.committed)" }
-                        ?? "\(name(of: place)) does not answer"
+                        ?? "\(name(of: nodeIndex)) does not answer"
                 }
-                let logs = places.map { "\n\(name(of: $0)):" + NodeLogs.tail(nodes[$0].logPath) }.joined()
+                let logs = nodeIndices.map { "\n\(name(of: $0)):" + NodeLogs.tail(nodes[$0].logPath) }.joined()
                 throw HarnessError(
                     "the cluster did not settle within \(limit): \(seen.joined(separator: "; "))\(logs)",
                     isFinding: true)

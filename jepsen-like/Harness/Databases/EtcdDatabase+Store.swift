@@ -56,9 +56,9 @@ extension EtcdDatabase {
     }
 
     private func change(_ path: String, _ body: JSONValue, _ connection: NodeConnection) async -> Answer {
-        let (answer, problem) = await ask(path, body, connection)
-        guard let answer else { return problem.hasPrefix("cannot connect") ? .failed(problem) : .unknown(problem) }
-        return .ok(.null, version: Self.revision(answer), index: Self.revision(answer))
+        let (result, problem) = await ask(path, body, connection)
+        guard let result else { return problem.hasPrefix("cannot connect") ? .failed(problem) : .unknown(problem) }
+        return .ok(.null, version: Self.revision(result), index: Self.revision(result))
     }
 
     private func swap(_ key: String, _ value: JSONValue, version: UInt64, _ connection: NodeConnection) async -> Answer
@@ -69,10 +69,10 @@ extension EtcdDatabase {
             ],
             "success": [["request_put": ["key": Self.coded(key), "value": Self.coded(value.text)]]],
         ]
-        let (answer, problem) = await ask("/v3/kv/txn", body, connection)
-        guard let answer else { return problem.hasPrefix("cannot connect") ? .failed(problem) : .unknown(problem) }
-        guard answer["succeeded"]?.boolValue == true else { return .mismatch }
-        return .ok(.null, version: Self.revision(answer), index: Self.revision(answer))
+        let (result, problem) = await ask("/v3/kv/txn", body, connection)
+        guard let result else { return problem.hasPrefix("cannot connect") ? .failed(problem) : .unknown(problem) }
+        guard result["succeeded"]?.boolValue == true else { return .mismatch }
+        return .ok(.null, version: Self.revision(result), index: Self.revision(result))
     }
 
     private func ask(_ path: String, _ body: JSONValue, _ connection: NodeConnection) async -> (JSONValue?, String) {

@@ -50,42 +50,46 @@ public final class EtcdDatabase: Database {
         self.members = members
         let proxy = FaultProxy(dialect: .etcd { members.place(of: $0) }, seed: options.seed)
         self.proxy = proxy
-        for place in 0..<count {
+        for nodeIndex in 0..<count {
             try await proxy.listen(
-                for: place, port: proxyPorts[place], target: Endpoint(host: "127.0.0.1", port: peerPorts[place]))
+                for: nodeIndex, port: proxyPorts[nodeIndex],
+                target: Endpoint(host: "127.0.0.1", port: peerPorts[nodeIndex]))
         }
     }
 
-    public func endpoint(of place: Int) -> Endpoint { connections[place].endpoint }
-    public func dataDirectory(of place: Int) -> String { "\(options.directory)/data-\(name(of: place))" }
+    public func endpoint(of nodeIndex: Int) -> Endpoint { connections[nodeIndex].endpoint }
+    public func dataDirectory(of nodeIndex: Int) -> String { "\(options.directory)/data-\(name(of: nodeIndex))" }
 
-    public func start(_ place: Int) async throws(HarnessError) {
-        guard !nodes[place].isRunning else { return }
+    public func start(_ nodeIndex: Int) async throws(HarnessError) {
+        guard !nodes[nodeIndex].isRunning else { return }
         let cluster = nodes.indices.map { "\(name(of: $0))=http://127.0.0.1:\(proxyPorts[$0])" }.joined(separator: ",")
-        let client = "http://\(endpoint(of: place))"
+        let client = "http://\(endpoint(of: nodeIndex))"
         let arguments = [
-            "--name", name(of: place), "--data-dir", dataDirectory(of: place), "--log-level", "warn",
+            "--name", name(of: nodeIndex), "--data-dir", dataDirectory(of: nodeIndex), "--log-level", "warn",
             "--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls",
-            "http://127.0.0.1:\(peerPorts[place])", "--initial-advertise-peer-urls",
-            "http://127.0.0.1:\(proxyPorts[place])", "--initial-cluster", cluster, "--initial-cluster-token", "chaos",
+            "http://127.0.0.1:\(peerPorts[nodeIndex])", "--initial-advertise-peer-urls",
+            "http://127.0.0.1:\(proxyPorts[nodeIndex])", "--initial-cluster", cluster, "--initial-cluster-token",
+            "chaos",
             "--initial-cluster-state", "new", "--heartbeat-interval", "100", "--election-timeout", "1000",
         ]
-        try nodes[place].start(NodeProcess.Launch(executable: options.executable, arguments: arguments))
-        if let group = nodes[place].processID { try guardian.watch(group: group, of: nodes[place].logPath) }
+        try nodes[nodeIndex].start(NodeProcess.Launch(executable: options.executable, arguments: arguments))
+        if let group = nodes[nodeIndex].processID { try guardian.watch(group: group, of: nodes[nodeIndex].logPath) }
     }
 
-    public func standing(of place: Int) async -> Standing? {
-        guard nodes[place].isRunning, !nodes[place].isPaused else { return nil }
+    public func standing(of nodeIndex: Int) async -> Standing? {
+        guard nodes[nodeIndex].isRunning, !nodes[nodeIndex].isPaused else { return nil }
         let request = ClientRequest.post("/v3/maintenance/status", [:])
         // Errors are expected while a fault is active, so they only mean that there is no status.
-        guard let response = try? await connections[place].send(request, within: .seconds(1)), response.status == 200,
+        guard let response = try? await connections[nodeIndex].send(request, within: .seconds(1)),
+            response.status == 200,
             let body = JSONValue(bytes: response.bodyBytes), let own = body["header"]?["member_id"]?.stringValue
         else { return nil }
-        members.learn(own, at: place)
+        members.learn(own, at: nodeIndex)
         let number = { (key: String) in UInt64(body[key]?.stringValue ?? "") ?? 0 }
         let isLeader = body["leader"]?.stringValue == own
         return Standing(
-            node: name(of: place), isLeader: isLeader, role: isLeader ? "leader" : "follower", term: number("raftTerm"),
+            node: name(of: nodeIndex), isLeader: isLeader, role: isLeader ? "leader" : "follower",
+            term: number("raftTerm"),
             committed: number("raftIndex"), applied: number("raftAppliedIndex"), digest: nil)
     }
 }
@@ -95,9 +99,9 @@ private final class MemberNames: Sendable {
     private let places = Mutex<[String: Int]>([:])
 
     /// - Parameter decimal: The id in decimal, as the JSON gateway returns it. The peer protocol uses hexadecimal.
-    func learn(_ decimal: String, at place: Int) {
+    func learn(_ decimal: String, at nodeIndex: Int) {
         guard let id = UInt64(decimal) else { return }
-        places.withLock { $0[String(id, radix: 16)] = place }
+        places.withLock { $0[String(id, radix: 16)] = nodeIndex }
     }
     func place(of hexadecimal: String) -> Int? { places.withLock { $0[hexadecimal] } }
 }

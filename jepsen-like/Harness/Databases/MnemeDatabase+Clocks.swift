@@ -10,9 +10,9 @@ extension MnemeDatabase {
         let deadline = ContinuousClock.now + limit
         while true {
             var missing: [Int] = []
-            for place in nodes.indices where nodes[place].isRunning {
-                let status = await json(ClientRequest(method: "GET", target: "/cluster/v1/status"), place)
-                if status?["clock"]?["agreed_seconds_ago"]?.integerValue == nil { missing.append(place) }
+            for nodeIndex in nodes.indices where nodes[nodeIndex].isRunning {
+                let status = await json(ClientRequest(method: "GET", target: "/cluster/v1/status"), nodeIndex)
+                if status?["clock"]?["agreed_seconds_ago"]?.integerValue == nil { missing.append(nodeIndex) }
             }
             guard !missing.isEmpty, ContinuousClock.now < deadline, await pause(.milliseconds(100)) else {
                 return missing

@@ -25,8 +25,8 @@ extension MnemeDatabase {
     private func read(_ key: String, consistency: String?, _ connection: NodeConnection) async -> Answer {
         var request = ClientRequest(method: "GET", target: MnemeDatabase.target(key))
         if let consistency { request.headers.append(.init("X-Consistency", consistency)) }
-        let answer = await MnemeDatabase.exchange(request, on: connection)
-        guard case .answered(let response) = answer else { return answer.readFailure }
+        let result = await MnemeDatabase.exchange(request, on: connection)
+        guard case .answered(let response) = result else { return result.readFailure }
         let index = MnemeDatabase.index(response)
         switch response.status {
         case 404: return .ok(.null, version: nil, index: index)
@@ -52,8 +52,8 @@ extension MnemeDatabase {
 
     private func elements(of set: String, _ connection: NodeConnection) async -> Answer {
         let request = ClientRequest(method: "GET", target: "/api/v1/memories?limit=1000&namespace=\(set)")
-        let answer = await MnemeDatabase.exchange(request, on: connection)
-        guard case .answered(let response) = answer else { return answer.readFailure }
+        let result = await MnemeDatabase.exchange(request, on: connection)
+        guard case .answered(let response) = result else { return result.readFailure }
         guard response.status == 200, let body = JSONValue(bytes: response.bodyBytes),
             let rows = body["memories"]?.arrayValue
         else { return MnemeDatabase.unexpected(response) }
@@ -133,8 +133,8 @@ extension ClientRequest {
 extension MnemeDatabase {
     /// Sends a read-only request. A 404 counts as a successful read of `null`.
     static func read(_ request: ClientRequest, on connection: NodeConnection) async -> Answer {
-        let answer = await exchange(request, on: connection)
-        guard case .answered(let response) = answer else { return answer.readFailure }
+        let result = await exchange(request, on: connection)
+        guard case .answered(let response) = result else { return result.readFailure }
         if response.status == 404 { return .ok(.null, version: nil, index: index(response)) }
         guard response.status == 200, let body = JSONValue(bytes: response.bodyBytes) else {
             return unexpected(response)
@@ -155,8 +155,8 @@ extension MnemeDatabase {
         var cursor = ""
         while true {
             let page = ClientRequest(method: "GET", target: "\(target)&cursor=\(QueryString.percentEncoded(cursor))")
-            let answer = await read(page, on: connection)
-            guard case .ok(let body, _, let index) = answer, let found = body[field]?.arrayValue else { return answer }
+            let result = await read(page, on: connection)
+            guard case .ok(let body, _, let index) = result, let found = body[field]?.arrayValue else { return result }
             rows += found
             guard let next = body["next"]?.stringValue else { return .ok(.array(rows), version: nil, index: index) }
             cursor = next

@@ -86,8 +86,8 @@ public final class MnemeDatabase: Database {
             raftPorts = Array(ports[count..<2 * count])
             proxyPorts = Array(ports[2 * count..<3 * count])
             pairPorts = Array(ports[(3 * count)...])
-            let places = Dictionary(uniqueKeysWithValues: proxyPorts.enumerated().map { ($1, $0) })
-            proxy = FaultProxy(dialect: options.usesTLS ? .tls : .mneme(places: places), seed: options.seed)
+            let nodesByPort = Dictionary(uniqueKeysWithValues: proxyPorts.enumerated().map { ($1, $0) })
+            proxy = FaultProxy(dialect: options.usesTLS ? .tls : .mneme(places: nodesByPort), seed: options.seed)
         } else {
             httpPorts = Array(repeating: 9077, count: count)
             raftPorts = Array(repeating: 9177, count: count)
@@ -100,67 +100,70 @@ public final class MnemeDatabase: Database {
         connections = zip(hosts, httpPorts).map { NodeConnection(Endpoint(host: $0, port: $1, trust: tls?.trust)) }
         if let proxy {
             try await tls?.listen(proxy, raftPorts: raftPorts)
-            for place in 0..<count {
+            for nodeIndex in 0..<count {
                 try await proxy.listen(
-                    for: place, port: proxyPorts[place], target: Endpoint(host: "127.0.0.1", port: raftPorts[place]))
+                    for: nodeIndex, port: proxyPorts[nodeIndex],
+                    target: Endpoint(host: "127.0.0.1", port: raftPorts[nodeIndex]))
             }
         }
     }
 
-    public func endpoint(of place: Int) -> Endpoint { connections[place].endpoint }
+    public func endpoint(of nodeIndex: Int) -> Endpoint { connections[nodeIndex].endpoint }
     /// Returns the directory for all files of one node, which gives its data directory a separate parent.
-    public func nodeDirectory(of place: Int) -> String { "\(options.directory)/\(name(of: place))" }
-    public func dataDirectory(of place: Int) -> String { nodeDirectory(of: place) + "/data" }
+    public func nodeDirectory(of nodeIndex: Int) -> String { "\(options.directory)/\(name(of: nodeIndex))" }
+    public func dataDirectory(of nodeIndex: Int) -> String { nodeDirectory(of: nodeIndex) + "/data" }
     /// Returns the Raft address under which the cluster knows the node.
-    public func peerAddress(of place: Int) -> String { "\(endpoint(of: place).host):\(proxyPorts[place])" }
+    public func peerAddress(of nodeIndex: Int) -> String { "\(endpoint(of: nodeIndex).host):\(proxyPorts[nodeIndex])" }
 
     // MARK: Processes
 
-    public func start(_ place: Int) async throws(HarnessError) { try await start(place, dyingAt: nil) }
+    public func start(_ nodeIndex: Int) async throws(HarnessError) { try await start(nodeIndex, dyingAt: nil) }
 
     /// - Parameter failpoint: The failpoint at which a test build kills itself with SIGKILL. It applies to this start
     ///   only.
-    func start(_ place: Int, dyingAt failpoint: String?) async throws(HarnessError) {
-        guard !nodes[place].isRunning else { return }
-        var arguments = commonArguments(place)
-        if !joined.withLock({ $0.contains(place) }) {
-            guard place < founderCount else { throw HarnessError("\(name(of: place)) has not joined the cluster yet") }
-            arguments += ["--node-id", "\(place + 1)", "--cluster-id", clusterName]
+    func start(_ nodeIndex: Int, dyingAt failpoint: String?) async throws(HarnessError) {
+        guard !nodes[nodeIndex].isRunning else { return }
+        var arguments = commonArguments(nodeIndex)
+        if !joined.withLock({ $0.contains(nodeIndex) }) {
+            guard nodeIndex < founderCount else {
+                throw HarnessError("\(name(of: nodeIndex)) has not joined the cluster yet")
+            }
+            arguments += ["--node-id", "\(nodeIndex + 1)", "--cluster-id", clusterName]
             for founder in 0..<founderCount { arguments += ["--peer", "\(founder + 1)=\(peerAddress(of: founder))"] }
         }
-        try await launch(place, arguments, dyingAt: failpoint)
+        try await launch(nodeIndex, arguments, dyingAt: failpoint)
     }
 
     /// Records that a stopped node has a new identity, which it will read from its data directory on the next start.
-    func becameAnother(_ place: Int) { joined.withLock { _ = $0.insert(place) } }
+    func becameAnother(_ nodeIndex: Int) { joined.withLock { _ = $0.insert(nodeIndex) } }
 
     /// Starts a node that requests to join the cluster.
     /// - Parameter replaced: The id of the voter to remove once this node becomes a voter.
-    public func join(_ place: Int, replacing replaced: UInt64? = nil) async throws(HarnessError) {
-        let through = (0..<nodes.count).filter { $0 != place && nodes[$0].isRunning }.map {
+    public func join(_ nodeIndex: Int, replacing replaced: UInt64? = nil) async throws(HarnessError) {
+        let through = (0..<nodes.count).filter { $0 != nodeIndex && nodes[$0].isRunning }.map {
             endpoint(of: $0).url
         }
-        var arguments = commonArguments(place)
-        arguments += ["--join", through.joined(separator: ","), "--advertise", peerAddress(of: place)]
+        var arguments = commonArguments(nodeIndex)
+        arguments += ["--join", through.joined(separator: ","), "--advertise", peerAddress(of: nodeIndex)]
         if let replaced { arguments += ["--replaces", "\(replaced)"] }
-        joined.withLock { _ = $0.insert(place) }
-        try await launch(place, arguments)
+        joined.withLock { _ = $0.insert(nodeIndex) }
+        try await launch(nodeIndex, arguments)
     }
 
-    private func commonArguments(_ place: Int) -> [String] {
-        let secured: [String] = tls?.arguments(of: place, knownPorts: proxyPorts) ?? []
+    private func commonArguments(_ nodeIndex: Int) -> [String] {
+        let secured: [String] = tls?.arguments(of: nodeIndex, knownPorts: proxyPorts) ?? []
         return [
-            "serve", "--data-dir", dataDirectory(of: place), "--host", endpoint(of: place).host, "--port",
-            "\(httpPorts[place])", "--raft-port", "\(raftPorts[place])", "--exit-with-parent",
+            "serve", "--data-dir", dataDirectory(of: nodeIndex), "--host", endpoint(of: nodeIndex).host, "--port",
+            "\(httpPorts[nodeIndex])", "--raft-port", "\(raftPorts[nodeIndex])", "--exit-with-parent",
         ] + secured + options.serveArguments
     }
 
     private func launch(
-        _ place: Int, _ arguments: [String], dyingAt failpoint: String? = nil
+        _ nodeIndex: Int, _ arguments: [String], dyingAt failpoint: String? = nil
     ) async throws(HarnessError) {
-        try RunDirectory.make(nodeDirectory(of: place))
-        var environment = try options.shims?.environment(of: place, data: nodeDirectory(of: place)) ?? [:]
-        if let mutant = options.mutant, options.mutantPlaces?.contains(place) ?? true {
+        try RunDirectory.make(nodeDirectory(of: nodeIndex))
+        var environment = try options.shims?.environment(of: nodeIndex, data: nodeDirectory(of: nodeIndex)) ?? [:]
+        if let mutant = options.mutant, options.mutantPlaces?.contains(nodeIndex) ?? true {
             environment["MNEME_MUTANT"] = mutant
         }
         if let failpoint { environment["MNEME_FAILPOINT"] = failpoint }
@@ -169,33 +172,36 @@ public final class MnemeDatabase: Database {
         } else {
             environment["MNEME_EMBEDDINGS"] = "off"
         }
-        let isFirst = begun.withLock { $0.insert(place).inserted }
+        let isFirst = begun.withLock { $0.insert(nodeIndex).inserted }
         var launch = NodeProcess.Launch(
-            executable: isFirst ? options.firstExecutables(place) ?? options.executable : options.executable,
+            executable: isFirst ? options.firstExecutables(nodeIndex) ?? options.executable : options.executable,
             arguments: arguments, environment: environment)
         launch.killsItself = failpoint != nil
-        if let namespaces = options.namespaces { launch = namespaces.inside(place, launch) }
-        try nodes[place].start(launch)
-        if let group = nodes[place].processID { try guardian.watch(group: group, of: nodes[place].logPath) }
+        if let namespaces = options.namespaces { launch = namespaces.inside(nodeIndex, launch) }
+        try nodes[nodeIndex].start(launch)
+        if let group = nodes[nodeIndex].processID { try guardian.watch(group: group, of: nodes[nodeIndex].logPath) }
     }
 
     // MARK: Queries
 
-    public func standing(of place: Int) async -> Standing? {
+    public func standing(of nodeIndex: Int) async -> Standing? {
         let request = ClientRequest(method: "GET", target: "/cluster/v1/status")
-        guard let body = await json(request, place) else { return nil }
+        guard let body = await json(request, nodeIndex) else { return nil }
         let number = { (key: String) in UInt64(body[key]?.integerValue ?? 0) }
         let role = body["role"]?.stringValue ?? "unknown"
         return Standing(
-            node: name(of: place), isLeader: role == "leader", role: role, term: number("term"),
+            node: name(of: nodeIndex), isLeader: role == "leader", role: role, term: number("term"),
             committed: number("commit_index"), applied: number("applied_index"), digest: body["digest"]?.stringValue)
     }
 
     /// Sends a request that is not recorded in the history. Returns the JSON body, or nil unless the status is 200.
-    public func json(_ request: ClientRequest, _ place: Int, within limit: Duration = .seconds(1)) async -> JSONValue? {
-        guard nodes[place].isRunning, !nodes[place].isPaused else { return nil }
+    public func json(
+        _ request: ClientRequest, _ nodeIndex: Int, within limit: Duration = .seconds(1)
+    ) async -> JSONValue? {
+        guard nodes[nodeIndex].isRunning, !nodes[nodeIndex].isPaused else { return nil }
         // Errors are expected while a fault is active, so they only mean that there is no response.
-        guard let response = try? await connections[place].send(request, within: limit), response.status == 200 else {
+        guard let response = try? await connections[nodeIndex].send(request, within: limit), response.status == 200
+        else {
             return nil
         }
         return JSONValue(bytes: response.bodyBytes)

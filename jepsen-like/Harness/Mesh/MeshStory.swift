@@ -17,13 +17,13 @@ struct MeshStory {
     /// The index in `StoreMesh.names` of the store that receives the requests.
     let place: Int
     /// The unique name of the scenario's subject, which is also used as its namespace.
-    let thing: String
+    let subject: String
 
     init(_ worker: Worker, _ mesh: StoreMesh) {
         self.worker = worker
         self.mesh = mesh
         place = Int.random(in: 0..<StoreMesh.names.count, using: &self.worker.dice)
-        thing = "t\(worker.bed.uniqueNumber())"
+        subject = "t\(worker.bed.uniqueNumber())"
     }
 
     private var isFormer: Bool { StoreMesh.formerPlaces.contains(place) }
@@ -63,7 +63,7 @@ struct MeshStory {
                 _ = try await change("update", "memory", to: live(name, content), put(id, body))
             case 4..<6:
                 name = word("n")
-                let body: JSONValue = ["title": .string("\(thing) memory \(name)")]
+                let body: JSONValue = ["title": .string("\(subject) memory \(name)")]
                 _ = try await change("rename", "memory", to: live(name, content), put(id, body))
             case 6..<9:
                 let request = ClientRequest.post("/api/v1/archive", ["ids": [.string(id)]])
@@ -80,7 +80,7 @@ struct MeshStory {
     private mutating func linkMemories() async throws(End) {
         let source = try await store("memory", word("n"), word("c"))
         let target = try await store("target", word("n"), word("c"))
-        worker.bed.remember("link", .string(thing))
+        worker.bed.remember("link", .string(subject))
         let relation = worker.dice.pick(["related_to", "supersedes", "derived_from"])
         var body: JSONObject = JSONObject([
             ("source_id", .string(source)), ("target_id", .string(target)), ("relation", .string(relation)),
@@ -100,14 +100,14 @@ struct MeshStory {
     }
 
     private mutating func decideRequest() async throws(End) {
-        worker.bed.remember("standard", .string(thing))
+        worker.bed.remember("standard", .string(subject))
         let policy: JSONValue = ["governance": ["write": "approve", "approver": "human"]]
-        _ = try await change("govern", "standard", to: "set", .post("/api/v1/namespaces/\(thing)/standard", policy))
+        _ = try await change("govern", "standard", to: "set", .post("/api/v1/namespaces/\(subject)/standard", policy))
         let (name, content) = (word("n"), word("c"))
         let asked = memory("request", name, content)
-        let answer = try await change("ask", "request", to: "pending", .post("/api/v1/memories", asked))
+        let result = try await change("ask", "request", to: "pending", .post("/api/v1/memories", asked))
         let id: String
-        if let returnedID = answer["pending_id"]?.stringValue { id = returnedID } else { id = try await pendingID() }
+        if let returnedID = result["pending_id"]?.stringValue { id = returnedID } else { id = try await pendingID() }
         let isApproval = worker.dice.chance(2, of: 3)
         if worker.dice.chance(1, of: 6) { return }
         var request = ClientRequest.post("/api/v1/pending/\(id)/\(isApproval ? "approve" : "reject")", [:])
@@ -123,15 +123,15 @@ struct MeshStory {
             made = try await storedID("request", name)
         }
         let open: JSONValue = ["governance": ["write": "any", "delete": "any"]]
-        _ = try await change("govern", "standard", to: "set", .post("/api/v1/namespaces/\(thing)/standard", open))
+        _ = try await change("govern", "standard", to: "set", .post("/api/v1/namespaces/\(subject)/standard", open))
         let next = word("c")
         let body: JSONValue = ["content": .string(next), "tags": [.string(next)]]
         _ = try await change("update", "request", to: "approved: \(live(name, next))", put(made, body))
     }
 
     private mutating func setStandard() async throws(End) {
-        worker.bed.remember("standard", .string(thing))
-        let target = "/api/v1/namespaces/\(thing)/standard"
+        worker.bed.remember("standard", .string(subject))
+        let target = "/api/v1/namespaces/\(subject)/standard"
         for _ in 0..<Int.random(in: 1...2, using: &worker.dice) {
             _ = try await change("govern", "standard", to: "set", .post(target, ["governance": ["write": "any"]]))
             guard worker.dice.chance(2, of: 3) else { return }
@@ -140,12 +140,12 @@ struct MeshStory {
     }
 
     private mutating func nameEntity() async throws(End) {
-        worker.bed.remember("names", .string(thing))
+        worker.bed.remember("names", .string(subject))
         var names: [String] = []
         for number in 0..<Int.random(in: 1...3, using: &worker.dice) {
-            names.append("\(thing)-\(number)")
+            names.append("\(subject)-\(number)")
             let body: JSONValue = [
-                "canonical_name": .string("\(thing) entity"), "namespace": .string(thing),
+                "canonical_name": .string("\(subject) entity"), "namespace": .string(subject),
                 "aliases": .array(names.map { .string($0) }),
             ]
             _ = try await change("name", "names", to: names.joined(separator: ","), .post("/api/v1/entities", body))
@@ -169,10 +169,10 @@ struct MeshStory {
     }
     private func put(_ id: String, _ body: JSONValue) -> ClientRequest { .with("PUT", "/api/v1/memories/\(id)", body) }
 
-    private func memory(_ kind: String, _ name: String, _ content: String, of thing: String? = nil) -> JSONValue {
-        let thing = thing ?? self.thing
+    private func memory(_ kind: String, _ name: String, _ content: String, of subject: String? = nil) -> JSONValue {
+        let subject = subject ?? self.subject
         return [
-            "title": .string("\(thing) \(kind) \(name)"), "namespace": .string(thing), "content": .string(content),
+            "title": .string("\(subject) \(kind) \(name)"), "namespace": .string(subject), "content": .string(content),
             "tags": [.string(content)],
         ]
     }
@@ -180,22 +180,22 @@ struct MeshStory {
     /// Stores a memory and returns its id.
     private mutating func store(_ kind: String, _ name: String, _ content: String) async throws(End) -> String {
         let request = ClientRequest.post("/api/v1/memories", memory(kind, name, content))
-        let answer = try await change("store", kind, to: live(name, content), request)
+        let result = try await change("store", kind, to: live(name, content), request)
         // A `quorum_not_met` response has no id, so it must be looked up.
-        if let id = answer["id"]?.stringValue { return id }
+        if let id = result["id"]?.stringValue { return id }
         return try await storedID(kind, name)
     }
 
     private mutating func storedID(_ kind: String, _ name: String) async throws(End) -> String {
-        let rows = try await ask("/api/v1/memories?limit=50&namespace=\(thing)", "memories")
-        let title = JSONValue.string("\(thing) \(kind) \(name)")
+        let rows = try await ask("/api/v1/memories?limit=50&namespace=\(subject)", "memories")
+        let title = JSONValue.string("\(subject) \(kind) \(name)")
         guard let id = rows.first(where: { $0["title"] == title })?["id"]?.stringValue else { throw End() }
         return id
     }
 
     private mutating func pendingID() async throws(End) -> String {
         let rows = try await ask("/api/v1/pending?limit=1000", "pending")
-        guard let row = rows.first(where: { $0["namespace"]?.stringValue == thing }), let id = row["id"]?.stringValue
+        guard let row = rows.first(where: { $0["namespace"]?.stringValue == subject }), let id = row["id"]?.stringValue
         else { throw End() }
         return id
     }
@@ -217,17 +217,17 @@ struct MeshStory {
     /// - Parameter value: The value that the stores must hold once the change has taken effect.
     /// - Returns: The response body, or null if too few stores acknowledged the change in time.
     private mutating func change(
-        _ how: String, _ kind: String, of thing: String? = nil, to value: String?, _ request: ClientRequest
+        _ how: String, _ kind: String, of subject: String? = nil, to value: String?, _ request: ClientRequest
     ) async throws(End) -> JSONValue {
         await pause(worker.dice.wait(meanMilliseconds: Self.pauseMilliseconds))
         guard !worker.bed.isCalm else { throw End() }
         let connection = connection()
-        let answer = await worker.perform(
-            MeshJudge.changeFunction, key: "\(kind) \(thing ?? self.thing)",
+        let result = await worker.perform(
+            MeshJudge.changeFunction, key: "\(kind) \(subject ?? self.subject)",
             [.string(how), value.map { .string($0) } ?? .null], named: StoreMesh.names[place],
             shown: { $0["told"] ?? .null }
         ) { await Self.send(request, on: connection) }
-        guard case .ok(let body, _, _) = answer else { throw End() }
+        guard case .ok(let body, _, _) = result else { throw End() }
         return body["answer"] ?? .null
     }
 

@@ -62,11 +62,11 @@ public struct MeshWorkload: Workload {
     private static func look(_ mesh: StoreMesh, _ bed: TestBed) async -> [String: [String: String]] {
         func known(_ kind: String) -> [String] { bed.remembered(kind).compactMap(\.stringValue) }
         var found: [String: [String: String]] = [:]
-        for (place, name) in StoreMesh.names.enumerated() {
-            if StoreMesh.formerPlaces.contains(place) {
-                found[name] = await StoreFacts.ofFormer(place, mesh)
+        for (storeIndex, name) in StoreMesh.names.enumerated() {
+            if StoreMesh.formerPlaces.contains(storeIndex) {
+                found[name] = await StoreFacts.ofFormer(storeIndex, mesh)
             } else {
-                found[name] = await StoreFacts.ofMneme(mesh.endpoint(of: place, bed.database), known: known)
+                found[name] = await StoreFacts.ofMneme(mesh.endpoint(of: storeIndex, bed.database), known: known)
             }
         }
         return found

@@ -21,7 +21,7 @@ struct StoreFacts {
     /// A parsed title. For example, `t17 memory blue` in the namespace `t17` consists of the subject, the kind of entry
     /// and a name.
     private struct Title: Hashable {
-        var thing: String
+        var subject: String
         var kind: String
         var name: String
 
@@ -29,7 +29,7 @@ struct StoreFacts {
         init?(_ row: JSONValue) {
             let words = (row["title"]?.stringValue ?? "").split(separator: " ").map(String.init)
             guard words.count == 3, row["namespace"]?.stringValue == words[0] else { return nil }
-            thing = words[0]
+            subject = words[0]
             kind = words[1]
             name = words[2]
         }
@@ -38,8 +38,8 @@ struct StoreFacts {
     // MARK: Reading
 
     /// Reads the entries of a v0.6.3 node, or returns nil if it does not respond.
-    static func ofFormer(_ place: Int, _ mesh: StoreMesh) async -> [String: String]? {
-        guard let state = await mesh.ask(place, ClientRequest(method: "GET", target: "/_test/state")) else {
+    static func ofFormer(_ storeIndex: Int, _ mesh: StoreMesh) async -> [String: String]? {
+        guard let state = await mesh.ask(storeIndex, ClientRequest(method: "GET", target: "/_test/state")) else {
             return nil
         }
         func rows(_ name: String) -> [JSONValue] { state[name]?.arrayValue ?? [] }
@@ -48,7 +48,7 @@ struct StoreFacts {
         view.take(archive: rows("archive"))
         for link in rows("links") {
             guard let source = link["source_id"]?.stringValue, let title = view.titles[source] else { continue }
-            view.facts["link \(title.thing)"] = link["relation"]?.stringValue
+            view.facts["link \(title.subject)"] = link["relation"]?.stringValue
         }
         view.take(requests: rows("pendings"))
         for standard in rows("standards") { view.facts["standard \(standard["namespace"]?.stringValue ?? "")"] = "set" }
@@ -78,8 +78,8 @@ struct StoreFacts {
         view.take(memories: memories, withRows: true)
         view.take(archive: archive)
         view.take(requests: requests)
-        for thing in known("link") {
-            guard let id = view.ids.first(where: { $0.key.thing == thing && $0.key.kind == "memory" })?.value else {
+        for subject in known("link") {
+            guard let id = view.ids.first(where: { $0.key.subject == subject && $0.key.kind == "memory" })?.value else {
                 continue
             }
             guard let events = await get("/api/v1/kg/timeline?source_id=\(id)")?["events"]?.arrayValue else {
@@ -87,19 +87,19 @@ struct StoreFacts {
             }
             for event in events {
                 let end = event["valid_until"]?.stringValue.map { " until \($0)" } ?? ""
-                view.facts["link \(thing)"] = (event["relation"]?.stringValue ?? "") + end
+                view.facts["link \(subject)"] = (event["relation"]?.stringValue ?? "") + end
             }
         }
-        for thing in known("standard") {
-            guard let standard = await get("/api/v1/namespaces/\(thing)/standard") else { return nil }
-            if standard["standard_id"]?.stringValue != nil { view.facts["standard \(thing)"] = "set" }
+        for subject in known("standard") {
+            guard let standard = await get("/api/v1/namespaces/\(subject)/standard") else { return nil }
+            if standard["standard_id"]?.stringValue != nil { view.facts["standard \(subject)"] = "set" }
         }
-        for thing in known("names") {
-            guard let entity = await get("/api/v1/entities/by_alias?alias=\(thing)-0&namespace=\(thing)") else {
+        for subject in known("names") {
+            guard let entity = await get("/api/v1/entities/by_alias?alias=\(subject)-0&namespace=\(subject)") else {
                 return nil
             }
             let names = (entity["aliases"]?.arrayValue ?? []).compactMap(\.stringValue).sorted()
-            if !names.isEmpty { view.facts["names \(thing)"] = names.joined(separator: ",") }
+            if !names.isEmpty { view.facts["names \(subject)"] = names.joined(separator: ",") }
         }
         return view.facts
     }
@@ -113,7 +113,7 @@ struct StoreFacts {
             ids[title] = id
             let tags = (row["tags"]?.arrayValue ?? []).compactMap(\.stringValue)
             let text = Self.text(name: title.name, content: row["content"]?.stringValue ?? "", tags: tags)
-            let fact = "\(title.kind) \(title.thing)"
+            let fact = "\(title.kind) \(title.subject)"
             // Two rows for one subject are a violation, so both are kept in the entry.
             facts[fact] = facts[fact].map { [$0, text].sorted().joined(separator: " and ") } ?? text
             if withRows { facts["\(MeshJudge.rowKind) \(fact)"] = Self.columns(row, title) }
@@ -124,14 +124,14 @@ struct StoreFacts {
     /// two ids, so its id, creation time and metadata are left out.
     private static func columns(_ row: JSONValue, _ title: Title) -> String {
         var names = ["priority", "confidence", "tier", "source", "updated_at"]
-        if title.kind != "request", !title.thing.hasPrefix("s") { names += ["id", "created_at", "metadata"] }
+        if title.kind != "request", !title.subject.hasPrefix("s") { names += ["id", "created_at", "metadata"] }
         return names.map { "\($0) \(row[$0]?.text ?? "-")" }.joined(separator: ", ")
     }
 
     private mutating func take(archive: [JSONValue]) {
         for row in archive {
             guard let title = Title(row) else { continue }
-            let fact = "\(title.kind) \(title.thing)"
+            let fact = "\(title.kind) \(title.subject)"
             facts[fact] = facts[fact].map { "\($0) and \(Self.archived)" } ?? Self.archived
         }
     }
@@ -140,7 +140,7 @@ struct StoreFacts {
     private mutating func take(requests: [JSONValue]) {
         for row in requests {
             guard let title = row["payload"].flatMap(Title.init) else { continue }
-            let fact = "request \(title.thing)"
+            let fact = "request \(title.subject)"
             facts[fact] = (row["status"]?.stringValue ?? "") + (facts[fact].map { ": \($0)" } ?? "")
         }
     }

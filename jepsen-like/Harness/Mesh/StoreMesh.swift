@@ -58,16 +58,16 @@ public final class StoreMesh: Sendable {
     /// The federation flags for the cluster's nodes.
     var clusterArguments: [String] { Self.serveArguments(of: 0, ports) }
 
-    private static func urls(for place: Int, _ ports: [Link: Int]) -> String {
-        names.indices.filter { $0 != place }.map { "http://127.0.0.1:\(ports[Link(place, $0)] ?? 0)" }
+    private static func urls(for storeIndex: Int, _ ports: [Link: Int]) -> String {
+        names.indices.filter { $0 != storeIndex }.map { "http://127.0.0.1:\(ports[Link(storeIndex, $0)] ?? 0)" }
             .joined(separator: ",")
     }
 
     /// Returns the federation flags of a Mneme store. With a write quorum of 2 of 4, a write waits for any one other
     /// store.
-    private static func serveArguments(of place: Int, _ ports: [Link: Int]) -> [String] {
+    private static func serveArguments(of storeIndex: Int, _ ports: [Link: Int]) -> [String] {
         [
-            "--quorum-writes", "2", "--quorum-peers", urls(for: place, ports), "--quorum-timeout-ms",
+            "--quorum-writes", "2", "--quorum-peers", urls(for: storeIndex, ports), "--quorum-timeout-ms",
             "\(quorumTimeoutMilliseconds)", "--catchup-interval-secs", "\(catchUpSeconds)",
         ]
     }
@@ -78,10 +78,10 @@ public final class StoreMesh: Sendable {
     /// - Parameter cluster: The cluster under test. Its nodes need not be running yet.
     func start(beside cluster: any Database) async throws(HarnessError) {
         let nodes = (0..<cluster.founderCount).map(cluster.endpoint)
-        for (place, endpoints) in [nodes, [single.endpoint(of: 0)], [formerEndpoints[0]], [formerEndpoints[1]]]
+        for (storeIndex, endpoints) in [nodes, [single.endpoint(of: 0)], [formerEndpoints[0]], [formerEndpoints[1]]]
             .enumerated()
         {
-            await proxy.lead(to: place, at: endpoints)
+            await proxy.lead(to: storeIndex, at: endpoints)
         }
         try await startAll()
         try await single.settled([0], within: Self.startLimit)
@@ -89,11 +89,11 @@ public final class StoreMesh: Sendable {
 
     /// Starts every store outside the cluster that is not running.
     func startAll() async throws(HarnessError) {
-        for place in 1..<Self.names.count { try await start(place) }
+        for storeIndex in 1..<Self.names.count { try await start(storeIndex) }
     }
 
-    func start(_ place: Int) async throws(HarnessError) {
-        guard let number = Self.formerPlaces.firstIndex(of: place) else { return try await single.start(0) }
+    func start(_ storeIndex: Int) async throws(HarnessError) {
+        guard let number = Self.formerPlaces.firstIndex(of: storeIndex) else { return try await single.start(0) }
         let node = formerNodes[number]
         guard !node.isRunning else { return }
         let launch = NodeProcess.Launch(
@@ -101,21 +101,21 @@ public final class StoreMesh: Sendable {
             arguments: [
                 "--port", "\(formerEndpoints[number].port)", "--host-name", node.name, "--db",
                 "\(directory)/\(node.name).jsonl", "--quorum-writes", "\(Self.names.count)", "--quorum-peers",
-                Self.urls(for: place, ports), "--quorum-timeout-ms", "\(Self.quorumTimeoutMilliseconds)",
+                Self.urls(for: storeIndex, ports), "--quorum-timeout-ms", "\(Self.quorumTimeoutMilliseconds)",
                 "--catchup-interval-secs", "\(Self.catchUpSeconds)", "--catchup-delay-secs", "1",
             ])
         try node.start(launch)
         if let group = node.processID { try guardian.watch(group: group, of: node.logPath) }
         let deadline = ContinuousClock.now + Self.startLimit
-        while await ask(place, ClientRequest(method: "GET", target: "/api/v1/health")) == nil {
+        while await ask(storeIndex, ClientRequest(method: "GET", target: "/api/v1/health")) == nil {
             guard node.isRunning, ContinuousClock.now < deadline, await pause(.milliseconds(50)) else {
                 throw HarnessError("\(node.name) does not respond after starting\(NodeLogs.tail(node.logPath))")
             }
         }
     }
 
-    func process(of place: Int) -> NodeProcess {
-        place == 1 ? single.nodes[0] : formerNodes[place - Self.formerPlaces[0]]
+    func process(of storeIndex: Int) -> NodeProcess {
+        storeIndex == 1 ? single.nodes[0] : formerNodes[storeIndex - Self.formerPlaces[0]]
     }
 
     /// The processes of all stores outside the cluster.
@@ -126,14 +126,14 @@ public final class StoreMesh: Sendable {
         await proxy.healAll()
         if single.nodes[0].isPaused { _ = single.nodes[0].resume() }
         try await startAll()
-        for place in Self.formerPlaces { try await setFault("none", at: place) }
+        for storeIndex in Self.formerPlaces { try await setFault("none", at: storeIndex) }
     }
 
     /// - Parameter fault: A fault name that `POST /_test/fault` accepts.
-    func setFault(_ fault: String, at place: Int) async throws(HarnessError) {
+    func setFault(_ fault: String, at storeIndex: Int) async throws(HarnessError) {
         let body: JSONValue = ["fault": .string(fault), "milliseconds": 1_500]
-        guard await ask(place, .post("/_test/fault", body)) != nil else {
-            throw HarnessError("cannot set the fault '\(fault)' on \(Self.names[place])")
+        guard await ask(storeIndex, .post("/_test/fault", body)) != nil else {
+            throw HarnessError("cannot set the fault '\(fault)' on \(Self.names[storeIndex])")
         }
     }
 
@@ -148,18 +148,18 @@ public final class StoreMesh: Sendable {
     // MARK: Queries
 
     /// Returns the endpoint of a store. For the cluster, `turn` selects the node.
-    func endpoint(of place: Int, _ cluster: any Database, turn: Int = 0) -> Endpoint {
-        switch place {
+    func endpoint(of storeIndex: Int, _ cluster: any Database, turn: Int = 0) -> Endpoint {
+        switch storeIndex {
         case 0: cluster.endpoint(of: turn % cluster.founderCount)
         case 1: single.endpoint(of: 0)
-        default: formerEndpoints[place - Self.formerPlaces[0]]
+        default: formerEndpoints[storeIndex - Self.formerPlaces[0]]
         }
     }
 
     /// Sends an unrecorded request to a store outside the cluster. Returns the JSON body, or nil unless the status is
     /// 200.
-    func ask(_ place: Int, _ request: ClientRequest) async -> JSONValue? {
-        let endpoint = place == 1 ? single.endpoint(of: 0) : formerEndpoints[place - Self.formerPlaces[0]]
+    func ask(_ storeIndex: Int, _ request: ClientRequest) async -> JSONValue? {
+        let endpoint = storeIndex == 1 ? single.endpoint(of: 0) : formerEndpoints[storeIndex - Self.formerPlaces[0]]
         // Errors are expected while a fault is active, so they only mean that there is no response.
         guard let response = try? await NodeConnection(endpoint).send(request, within: .seconds(5)),
             response.status == 200

@@ -63,7 +63,7 @@ final class StoreProxy: Sendable {
     }
 
     /// Sets the endpoints of a store. Connections to a cluster go to its nodes round-robin.
-    func lead(to place: Int, at endpoints: [Endpoint]) async { await run { $0.endpoints[place] = endpoints } }
+    func lead(to storeIndex: Int, at endpoints: [Endpoint]) async { await run { $0.endpoints[storeIndex] = endpoints } }
 
     func set(_ links: Set<Link>, _ rule: StoreRule) async {
         await run { core in
@@ -83,7 +83,7 @@ final class StoreProxy: Sendable {
     }
 
     /// Returns the number of request chunks that have been forwarded to a store.
-    func passed(to place: Int) async -> Int { await run { $0.passed[place] ?? 0 } }
+    func passed(to storeIndex: Int) async -> Int { await run { $0.passed[storeIndex] ?? 0 } }
 
     func stop() async {
         await run { $0.stop() }
@@ -113,8 +113,8 @@ private final class StoreProxyCore {
 
     init(loop: any EventLoop) { self.loop = loop }
 
-    func endpoint(of place: Int) -> Endpoint? {
-        guard let all = endpoints[place], !all.isEmpty else { return nil }
+    func endpoint(of storeIndex: Int) -> Endpoint? {
+        guard let all = endpoints[storeIndex], !all.isEmpty else { return nil }
         turn += 1
         return all[turn % all.count]
     }

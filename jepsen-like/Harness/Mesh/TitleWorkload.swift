@@ -37,11 +37,11 @@ public struct TitleWorkload: Workload {
             namespace: "t\(worker.bed.uniqueNumber())", stores: usable.shuffled(using: &worker.dice),
             length: Self.storyLength)
         while !worker.bed.isCalm, var write = scenario.next(using: &worker.dice) {
-            let place = StoreMesh.names.firstIndex(of: write.store) ?? 0
+            let storeIndex = StoreMesh.names.firstIndex(of: write.store) ?? 0
             let connection =
-                place == 0
+                storeIndex == 0
                 ? worker.connection(to: worker.nextPlace())
-                : NodeConnection(mesh.endpoint(of: place, worker.bed.database))
+                : NodeConnection(mesh.endpoint(of: storeIndex, worker.bed.database))
             await worker.perform(TitleJudge.writeFunction, key: write.row.namespace, write.json, named: write.store) {
                 await write.perform { await Self.send($0, $1, $2, on: connection) }
                 return Self.answer(to: write)
@@ -87,8 +87,8 @@ public struct TitleWorkload: Workload {
         var stores: [String: [TitleRow]] = [:]
         var goodChecks = 0
         while goodChecks < 2, ContinuousClock.now < deadline, await pause(Self.checkPause) {
-            for (place, name) in StoreMesh.names.enumerated() {
-                let connection = NodeConnection(mesh.endpoint(of: place, bed.database))
+            for (storeIndex, name) in StoreMesh.names.enumerated() {
+                let connection = NodeConnection(mesh.endpoint(of: storeIndex, bed.database))
                 let (_, page) = await Self.send("GET", "/api/v1/sync/since?limit=10000", nil, on: connection)
                 stores[name] = page["memories"]?.arrayValue?.map(TitleRow.init)
             }

@@ -29,7 +29,7 @@ enum Ballast {
     }
 
     private static func write(_ mneme: MnemeDatabase, _ key: String, _ bytes: Int) async {
-        var dice = Dice(seed: UInt64.random(in: .min ... .max))
+        var rng = Dice(seed: UInt64.random(in: .min ... .max))
         while !Task.isCancelled {
             guard let leader = await mneme.leader() else {
                 await pause(.milliseconds(50))
@@ -39,21 +39,21 @@ enum Ballast {
             var isAccepted = true
             while isAccepted, !Task.isCancelled {
                 let request = ClientRequest.with(
-                    "PUT", "/cluster/v1/registers/\(key)", .string(text(bytes, &dice)))
+                    "PUT", "/cluster/v1/registers/\(key)", .string(text(bytes, &rng)))
                 // The outcome does not matter. After an error, the outer loop looks for the leader again.
-                let answer = try? await connection.send(request, within: .seconds(2))
-                isAccepted = answer?.status == 200
+                let response = try? await connection.send(request, within: .seconds(2))
+                isAccepted = response?.status == 200
             }
             await pause(.milliseconds(20))
         }
     }
 
-    private static func text(_ bytes: Int, _ dice: inout Dice) -> String {
+    private static func text(_ bytes: Int, _ rng: inout Dice) -> String {
         // Only the characters "0" to "O" are used, which need no escaping in JSON.
         var letters: [UInt8] = []
         letters.reserveCapacity(bytes + 8)
         while letters.count < bytes {
-            var number = dice.next()
+            var number = rng.next()
             for _ in 0..<12 {
                 letters.append(UInt8(ascii: "0") + UInt8(number % 32))
                 number /= 32

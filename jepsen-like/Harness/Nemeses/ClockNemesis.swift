@@ -33,33 +33,33 @@ public struct ClockNemesis: Nemesis {
 
     public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
-        let places = isOfLeader ? await bed.database.leader().map { [$0] } ?? [] : await Targets.some(bed, &dice)
-        guard let shims = bed.mneme?.options.shims, !places.isEmpty else { return nil }
-        let isStrobe = !isOfLeader && dice.chance(1, of: 4)
-        var isFar = isOfLeader || !isStrobe && dice.chance(1, of: 2)
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+        let nodeIndices = isOfLeader ? await bed.database.leader().map { [$0] } ?? [] : await Targets.some(bed, &rng)
+        guard let shims = bed.mneme?.options.shims, !nodeIndices.isEmpty else { return nil }
+        let isStrobe = !isOfLeader && rng.chance(1, of: 4)
+        var isFar = isOfLeader || !isStrobe && rng.chance(1, of: 2)
         if isFar { isFar = await bed.mneme?.withoutComparedClocks(within: Self.comparisonLimit).isEmpty ?? false }
         var offsets: [Int64] = []
         var readings: [UInt64] = []
-        for (number, place) in places.enumerated() {
-            let setting = isFar ? far(number, &dice) : Self.setting(isStrobe: isStrobe, &dice)
-            readings.append(try shims.clock(place).counters.wall_readings)
-            try shims.setClock(place, setting)
+        for (number, nodeIndex) in nodeIndices.enumerated() {
+            let setting = isFar ? far(number, &rng) : Self.setting(isStrobe: isStrobe, &rng)
+            readings.append(try shims.clock(nodeIndex).counters.wall_readings)
+            try shims.setClock(nodeIndex, setting)
             offsets.append(setting.wall_offset)
         }
         let before = readings
-        let strobing = isStrobe ? Self.strobing(places, offsets, shims) : nil
+        let strobing = isStrobe ? Self.strobing(nodeIndices, offsets, shims) : nil
         let detail: JSONValue = [
             "offset_ms": .array(offsets.map { .integer($0 / 1_000_000) }), "back_and_forth": .bool(isStrobe),
         ]
-        return Strike(nodes: places, detail: detail) { () async throws(HarnessError) in
+        return Strike(nodes: nodeIndices, detail: detail) { () async throws(HarnessError) in
             strobing?.cancel()
             // Wait for the strobe task to end, so that two tasks never set a clock concurrently.
             let further = await strobing?.value
             var seen: UInt64 = 0
-            for (place, count) in zip(places, before) {
-                seen += try shims.clock(place).counters.wall_readings - count
-                try shims.setClock(place, clock_shim_setting())
+            for (nodeIndex, count) in zip(nodeIndices, before) {
+                seen += try shims.clock(nodeIndex).counters.wall_readings - count
+                try shims.setClock(nodeIndex, clock_shim_setting())
             }
             let jumps = try 1 + (further?.get() ?? 0)
             return seen > 0 ? ["wrong_readings": .integer(Int64(seen)), "jumps": .integer(Int64(jumps))] : nil
@@ -68,14 +68,14 @@ public struct ClockNemesis: Nemesis {
 
     /// Returns a jump of 11 ms to three minutes in either direction, uniform on a log scale, sometimes with a wrong
     /// rate.
-    private static func setting(isStrobe: Bool, _ dice: inout Dice) -> clock_shim_setting {
+    private static func setting(isStrobe: Bool, _ rng: inout Dice) -> clock_shim_setting {
         var setting = clock_shim_setting()
         // A wait on the wall clock does not notice a jump and can last longer by the size of the jump. Strobing makes
         // so many jumps that some hit such a wait, so its jumps are small.
-        let magnitude = Int64(11_000_000) << Int64.random(in: 0...(isStrobe ? 6 : 14), using: &dice)
-        setting.wall_offset = dice.chance(1, of: 2) ? magnitude : -magnitude
-        if !isStrobe, dice.chance(1, of: 3) {
-            setting.wall_rate = Int64.random(in: -600_000_000...1_500_000_000, using: &dice)
+        let magnitude = Int64(11_000_000) << Int64.random(in: 0...(isStrobe ? 6 : 14), using: &rng)
+        setting.wall_offset = rng.chance(1, of: 2) ? magnitude : -magnitude
+        if !isStrobe, rng.chance(1, of: 3) {
+            setting.wall_rate = Int64.random(in: -600_000_000...1_500_000_000, using: &rng)
         }
         return setting
     }
@@ -83,25 +83,25 @@ public struct ClockNemesis: Nemesis {
     /// Returns a jump of one hour to five years, usually forward.
     /// - Parameter number: The position of this clock among the wrong ones. Each gets a different offset, because the
     ///   nodes could not detect wrong clocks that agree with each other.
-    private func far(_ number: Int, _ dice: inout Dice) -> clock_shim_setting {
+    private func far(_ number: Int, _ rng: inout Dice) -> clock_shim_setting {
         let hour: Int64 = 3_600_000_000_000
         let units = [48 * hour, 720 * hour, 8_760 * hour] + (isOfLeader ? [] : [hour])
-        let size = dice.pick(units) * Int64.random(in: 1...5, using: &dice)
+        let size = rng.pick(units) * Int64.random(in: 1...5, using: &rng)
         var setting = clock_shim_setting()
-        setting.wall_offset = (!isOfLeader && dice.chance(1, of: 3) ? -size : size) + Int64(number) * hour / 4
+        setting.wall_offset = (!isOfLeader && rng.chance(1, of: 3) ? -size : size) + Int64(number) * hour / 4
         return setting
     }
 
     // MARK: Strobing
 
     private static func strobing(
-        _ places: [Int], _ offsets: [Int64], _ shims: Shims
+        _ nodeIndices: [Int], _ offsets: [Int64], _ shims: Shims
     ) -> Task<Result<Int, HarnessError>, Never> {
         Task {
             await strobe(offsets) { (clock: Int, offset: Int64) throws(HarnessError) -> Void in
                 var setting = clock_shim_setting()
                 setting.wall_offset = offset
-                try shims.setClock(places[clock], setting)
+                try shims.setClock(nodeIndices[clock], setting)
             }
         }
     }

@@ -14,10 +14,10 @@ public struct TransferNemesis: Nemesis {
 
     public func problem(in bed: TestBed) async -> String? { needsMneme(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mneme = bed.mneme, let leader = await mneme.leader() else { return nil }
-        let answer = await mneme.json(.post("/cluster/v1/transfer", [:]), leader, within: .seconds(8))
-        return Strike(nodes: [leader]) { () async throws(HarnessError) in answer }
+        let result = await mneme.json(.post("/cluster/v1/transfer", [:]), leader, within: .seconds(8))
+        return Strike(nodes: [leader]) { () async throws(HarnessError) in result }
     }
 }
 
@@ -42,57 +42,57 @@ public struct ReplaceNemesis: Nemesis {
         return needsMneme(bed)
     }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
-        guard let mneme = bed.mneme, let place = await Targets.one(bed, &dice),
-            let id = await mneme.nodeID(of: place),
-            let helper = Targets.running(bed).filter({ $0 != place }).randomElement(using: &dice)
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+        guard let mneme = bed.mneme, let nodeIndex = await Targets.one(bed, &rng),
+            let id = await mneme.nodeID(of: nodeIndex),
+            let helper = Targets.running(bed).filter({ $0 != nodeIndex }).randomElement(using: &rng)
         else { return nil }
-        let heard = NodeLogs.count(Self.lastWords, in: mneme.nodes[place].logPath)
+        let heard = NodeLogs.count(Self.lastWords, in: mneme.nodes[nodeIndex].logPath)
         // Sometimes the node is partitioned during its removal, and must learn of it from the others afterwards.
         let leader = await mneme.leader()
-        let isAway = mneme.proxy != nil && leader != place && dice.chance(1, of: 3)
-        let links = Link.around([place], of: mneme.nodes.count)
+        let isAway = mneme.proxy != nil && leader != nodeIndex && rng.chance(1, of: 3)
+        let links = Link.around([nodeIndex], of: mneme.nodes.count)
         if isAway { await mneme.proxy?.set(links, LinkRule(cut: .drop)) }
         // The node exits by itself when it learns of its removal.
-        mneme.nodes[place].expectItsEnd()
+        mneme.nodes[nodeIndex].expectItsEnd()
         let request = ClientRequest.with("DELETE", "/cluster/v1/members/\(id)", ["wait_ms": 15_000])
         _ = await mneme.json(request, helper, within: .seconds(20))
         let detail: JSONValue = ["removed": .integer(Int64(id)), "away": .bool(isAway)]
-        return Strike(nodes: [place], detail: detail) { () async throws(HarnessError) in
+        return Strike(nodes: [nodeIndex], detail: detail) { () async throws(HarnessError) in
             if isAway { await mneme.proxy?.set(links, .open) }
-            return try await Self.comeBack(place, id, heard, mneme)
+            return try await Self.comeBack(nodeIndex, id, heard, mneme)
         }
     }
 
     /// Makes sure that the node ends up as a voter again, whether or not the removal succeeded.
     private static func comeBack(
-        _ place: Int, _ id: UInt64, _ heard: Int, _ mneme: MnemeDatabase
+        _ nodeIndex: Int, _ id: UInt64, _ heard: Int, _ mneme: MnemeDatabase
     ) async throws(HarnessError) -> JSONValue? {
         let deadline = ContinuousClock.now + limit
         while await !mneme.hasRemoved(id) {
             guard ContinuousClock.now < deadline, await pause(.milliseconds(100)) else {
                 // The removal was refused, for example because there was no quorum.
-                mneme.nodes[place].expectItToRun()
-                try await mneme.start(place)
+                mneme.nodes[nodeIndex].expectItToRun()
+                try await mneme.start(nodeIndex)
                 return nil
             }
         }
-        let violation = await deafness(place, id, heard, mneme)
-        _ = try await mneme.nodes[place].stop()
-        try RunDirectory.remove(mneme.dataDirectory(of: place))
-        try await mneme.join(place)
+        let violation = await deafness(nodeIndex, id, heard, mneme)
+        _ = try await mneme.nodes[nodeIndex].stop()
+        try RunDirectory.remove(mneme.dataDirectory(of: nodeIndex))
+        try await mneme.join(nodeIndex)
         while true {
-            if let new = await mneme.nodeID(of: place), await mneme.members()?[new] == "voter" {
+            if let new = await mneme.nodeID(of: nodeIndex), await mneme.members()?[new] == "voter" {
                 if let violation { throw violation }
                 return ["removed": .integer(Int64(id)), "joined": .integer(Int64(new))]
             }
             guard ContinuousClock.now < deadline + limit, await pause(.milliseconds(100)) else {
                 throw HarnessError(
-                    "\(mneme.name(of: place)) was replaced and did not become a voter within \(limit * 2)",
+                    "\(mneme.name(of: nodeIndex)) was replaced and did not become a voter within \(limit * 2)",
                     isFinding: true)
             }
             // A cluster without a leader cannot add a member. The node then exits, so it is started again.
-            if !mneme.nodes[place].isRunning { try await mneme.join(place) }
+            if !mneme.nodes[nodeIndex].isRunning { try await mneme.join(nodeIndex) }
         }
     }
 }
@@ -104,9 +104,9 @@ extension ReplaceNemesis {
     /// - Returns: The violation, if any. The caller throws it after replacing the node, so that the cluster is complete
     ///   again.
     private static func deafness(
-        _ place: Int, _ id: UInt64, _ heard: Int, _ mneme: MnemeDatabase
+        _ nodeIndex: Int, _ id: UInt64, _ heard: Int, _ mneme: MnemeDatabase
     ) async -> HarnessError? {
-        let node = mneme.nodes[place]
+        let node = mneme.nodes[nodeIndex]
         let deadline = ContinuousClock.now + hearingLimit
         while node.isRunning, NodeLogs.count(lastWords, in: node.logPath) == heard {
             guard await pause(.milliseconds(100)) else { return nil }
@@ -122,8 +122,8 @@ extension ReplaceNemesis {
 }
 
 extension MnemeDatabase {
-    func nodeID(of place: Int) async -> UInt64? {
-        await json(ClientRequest(method: "GET", target: "/cluster/v1/status"), place)?["node_id"]?.integerValue
+    func nodeID(of nodeIndex: Int) async -> UInt64? {
+        await json(ClientRequest(method: "GET", target: "/cluster/v1/status"), nodeIndex)?["node_id"]?.integerValue
             .flatMap { UInt64(exactly: $0) }
     }
 

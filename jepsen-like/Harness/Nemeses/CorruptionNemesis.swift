@@ -18,47 +18,47 @@ public struct CorruptionNemesis: Nemesis {
         return needsMneme(bed)
     }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
-        guard let mneme = bed.mneme, let place = await Targets.one(bed, &dice) else { return nil }
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+        guard let mneme = bed.mneme, let nodeIndex = await Targets.one(bed, &rng) else { return nil }
         // All nodes must be running, so that the corrupted copy is the only one that is lost.
         guard Targets.running(bed).count == mneme.founderCount else { return nil }
-        try await mneme.nodes[place].kill()
-        guard let damage = try Self.damage(mneme.dataDirectory(of: place), &dice) else {
-            try await mneme.start(place)
+        try await mneme.nodes[nodeIndex].kill()
+        guard let damage = try Self.damage(mneme.dataDirectory(of: nodeIndex), &rng) else {
+            try await mneme.start(nodeIndex)
             return nil
         }
-        return Strike(nodes: [place], detail: damage) { () async throws(HarnessError) in
-            try await mneme.start(place)
-            mneme.nodes[place].expectItsEnd()
-            let refused = try await mneme.repair(place)
+        return Strike(nodes: [nodeIndex], detail: damage) { () async throws(HarnessError) in
+            try await mneme.start(nodeIndex)
+            mneme.nodes[nodeIndex].expectItsEnd()
+            let refused = try await mneme.repair(nodeIndex)
             return ["damage": damage, "refused_to_start": .bool(refused)]
         }
     }
 
     /// Corrupts one random file in the directory.
     /// - Returns: A description of the file and the damage, or nil if there is no non-empty file.
-    static func damage(_ directory: String, _ dice: inout Dice) throws(HarnessError) -> JSONValue? {
+    static func damage(_ directory: String, _ rng: inout Dice) throws(HarnessError) -> JSONValue? {
         // Skip spare files and lock files, which hold no data.
         let files = RunDirectory.files(below: directory).filter {
             !$0.hasSuffix(".tmp") && !$0.hasSuffix("lock") && hasBytes($0)
         }
         guard !files.isEmpty else { return nil }
-        let path = dice.pick(files)
+        let path = rng.pick(files)
         guard var bytes = FileManager.default.contents(atPath: path), !bytes.isEmpty else {
             throw HarnessError("cannot read \(path)")
         }
         let name = String(path.dropFirst(directory.count + 1))
         let what: String
-        if dice.chance(1, of: 3) {
-            let kept = Int.random(in: 0..<bytes.count, using: &dice)
+        if rng.chance(1, of: 3) {
+            let kept = Int.random(in: 0..<bytes.count, using: &rng)
             what = "cut from \(bytes.count) to \(kept) bytes"
             bytes = bytes.prefix(kept)
         } else {
             let used = bytes.lastIndex { $0 != 0 } ?? 0
-            let drawn = (0..<Int.random(in: 1...3, using: &dice)).map { _ in Int.random(in: 0...used, using: &dice) }
+            let drawn = (0..<Int.random(in: 1...3, using: &rng)).map { _ in Int.random(in: 0...used, using: &rng) }
             // Use each offset only once, because a second flip could undo the first.
             let offsets = Set(drawn).sorted()
-            for offset in offsets { bytes[offset] ^= 1 << UInt8.random(in: 0..<8, using: &dice) }
+            for offset in offsets { bytes[offset] ^= 1 << UInt8.random(in: 0..<8, using: &rng) }
             what = "bits turned at \(offsets.map(String.init).joined(separator: ", "))"
         }
         try Self.overwrite(path, bytes)

@@ -16,34 +16,39 @@ public struct CrowdedDiskNemesis: Nemesis {
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mneme = bed.mneme, let shims = mneme.options.shims else { return nil }
         // Target only nodes that are serving. A starting node has released its spare files and may refuse to start on a
         // full disk.
         var serving: [Int] = []
-        for place in await Targets.some(bed, &dice) where await mneme.isLow(place) == false { serving.append(place) }
-        let places = serving
-        guard !places.isEmpty else { return nil }
-        let leftBytes: UInt64 = dice.chance(1, of: 2) ? 0 : UInt64.random(in: 0...(2 << 20), using: &dice)
-        for place in places { try shims.setCapacity(place, DISK_SHIM_LEFT, bytes: mneme.fileBytes(place) + leftBytes) }
-        return Strike(nodes: places, detail: ["left_bytes": .unsigned(leftBytes)]) { () async throws(HarnessError) in
+        for nodeIndex in await Targets.some(bed, &rng) where await mneme.isLow(nodeIndex) == false {
+            serving.append(nodeIndex)
+        }
+        let nodeIndices = serving
+        guard !nodeIndices.isEmpty else { return nil }
+        let leftBytes: UInt64 = rng.chance(1, of: 2) ? 0 : UInt64.random(in: 0...(2 << 20), using: &rng)
+        for nodeIndex in nodeIndices {
+            try shims.setCapacity(nodeIndex, DISK_SHIM_LEFT, bytes: mneme.fileBytes(nodeIndex) + leftBytes)
+        }
+        return Strike(nodes: nodeIndices, detail: ["left_bytes": .unsigned(leftBytes)]) {
+            () async throws(HarnessError) in
             var lowCount: Int64 = 0
-            for place in places {
-                if await mneme.isLow(place) == true { lowCount += 1 }
-                try shims.setCapacity(place, DISK_SHIM_LEFT, bytes: 0)
+            for nodeIndex in nodeIndices {
+                if await mneme.isLow(nodeIndex) == true { lowCount += 1 }
+                try shims.setCapacity(nodeIndex, DISK_SHIM_LEFT, bytes: 0)
             }
-            for place in places { try await Self.awaitRoom(place, mneme) }
+            for nodeIndex in nodeIndices { try await Self.awaitRoom(nodeIndex, mneme) }
             return lowCount > 0 ? ["nodes_without_room": .integer(lowCount)] : nil
         }
     }
 
-    private static func awaitRoom(_ place: Int, _ mneme: MnemeDatabase) async throws(HarnessError) {
+    private static func awaitRoom(_ nodeIndex: Int, _ mneme: MnemeDatabase) async throws(HarnessError) {
         let deadline = ContinuousClock.now + limit
-        while await mneme.isLow(place) != false {
-            guard mneme.nodes[place].isRunning, ContinuousClock.now < deadline else {
+        while await mneme.isLow(nodeIndex) != false {
+            guard mneme.nodes[nodeIndex].isRunning, ContinuousClock.now < deadline else {
                 throw HarnessError(
-                    "\(mneme.name(of: place)) did not come through a crowded disk:"
-                        + NodeLogs.tail(mneme.nodes[place].logPath),
+                    "\(mneme.name(of: nodeIndex)) did not come through a crowded disk:"
+                        + NodeLogs.tail(mneme.nodes[nodeIndex].logPath),
                     isFinding: true)
             }
             guard await pause(.milliseconds(100)) else { return }
@@ -53,15 +58,15 @@ public struct CrowdedDiskNemesis: Nemesis {
 
 extension MnemeDatabase {
     /// Returns whether the node reports too little disk space for new writes, or nil if it does not respond.
-    fileprivate func isLow(_ place: Int) async -> Bool? {
-        let status = await json(ClientRequest(method: "GET", target: "/cluster/v1/status"), place)
+    fileprivate func isLow(_ nodeIndex: Int) async -> Bool? {
+        let status = await json(ClientRequest(method: "GET", target: "/cluster/v1/status"), nodeIndex)
         return status.map { $0["storage"]?["low"]?.boolValue ?? false }
     }
 
-    fileprivate func fileBytes(_ place: Int) -> UInt64 { fileSizes(place).reduce(0) { $0 + $1.bytes } }
+    fileprivate func fileBytes(_ nodeIndex: Int) -> UInt64 { fileSizes(nodeIndex).reduce(0) { $0 + $1.bytes } }
 
-    func fileSizes(_ place: Int) -> [(path: String, bytes: UInt64)] {
-        RunDirectory.files(below: dataDirectory(of: place)).compactMap { path in
+    func fileSizes(_ nodeIndex: Int) -> [(path: String, bytes: UInt64)] {
+        RunDirectory.files(below: dataDirectory(of: nodeIndex)).compactMap { path in
             var status = stat()
             return stat(path, &status) == 0 ? (path, UInt64(status.st_size)) : nil
         }
@@ -70,9 +75,11 @@ extension MnemeDatabase {
 
 extension Shims {
     /// - Parameter bytes: The maximum total size of the node's files. 0 removes this limit.
-    func setCapacity(_ place: Int, _ limit: disk_shim_limit, bytes: UInt64) throws(HarnessError) {
-        try RunDirectory.make(diskState(of: place))
-        let code = disk_shim_capacity_write(diskState(of: place), limit, bytes)
-        guard code == 0 else { throw HarnessError("cannot set the disk capacity of node \(place + 1): error \(code)") }
+    func setCapacity(_ nodeIndex: Int, _ limit: disk_shim_limit, bytes: UInt64) throws(HarnessError) {
+        try RunDirectory.make(diskState(of: nodeIndex))
+        let code = disk_shim_capacity_write(diskState(of: nodeIndex), limit, bytes)
+        guard code == 0 else {
+            throw HarnessError("cannot set the disk capacity of node \(nodeIndex + 1): error \(code)")
+        }
     }
 }

@@ -6,12 +6,12 @@ import ShimState
 /// A vote must be durable before it is granted. A node that forgets its vote can vote twice in one term, which can
 /// elect two leaders for that term.
 ///  1. All links are cut and the leader is restarted. There is now no leader and no write in progress, and all logs end
-///  at the same entry. This matters because a node whose disk stalls during a write would not campaign.
+///     at the same entry. This matters because a node whose disk stalls during a write would not campaign.
 ///  2. Every sync is made to stall. The links are healed, and a node campaigns.
 ///  3. A correct node grants no vote before it is durable, so no leader is elected. Power is cut before any sync
-///  completes.
+///     completes.
 ///  4. All nodes restart and vote again, some for a different candidate. The proxy observes which node leads in each
-///  term.
+///     term.
 ///
 /// No disk may be left stalled afterwards.
 public struct CutElectionNemesis: Nemesis {
@@ -26,14 +26,14 @@ public struct CutElectionNemesis: Nemesis {
         needsShims(bed) ?? needsProxy(bed) ?? needsNodes(3, bed)
     }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mneme = bed.mneme, let proxy = mneme.proxy, let shims = mneme.options.shims,
             Targets.running(bed).count == mneme.nodes.count, let leader = await mneme.leader()
         else { return nil }
         let everybody = Array(mneme.nodes.indices)
         let outcome: (loss: UnsyncedLoss, stalls: UInt64)?
         do throws(HarnessError) {
-            outcome = try await Self.elect(mneme, proxy, shims, leader, &dice)
+            outcome = try await Self.elect(mneme, proxy, shims, leader, &rng)
         } catch {
             shims.healDisks(everybody)
             await proxy.set(Link.all(of: everybody.count), .open)
@@ -41,7 +41,7 @@ public struct CutElectionNemesis: Nemesis {
         }
         guard let result = outcome else { return nil }
         return Strike(nodes: everybody) { () async throws(HarnessError) in
-            for place in everybody { try await mneme.start(place) }
+            for nodeIndex in everybody { try await mneme.start(nodeIndex) }
             try await mneme.settled(everybody, within: .seconds(60))
             guard result.stalls > 0 || result.loss.evidence != nil else { return nil }
             return ["syncs_stalled": .integer(Int64(result.stalls)), "lost": result.loss.evidence ?? .null]
@@ -51,7 +51,7 @@ public struct CutElectionNemesis: Nemesis {
     /// Performs steps 1 to 3.
     /// - Returns: Nil if the old leader did not restart in time. The links are then already healed.
     private static func elect(
-        _ mneme: MnemeDatabase, _ proxy: FaultProxy, _ shims: Shims, _ leader: Int, _ dice: inout Dice
+        _ mneme: MnemeDatabase, _ proxy: FaultProxy, _ shims: Shims, _ leader: Int, _ rng: inout Dice
     ) async throws(HarnessError) -> (loss: UnsyncedLoss, stalls: UInt64)? {
         let everybody = Array(mneme.nodes.indices)
         let links = Link.all(of: everybody.count)
@@ -70,18 +70,18 @@ public struct CutElectionNemesis: Nemesis {
             }
         }
         var before: UInt64 = 0
-        for place in everybody {
-            before += try shims.diskCounters(place).stalls
+        for nodeIndex in everybody {
+            before += try shims.diskCounters(nodeIndex).stalls
             var hanging = disk_shim_faults()
             hanging.sync_stall_milliseconds = stallMilliseconds
-            try shims.setDisk(place, hanging)
+            try shims.setDisk(nodeIndex, hanging)
         }
         await proxy.set(links, .open)
         // A node without a leader campaigns again after one to two election timeouts.
-        await pause(.milliseconds(Int.random(in: 1_200...1_600, using: &dice)))
+        await pause(.milliseconds(Int.random(in: 1_200...1_600, using: &rng)))
         var stalls: UInt64 = 0
-        for place in everybody { stalls += try shims.diskCounters(place).stalls }
-        let loss = try await UnsyncedLoss.take(from: everybody, mneme, shims, isTotal: true, &dice)
+        for nodeIndex in everybody { stalls += try shims.diskCounters(nodeIndex).stalls }
+        let loss = try await UnsyncedLoss.take(from: everybody, mneme, shims, isTotal: true, &rng)
         return (loss, stalls - before)
     }
 }

@@ -11,38 +11,38 @@ extension Nemesis {
     ///   - nodeIndices: The nodes whose disks get the faults.
     ///   - count: Selects the shim counter that proves that the fault occurred.
     fileprivate func hurt(
-        _ places: [Int], _ faults: disk_shim_faults, _ bed: TestBed, _ what: String,
+        _ nodeIndices: [Int], _ faults: disk_shim_faults, _ bed: TestBed, _ what: String,
         count: @escaping @Sendable (disk_shim_counters) -> UInt64
     ) async throws(HarnessError) -> Strike? {
-        guard let shims = bed.mneme?.options.shims, !places.isEmpty else { return nil }
+        guard let shims = bed.mneme?.options.shims, !nodeIndices.isEmpty else { return nil }
         var before: [UInt64] = []
-        for place in places {
-            before.append(count(try shims.diskCounters(place)))
-            bed.database.nodes[place].expectItsEnd()
-            try shims.setDisk(place, faults)
+        for nodeIndex in nodeIndices {
+            before.append(count(try shims.diskCounters(nodeIndex)))
+            bed.database.nodes[nodeIndex].expectItsEnd()
+            try shims.setDisk(nodeIndex, faults)
         }
         let counts = before
-        return Strike(nodes: places) { () async throws(HarnessError) in
+        return Strike(nodes: nodeIndices) { () async throws(HarnessError) in
             var injected: UInt64 = 0
-            for (place, count0) in zip(places, counts) {
-                injected += count(try shims.diskCounters(place)) - count0
-                try shims.setDisk(place, disk_shim_faults())
+            for (nodeIndex, count0) in zip(nodeIndices, counts) {
+                injected += count(try shims.diskCounters(nodeIndex)) - count0
+                try shims.setDisk(nodeIndex, disk_shim_faults())
             }
-            for place in places {
+            for nodeIndex in nodeIndices {
                 // A node that kept running must also survive a restart, which exposes any data that it failed to write.
-                try await bed.database.nodes[place].kill()
-                try await bed.database.start(place)
+                try await bed.database.nodes[nodeIndex].kill()
+                try await bed.database.start(nodeIndex)
             }
             return injected > 0 ? [what: .integer(Int64(injected))] : nil
         }
     }
 
     /// Picks a minority of the nodes, with a bias towards the leader.
-    fileprivate func minority(_ bed: TestBed, _ dice: inout Dice) async -> [Int] {
-        guard let first = await Targets.one(bed, &dice) else { return [] }
+    fileprivate func minority(_ bed: TestBed, _ rng: inout Dice) async -> [Int] {
+        guard let first = await Targets.one(bed, &rng) else { return [] }
         let most = (bed.database.founderCount - 1) / 2
-        let others = Targets.running(bed).filter { $0 != first }.shuffled(using: &dice)
-        return [first] + others.prefix(max(0, Int.random(in: 0..<max(1, most), using: &dice)))
+        let others = Targets.running(bed).filter { $0 != first }.shuffled(using: &rng)
+        return [first] + others.prefix(max(0, Int.random(in: 0..<max(1, most), using: &rng)))
     }
 }
 
@@ -54,13 +54,13 @@ public struct DiskFullNemesis: Nemesis {
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         var faults = disk_shim_faults()
         faults.space_is_limited = 1
-        faults.space_is_copied = dice.chance(1, of: 2) ? 1 : 0
+        faults.space_is_copied = rng.chance(1, of: 2) ? 1 : 0
         // The disk can fill up at any byte, including in the middle of a record.
-        faults.space_bytes = UInt64.random(in: 0...50_000, using: &dice)
-        return try await hurt(await minority(bed, &dice), faults, bed, "writes_refused") { $0.space_errors_injected }
+        faults.space_bytes = UInt64.random(in: 0...50_000, using: &rng)
+        return try await hurt(await minority(bed, &rng), faults, bed, "writes_refused") { $0.space_errors_injected }
     }
 }
 
@@ -72,11 +72,11 @@ public struct SyncErrorNemesis: Nemesis {
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         var faults = disk_shim_faults()
-        faults.sync_errors_next = UInt64.random(in: 1...3, using: &dice)
-        faults.seed = dice.next()
-        return try await hurt(await minority(bed, &dice), faults, bed, "syncs_failed") { $0.sync_errors_injected }
+        faults.sync_errors_next = UInt64.random(in: 1...3, using: &rng)
+        faults.seed = rng.next()
+        return try await hurt(await minority(bed, &rng), faults, bed, "syncs_failed") { $0.sync_errors_injected }
     }
 }
 
@@ -88,9 +88,9 @@ public struct DiskStallNemesis: Nemesis {
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         var faults = disk_shim_faults()
-        faults.sync_stall_milliseconds = UInt64(30) << UInt64.random(in: 0...6, using: &dice)
-        return try await hurt(await minority(bed, &dice), faults, bed, "syncs_stalled") { $0.stalls }
+        faults.sync_stall_milliseconds = UInt64(30) << UInt64.random(in: 0...6, using: &rng)
+        return try await hurt(await minority(bed, &rng), faults, bed, "syncs_stalled") { $0.stalls }
     }
 }

@@ -36,28 +36,28 @@ public struct FailpointNemesis: Nemesis {
         return needsMneme(bed) ?? needsNodes(3, bed)
     }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mneme = bed.mneme, Targets.running(bed).count == mneme.nodes.count,
-            let place = await Targets.one(bed, &dice)
+            let nodeIndex = await Targets.one(bed, &rng)
         else { return nil }
-        let point = dice.pick(points)
-        let node = mneme.nodes[place]
+        let point = rng.pick(points)
+        let node = mneme.nodes[nodeIndex]
         try await node.kill()
-        if Self.snapshotPoints.contains(point), await !Self.outrun(place, mneme) {
-            try await mneme.start(place)
+        if Self.snapshotPoints.contains(point), await !Self.outrun(nodeIndex, mneme) {
+            try await mneme.start(nodeIndex)
             return nil
         }
         let before = Self.deaths(node, at: point)
-        try await mneme.start(place, dyingAt: point)
+        try await mneme.start(nodeIndex, dyingAt: point)
         // Log segments are created and removed only after megabytes of writes.
         let bytes = point.hasPrefix("log.") ? Ballast.bytesMax : 3_000
         let isDead = await Ballast.write(mneme, bytes: bytes, within: Self.limit) { !node.isRunning }
         let isReached = Self.deaths(node, at: point) > before
         let detail: JSONValue = ["point": .string(point)]
-        return Strike(nodes: [place], detail: detail) { () async throws(HarnessError) in
+        return Strike(nodes: [nodeIndex], detail: detail) { () async throws(HarnessError) in
             // Restart the node even if it never reached the failpoint, or it would die at some later time.
             try await node.kill()
-            try await mneme.start(place)
+            try await mneme.start(nodeIndex)
             guard isReached || !isDead else {
                 throw HarnessError(
                     "\(node.name) was to die at \(point) and ended before it\(NodeLogs.tail(node.logPath))",
@@ -68,12 +68,12 @@ public struct FailpointNemesis: Nemesis {
     }
 
     /// Makes the stopped node need a snapshot. It may have been the leader, so this first waits for an election.
-    private static func outrun(_ place: Int, _ mneme: MnemeDatabase) async -> Bool {
+    private static func outrun(_ nodeIndex: Int, _ mneme: MnemeDatabase) async -> Bool {
         let deadline = ContinuousClock.now + .seconds(5)
         while await mneme.leader() == nil {
             guard ContinuousClock.now < deadline, await pause(.milliseconds(50)) else { return false }
         }
-        return await mneme.outrun(place, within: outrunLimit) != nil
+        return await mneme.outrun(nodeIndex, within: outrunLimit) != nil
     }
 
     /// Counts the log messages in which the node reported reaching this failpoint.

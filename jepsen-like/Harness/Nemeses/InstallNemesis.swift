@@ -19,43 +19,43 @@ public struct InstallNemesis: Nemesis {
     private static let outrunLimit = Duration.seconds(75)
     private static let installLimit = Duration.seconds(30)
     /// Nil picks a random interruption each time.
-    private let fate: Fate?
+    private let interruption: Fate?
 
     public init() {
         name = "install-cut"
         summary = "a follower is isolated until it needs a snapshot, and is killed while installing it"
-        fate = nil
+        interruption = nil
     }
 
     /// Creates the `install` nemesis, which checks that state from a snapshot works as well as state built from the
     /// log.
-    init(then fate: Fate) {
+    init(then interruption: Fate) {
         name = "install"
         summary = "a follower is isolated until it needs a snapshot"
-        self.fate = fate
+        self.interruption = interruption
     }
 
     public func problem(in bed: TestBed) async -> String? { needsProxy(bed) ?? needsNodes(3, bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mneme = bed.mneme, let proxy = mneme.proxy, Targets.running(bed).count == mneme.nodes.count,
             let leader = await mneme.leader()
         else { return nil }
-        let place = dice.pick(mneme.nodes.indices.filter { $0 != leader })
-        let links = Link.around([place], of: mneme.nodes.count)
-        let fates: [Fate] = mneme.options.shims == nil ? [.kill, .nothing] : [.power, .power, .kill, .nothing]
-        let fate = fate ?? dice.pick(fates)
+        let nodeIndex = rng.pick(mneme.nodes.indices.filter { $0 != leader })
+        let links = Link.around([nodeIndex], of: mneme.nodes.count)
+        let interruptions: [Fate] = mneme.options.shims == nil ? [.kill, .nothing] : [.power, .power, .kill, .nothing]
+        let interruption = interruption ?? rng.pick(interruptions)
         await proxy.set(links, LinkRule(cut: .drop))
-        let logBegins = await mneme.outrun(place, within: Self.outrunLimit)
-        let old = await mneme.standing(of: place)?.applied
+        let logBegins = await mneme.outrun(nodeIndex, within: Self.outrunLimit)
+        let old = await mneme.standing(of: nodeIndex)?.applied
         await proxy.set(links, .open)
         guard let first = logBegins, let before = old,
-            let after = await Self.installed(mneme, place, beyond: first)
+            let after = await Self.installed(mneme, nodeIndex, beyond: first)
         else { return nil }
-        let isPowerLost = try await Self.end(place, fate, mneme, &dice)
-        let detail: JSONValue = ["then": .string(fate.rawValue)]
-        return Strike(nodes: [place], detail: detail) { () async throws(HarnessError) in
-            try await mneme.start(place)
+        let isPowerLost = try await Self.end(nodeIndex, interruption, mneme, &rng)
+        let detail: JSONValue = ["then": .string(interruption.rawValue)]
+        return Strike(nodes: [nodeIndex], detail: detail) { () async throws(HarnessError) in
+            try await mneme.start(nodeIndex)
             return [
                 "applied_before": .integer(Int64(before)), "applied_after": .integer(Int64(after)),
                 "power_lost": .bool(isPowerLost),
@@ -66,10 +66,10 @@ public struct InstallNemesis: Nemesis {
     /// Waits until the node has applied everything before the log index `first`, which is possible only through a
     /// snapshot.
     /// - Returns: The node's applied index, or nil on timeout.
-    private static func installed(_ mneme: MnemeDatabase, _ place: Int, beyond first: UInt64) async -> UInt64? {
+    private static func installed(_ mneme: MnemeDatabase, _ nodeIndex: Int, beyond first: UInt64) async -> UInt64? {
         let deadline = ContinuousClock.now + installLimit
         while ContinuousClock.now < deadline {
-            if let applied = await mneme.standing(of: place)?.applied, applied + 1 >= first { return applied }
+            if let applied = await mneme.standing(of: nodeIndex)?.applied, applied + 1 >= first { return applied }
             guard await pause(.milliseconds(20)) else { return nil }
         }
         return nil
@@ -77,16 +77,16 @@ public struct InstallNemesis: Nemesis {
 
     /// - Returns: Whether unsynced data was lost.
     private static func end(
-        _ place: Int, _ fate: Fate, _ mneme: MnemeDatabase, _ dice: inout Dice
+        _ nodeIndex: Int, _ interruption: Fate, _ mneme: MnemeDatabase, _ rng: inout Dice
     ) async throws(HarnessError) -> Bool {
-        switch fate {
+        switch interruption {
         case .nothing: return false
         case .kill:
-            try await mneme.nodes[place].kill()
+            try await mneme.nodes[nodeIndex].kill()
             return false
         case .power:
             guard let shims = mneme.options.shims else { return false }
-            let loss = try await UnsyncedLoss.take(from: [place], mneme, shims, isTotal: true, &dice)
+            let loss = try await UnsyncedLoss.take(from: [nodeIndex], mneme, shims, isTotal: true, &rng)
             return loss.evidence != nil
         }
     }
@@ -94,8 +94,8 @@ public struct InstallNemesis: Nemesis {
 
 extension MnemeDatabase {
     /// Returns the first and last index of the node's log, or nil if the node does not respond.
-    func logExtent(of place: Int) async -> (first: UInt64, last: UInt64)? {
-        guard let body = await json(ClientRequest(method: "GET", target: "/cluster/v1/status"), place),
+    func logExtent(of nodeIndex: Int) async -> (first: UInt64, last: UInt64)? {
+        guard let body = await json(ClientRequest(method: "GET", target: "/cluster/v1/status"), nodeIndex),
             let first = body["first_index"]?.integerValue, let last = body["last_index"]?.integerValue
         else { return nil }
         return (UInt64(first), UInt64(last))
@@ -103,8 +103,10 @@ extension MnemeDatabase {
 
     /// Writes until the leader has truncated log entries that the given unreachable node still needs.
     /// - Returns: The new first index of the leader's log, or nil if the log was not truncated in time.
-    func outrun(_ place: Int, within limit: Duration) async -> UInt64? {
-        guard let leader = await leader(), leader != place, let begun = await logExtent(of: leader) else { return nil }
+    func outrun(_ nodeIndex: Int, within limit: Duration) async -> UInt64? {
+        guard let leader = await leader(), leader != nodeIndex, let begun = await logExtent(of: leader) else {
+            return nil
+        }
         // The writes must be many, because a fixed number of entries is retained, and fairly large, because checkpoints
         // are triggered by bytes.
         let isOutrun = await Ballast.write(self, bytes: 3_000, within: limit) { [self] in

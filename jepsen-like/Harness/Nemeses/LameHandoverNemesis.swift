@@ -3,7 +3,7 @@ import JSON
 /// Kills the leader while all links are slow, so that its successor does not yet know the latest commit index.
 ///
 ///  1. A follower learns that a write is committed one message after the client does. Here that takes a quarter of a
-///  second.
+///     second.
 ///  2. The leader is killed. The next leader has the write in its log but does not know that it is committed.
 ///  3. The new leader must not serve reads until it commits an entry of its own term, which takes two more messages.
 ///
@@ -18,7 +18,7 @@ public struct LameHandoverNemesis: Nemesis {
 
     public func problem(in bed: TestBed) async -> String? { needsProxy(bed) ?? needsNodes(3, bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         let count = bed.database.nodes.count
         guard let proxy = bed.database.proxy, Targets.running(bed).count == count,
             let leader = await bed.database.leader()

@@ -3,11 +3,11 @@
 //
 // With 2f + 1 nodes:
 //  1. f nodes are cut off and fall behind. The other f + 1, including the leader, keep acknowledging writes, so each of
-//  them is needed for the quorum.
+//     them is needed for the quorum.
 //  2. One of these, the witness, has a disk fault for a while and then loses power.
 //  3. At the same moment the other up-to-date nodes are cut off, and the f lagging nodes are reconnected.
 //  4. The witness restarts and forms a majority with the lagging nodes. It must have every acknowledged write, or must
-//  not become leader.
+//     not become leader.
 //
 // Only the witness's disk may be faulty.
 
@@ -25,14 +25,14 @@ struct CopyRoles: Hashable, Sendable {
     var others: [Int]
 
     /// - Returns: Nil for an even node count, where the witness and the lagging nodes would not form a majority.
-    init?(count: Int, leader: Int, _ dice: inout Dice) {
+    init?(count: Int, leader: Int, _ rng: inout Dice) {
         guard count >= 3, count % 2 == 1 else { return nil }
-        let followers = (0..<count).filter { $0 != leader }.shuffled(using: &dice)
+        let followers = (0..<count).filter { $0 != leader }.shuffled(using: &rng)
         laggards = followers.prefix(count / 2).sorted()
         let holders = [leader] + followers.dropFirst(count / 2)
         // Pick the leader half of the time, because leaders and followers track the durability of their logs in
         // different code.
-        let witness = dice.chance(1, of: 2) ? leader : dice.pick(Array(holders.dropFirst()))
+        let witness = rng.chance(1, of: 2) ? leader : rng.pick(Array(holders.dropFirst()))
         self.witness = witness
         others = holders.filter { $0 != witness }.sorted()
     }
@@ -55,15 +55,15 @@ public struct LastCopiesNemesis: Nemesis {
     public let name: String
     public let summary: String
     public let holdMilliseconds = 2_800...3_200
-    private let ailment: Ailment?
+    private let diskFault: Ailment?
 
-    /// - Parameter ailment: The disk fault to inject, or nil to pick a random one each time.
-    public init(_ ailment: Ailment? = nil) {
-        self.ailment = ailment
-        name = "last-copies" + (ailment.map { "-\($0.rawValue)" } ?? "")
+    /// - Parameter diskFault: The disk fault to inject, or nil to pick a random one each time.
+    public init(_ diskFault: Ailment? = nil) {
+        self.diskFault = diskFault
+        name = "last-copies" + (diskFault.map { "-\($0.rawValue)" } ?? "")
         summary =
             "only one node with the latest writes stays reachable, and it loses power"
-            + (ailment.map { " (disk: \($0.rawValue))" } ?? "")
+            + (diskFault.map { " (disk: \($0.rawValue))" } ?? "")
     }
 
     public func problem(in bed: TestBed) async -> String? {
@@ -71,18 +71,18 @@ public struct LastCopiesNemesis: Nemesis {
         return needsShims(bed) ?? needsProxy(bed) ?? needsNodes(3, bed)
     }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mneme = bed.mneme, let proxy = mneme.proxy, let shims = mneme.options.shims,
             Targets.running(bed).count == mneme.nodes.count, let leader = await mneme.leader(),
-            let roles = CopyRoles(count: mneme.nodes.count, leader: leader, &dice)
+            let roles = CopyRoles(count: mneme.nodes.count, leader: leader, &rng)
         else { return nil }
         // `full` simulates a copy-on-write disk that fails an append partway. That stops the node, which small-disk
         // runs do not allow.
-        let ailment = ailment ?? dice.pick(Ailment.allCases.filter { $0 != .full || !mneme.options.hasSmallDisks })
+        let diskFault = diskFault ?? rng.pick(Ailment.allCases.filter { $0 != .full || !mneme.options.hasSmallDisks })
         let links = Link.all(of: mneme.nodes.count)
         let harm: [(String, JSONValue)]
         do throws(HarnessError) {
-            harm = try await Self.harm(roles, ailment, mneme, proxy, shims, &dice)
+            harm = try await Self.harm(roles, diskFault, mneme, proxy, shims, &rng)
             try await mneme.start(roles.witness)
         } catch {
             shims.healDisks([roles.witness])
@@ -92,7 +92,7 @@ public struct LastCopiesNemesis: Nemesis {
         let isDamaged = harm.contains { $0.0 == "damage" }
         // A node with a damaged log may either behave correctly or refuse to start. Without damage it must start.
         if isDamaged { mneme.nodes[roles.witness].expectItsEnd() }
-        let detail: JSONValue = ["disk": .string(ailment.rawValue), "led": .bool(roles.witness == leader)]
+        let detail: JSONValue = ["disk": .string(diskFault.rawValue), "led": .bool(roles.witness == leader)]
         return Strike(nodes: [roles.witness], detail: detail) { () async throws(HarnessError) in
             await proxy.set(links, .open)
             var evidence = harm
@@ -107,19 +107,19 @@ public struct LastCopiesNemesis: Nemesis {
 
     /// Performs steps 1 to 3 and returns the evidence.
     private static func harm(
-        _ roles: CopyRoles, _ ailment: Ailment, _ mneme: MnemeDatabase, _ proxy: FaultProxy, _ shims: Shims,
-        _ dice: inout Dice
+        _ roles: CopyRoles, _ diskFault: Ailment, _ mneme: MnemeDatabase, _ proxy: FaultProxy, _ shims: Shims,
+        _ rng: inout Dice
     ) async throws(HarnessError) -> [(String, JSONValue)] {
         let count = mneme.nodes.count
         await proxy.set(Link.around(roles.laggards, of: count), LinkRule(cut: .drop))
         await pause(.milliseconds(300))
         let before = try shims.diskCounters(roles.witness)
-        if let faults = faults(of: ailment, &dice) {
+        if let faults = faults(of: diskFault, &rng) {
             // The node is allowed to exit when its disk fails.
             mneme.nodes[roles.witness].expectItsEnd()
             try shims.setDisk(roles.witness, faults)
         }
-        if ailment == .newFile {
+        if diskFault == .newFile {
             await growLog(of: roles.witness, mneme)
         } else {
             await pause(.milliseconds(1_200))
@@ -129,7 +129,7 @@ public struct LastCopiesNemesis: Nemesis {
         let rules = Link.all(of: count).map { ($0, severed.contains($0) ? LinkRule(cut: .drop) : .open) }
         await proxy.set(Dictionary(uniqueKeysWithValues: rules))
         let after = try shims.diskCounters(roles.witness)
-        let loss = try await UnsyncedLoss.take(from: [roles.witness], mneme, shims, isTotal: true, &dice)
+        let loss = try await UnsyncedLoss.take(from: [roles.witness], mneme, shims, isTotal: true, &rng)
         var harm: [(String, JSONValue)] = []
         if let evidence = loss.evidence { harm.append(("lost", evidence)) }
         let injected =
@@ -137,34 +137,34 @@ public struct LastCopiesNemesis: Nemesis {
             - (before.stalls + before.sync_errors_injected + before.space_errors_injected)
         if injected > 0 { harm.append(("disk_faults", .integer(Int64(injected)))) }
         // Damage the log only now, when the database has lost its unsynced data and the log holds the only copy.
-        if ailment == .damage, let damage = try LogDamage.strike(mneme.dataDirectory(of: roles.witness), &dice) {
+        if diskFault == .damage, let damage = try LogDamage.strike(mneme.dataDirectory(of: roles.witness), &rng) {
             harm.append(("damage", damage))
         }
         return harm
     }
 
-    private static func faults(of ailment: Ailment, _ dice: inout Dice) -> disk_shim_faults? {
+    private static func faults(of diskFault: Ailment, _ rng: inout Dice) -> disk_shim_faults? {
         var faults = disk_shim_faults()
-        switch ailment {
+        switch diskFault {
         case .well, .damage, .newFile: return nil
-        case .stall: faults.sync_stall_milliseconds = UInt64.random(in: 80...180, using: &dice)
+        case .stall: faults.sync_stall_milliseconds = UInt64.random(in: 80...180, using: &rng)
         case .syncError:
-            faults.sync_errors_next = UInt64.random(in: 1...3, using: &dice)
-            faults.seed = dice.next()
+            faults.sync_errors_next = UInt64.random(in: 1...3, using: &rng)
+            faults.seed = rng.next()
         case .full:
             faults.space_is_limited = 1
             // The log writes into preallocated space, so it notices a full disk only if overwrites need new space too.
             faults.space_is_copied = 1
             // Usually fail immediately, so that the log hits the full disk before the database does. Otherwise fail at
             // any byte, including in the middle of a record.
-            faults.space_bytes = dice.chance(2, of: 3) ? 0 : UInt64.random(in: 0...50_000, using: &dice)
+            faults.space_bytes = rng.chance(2, of: 3) ? 0 : UInt64.random(in: 0...50_000, using: &rng)
         }
         return faults
     }
 
     /// Writes until the node starts a new log segment, then waits briefly so that client writes land in it.
-    private static func growLog(of place: Int, _ mneme: MnemeDatabase) async {
-        let directory = mneme.dataDirectory(of: place) + "/log"
+    private static func growLog(of nodeIndex: Int, _ mneme: MnemeDatabase) async {
+        let directory = mneme.dataDirectory(of: nodeIndex) + "/log"
         let newest = { @Sendable () -> String? in
             RunDirectory.files(below: directory).last { $0.hasSuffix(".log") }
         }

@@ -14,7 +14,7 @@ public struct LateCutNemesis: Nemesis {
 
     public func problem(in bed: TestBed) async -> String? { needsProxy(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         guard let proxy = bed.database.proxy, let leader = await bed.database.leader() else { return nil }
         let links = Link.around([leader], of: bed.database.nodes.count)
         guard !links.isEmpty else { return nil }

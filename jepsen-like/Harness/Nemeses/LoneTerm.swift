@@ -12,20 +12,20 @@ enum LoneTerm {
 
     /// Wraps a fault so that the isolated node's term is sampled while the fault is active and checked when it is
     /// healed.
-    static func watched(_ fault: Strike, _ place: Int, _ mneme: MnemeDatabase) -> Strike {
-        let process = mneme.nodes[place].processID
-        let reading = Task { await readings(place, mneme) }
+    static func watched(_ fault: Strike, _ nodeIndex: Int, _ mneme: MnemeDatabase) -> Strike {
+        let process = mneme.nodes[nodeIndex].processID
+        let reading = Task { await readings(nodeIndex, mneme) }
         let heal = fault.undo
         var watched = fault
         watched.undo = { () async throws(HarnessError) in
             reading.cancel()
             let terms = await reading.value
-            let isSameProcess = process != nil && mneme.nodes[place].processID == process
+            let isSameProcess = process != nil && mneme.nodes[nodeIndex].processID == process
             let evidence = try await heal()
             if isSameProcess, keepsRising(terms) {
                 let list = terms.map(String.init).joined(separator: ", ")
                 throw HarnessError(
-                    "\(mneme.name(of: place)) heard nobody and raised its term all the same: \(list). A node that "
+                    "\(mneme.name(of: nodeIndex)) heard nobody and raised its term all the same: \(list). A node that "
                         + "cannot win must not stand, or it deposes a leader when it is back",
                     isFinding: true)
             }
@@ -38,11 +38,11 @@ enum LoneTerm {
     /// a node that campaigns without a pre-vote raises its term repeatedly.
     static func keepsRising(_ terms: [UInt64]) -> Bool { zip(terms, terms.dropFirst()).count { $0 < $1 } >= 2 }
 
-    private static func readings(_ place: Int, _ mneme: MnemeDatabase) async -> [UInt64] {
+    private static func readings(_ nodeIndex: Int, _ mneme: MnemeDatabase) async -> [UInt64] {
         var terms: [UInt64] = []
         guard await pause(settling) else { return terms }
         repeat {
-            if let term = await mneme.standing(of: place)?.term { terms.append(term) }
+            if let term = await mneme.standing(of: nodeIndex)?.term { terms.append(term) }
         } while await pause(interval)
         return terms
     }

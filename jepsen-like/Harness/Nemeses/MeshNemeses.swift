@@ -19,14 +19,14 @@ public struct StoreLinksNemesis: Nemesis {
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsMesh(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mesh = bed.mesh else { return nil }
         let count = StoreMesh.names.count
-        let first = Int.random(in: 0..<count, using: &dice)
+        let first = Int.random(in: 0..<count, using: &rng)
         let others = (0..<count).filter { $0 != first }
-        let second = dice.pick(others)
+        let second = rng.pick(others)
         let links: Set<Link>
-        switch Int.random(in: 0..<6, using: &dice) {
+        switch Int.random(in: 0..<6, using: &rng) {
         case 0: links = [Link(first, second)]
         case 1: links = Link.between([first], [second])
         case 2: links = Set(others.map { Link(first, $0) })
@@ -34,12 +34,12 @@ public struct StoreLinksNemesis: Nemesis {
         case 4: links = Link.between([first], others)
         default: links = Link.all(of: count)
         }
-        let delay = Int.random(in: 50...1_500, using: &dice)
-        let rule = dice.pick([StoreRule.reset, .hold, .mute, .slow(delay)])
+        let delay = Int.random(in: 50...1_500, using: &rng)
+        let rule = rng.pick([StoreRule.reset, .hold, .mute, .slow(delay)])
         let before = await mesh.proxy.disturbed(on: links)
         await mesh.proxy.set(links, rule)
         // Sometimes kill the leader too: the next leader must resume replication where this one stopped.
-        let leader = dice.chance(1, of: 3) ? await bed.database.leader() : nil
+        let leader = rng.chance(1, of: 3) ? await bed.database.leader() : nil
         if let leader { try await bed.database.nodes[leader].kill() }
         let detail: JSONValue = [
             "by": .string(rule.name), "leader_killed": .bool(leader != nil),
@@ -63,15 +63,15 @@ public struct StoreKillNemesis: Nemesis {
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsMesh(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mesh = bed.mesh else { return nil }
-        let places = Array((1..<StoreMesh.names.count).shuffled(using: &dice).prefix(dice.chance(1, of: 4) ? 3 : 1))
-        let before = places.map { mesh.process(of: $0).processID }
-        for place in places { try await mesh.process(of: place).kill() }
-        let names = JSONValue.array(places.map { .string(StoreMesh.names[$0]) })
+        let storeIndices = Array((1..<StoreMesh.names.count).shuffled(using: &rng).prefix(rng.chance(1, of: 4) ? 3 : 1))
+        let before = storeIndices.map { mesh.process(of: $0).processID }
+        for storeIndex in storeIndices { try await mesh.process(of: storeIndex).kill() }
+        let names = JSONValue.array(storeIndices.map { .string(StoreMesh.names[$0]) })
         return Strike(nodes: [], detail: ["stores": names]) { () async throws(HarnessError) in
-            for place in places { try await mesh.start(place) }
-            let after = places.map { mesh.process(of: $0).processID }
+            for storeIndex in storeIndices { try await mesh.start(storeIndex) }
+            let after = storeIndices.map { mesh.process(of: $0).processID }
             let isNew = zip(before, after).allSatisfy { $0 != nil && $0 != $1 }
             return isNew ? ["killed": .array(before.map { .integer(Int64($0 ?? 0)) })] : nil
         }
@@ -93,16 +93,16 @@ public struct StoreTroubleNemesis: Nemesis {
 
     public func problem(in bed: TestBed) async -> String? { needsMesh(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mesh = bed.mesh else { return nil }
-        let place = dice.pick(StoreMesh.formerPlaces)
-        let fault = dice.pick(faults)
-        let before = await mesh.proxy.passed(to: place)
-        try await mesh.setFault(fault, at: place)
-        let detail: JSONValue = ["store": .string(StoreMesh.names[place]), "fault": .string(fault)]
+        let storeIndex = rng.pick(StoreMesh.formerPlaces)
+        let fault = rng.pick(faults)
+        let before = await mesh.proxy.passed(to: storeIndex)
+        try await mesh.setFault(fault, at: storeIndex)
+        let detail: JSONValue = ["store": .string(StoreMesh.names[storeIndex]), "fault": .string(fault)]
         return Strike(nodes: [], detail: detail) { () async throws(HarnessError) in
-            let asked = await mesh.proxy.passed(to: place) - before
-            try await mesh.setFault("none", at: place)
+            let asked = await mesh.proxy.passed(to: storeIndex) - before
+            try await mesh.setFault("none", at: storeIndex)
             return asked > 0 ? ["requests": .integer(Int64(asked))] : nil
         }
     }

@@ -32,7 +32,7 @@ public protocol Nemesis: Sendable {
     /// Returns the reason why this run cannot inject the fault, or nil if it can.
     func problem(in bed: TestBed) async -> String?
     /// Injects the fault, or returns nil if there is currently no suitable target.
-    func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike?
+    func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike?
 }
 
 extension Nemesis {

@@ -20,14 +20,14 @@ enum PartitionShape: String, CaseIterable {
 
     /// Returns the links to cut.
     /// - Parameter first: The node that the shape singles out, if it singles one out.
-    func links(_ count: Int, first: Int, _ dice: inout Dice) -> Set<Link> {
-        let others = (0..<count).filter { $0 != first }.shuffled(using: &dice)
+    func links(_ count: Int, first: Int, _ rng: inout Dice) -> Set<Link> {
+        let others = (0..<count).filter { $0 != first }.shuffled(using: &rng)
         switch self {
         case .isolate: return Link.between([first], others)
         case .oneWayIn: return Set(others.map { Link($0, first) })
         case .oneWayOut: return Set(others.map { Link(first, $0) })
         case .halves:
-            let side = [first] + others.prefix(count / 2 - (dice.chance(1, of: 2) ? 1 : 0))
+            let side = [first] + others.prefix(count / 2 - (rng.chance(1, of: 2) ? 1 : 0))
             return Link.between(Array(side), others.filter { !side.contains($0) })
         case .bridge:
             let half = others.count / 2
@@ -71,20 +71,20 @@ public struct PartitionNemesis: Nemesis {
         self.shape = shape
     }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         let count = bed.database.nodes.count
-        guard count > 1, let first = await Targets.one(bed, &dice) else { return nil }
+        guard count > 1, let first = await Targets.one(bed, &rng) else { return nil }
         // With three nodes a ring cuts no link, and a bridge may only separate two followers, which exchange no
         // messages.
         let shapes = PartitionShape.allCases.filter { count > 3 || $0 != .ring && $0 != .bridge }
-        let shape = shape ?? dice.pick(shapes)
-        let links = shape.links(count, first: first, &dice)
+        let shape = shape ?? rng.pick(shapes)
+        let links = shape.links(count, first: first, &rng)
         let detail: JSONValue = ["shape": .string(shape.rawValue)]
         if let namespaces = bed.mneme?.options.namespaces {
             try await namespaces.cut(links)
             let fault = Strike(nodes: [first], detail: detail) { () async throws(HarnessError) in
                 var dropped = 0
-                for place in 0..<count { dropped += try await namespaces.droppedPackets(at: place) }
+                for nodeIndex in 0..<count { dropped += try await namespaces.droppedPackets(at: nodeIndex) }
                 try await namespaces.cut([])
                 return dropped > 0 ? ["packets_dropped": .integer(Int64(dropped))] : nil
             }
@@ -93,16 +93,16 @@ public struct PartitionNemesis: Nemesis {
         guard let proxy = bed.database.proxy else { return nil }
         // Another database's byte stream has no known message boundaries, so it can be held or reset but not dropped.
         let cuts: [LinkRule.Cut] = bed.mneme == nil ? [.hold, .reset] : [.drop, .hold, .reset, .halfOpen]
-        let cut = bed.sabotage == .idlePartitions ? .open : dice.pick(cuts)
+        let cut = bed.sabotage == .idlePartitions ? .open : rng.pick(cuts)
         let fault = await Self.disturb(
             proxy, links, LinkRule(cut: cut), [first], ["shape": .string(shape.rawValue), "by": .string(cut.rawValue)])
         return cut == .open ? fault : Self.watched(fault, shape, first, bed)
     }
 
     /// Adds the check that a fully isolated Mneme node does not raise its term.
-    private static func watched(_ fault: Strike, _ shape: PartitionShape, _ place: Int, _ bed: TestBed) -> Strike {
+    private static func watched(_ fault: Strike, _ shape: PartitionShape, _ nodeIndex: Int, _ bed: TestBed) -> Strike {
         guard shape == .isolate, let mneme = bed.mneme else { return fault }
-        return LoneTerm.watched(fault, place, mneme)
+        return LoneTerm.watched(fault, nodeIndex, mneme)
     }
 
     static func disturb(
@@ -130,16 +130,16 @@ public struct PoorLinkNemesis: Nemesis {
         bed.database.proxy == nil ? "needs the proxy, which this run does without" : nil
     }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
-        guard let proxy = bed.database.proxy, let first = await Targets.one(bed, &dice) else { return nil }
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+        guard let proxy = bed.database.proxy, let first = await Targets.one(bed, &rng) else { return nil }
         let count = bed.database.nodes.count
-        let isAll = dice.chance(1, of: 2)
+        let isAll = rng.chance(1, of: 2)
         let links = (0..<count).flatMap { from in (0..<count).map { Link(from, $0) } }
             .filter { $0.from != $0.to && (isAll || $0.from == first || $0.to == first) }
         var rule = LinkRule.poor
-        if dice.chance(1, of: 3) { rule.delayMilliseconds = 50...400 }
+        if rng.chance(1, of: 3) { rule.delayMilliseconds = 50...400 }
         // A corrupted message closes its connection, so a low rate is enough.
-        if dice.chance(1, of: 3) { rule.corruptedPerMille = 3 }
+        if rng.chance(1, of: 3) { rule.corruptedPerMille = 3 }
         return await PartitionNemesis.disturb(proxy, Set(links), rule, [first], ["all": .bool(isAll)])
     }
 }

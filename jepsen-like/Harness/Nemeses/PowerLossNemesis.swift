@@ -12,34 +12,34 @@ public struct PowerLossNemesis: Nemesis {
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
-        let places = await Targets.some(bed, &dice)
-        return places.isEmpty ? nil : try await Self.cut(places, bed, &dice)
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+        let nodeIndices = await Targets.some(bed, &rng)
+        return nodeIndices.isEmpty ? nil : try await Self.cut(nodeIndices, bed, &rng)
     }
 
     /// Cuts the power of these nodes, either simultaneously or staggered by up to three seconds each.
-    static func cut(_ places: [Int], _ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike {
+    static func cut(_ nodeIndices: [Int], _ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike {
         guard let mneme = bed.mneme, let shims = mneme.options.shims else {
             throw HarnessError("a power loss needs the disk shim")
         }
-        let isStaggered = places.count > 1 && dice.chance(1, of: 3)
+        let isStaggered = nodeIndices.count > 1 && rng.chance(1, of: 3)
         // A write is normally synced within a millisecond. Stalling syncs widens that window so that the power loss can
         // hit it.
-        if dice.chance(1, of: 2) {
-            for place in places {
+        if rng.chance(1, of: 2) {
+            for nodeIndex in nodeIndices {
                 var hanging = disk_shim_faults()
                 hanging.sync_stall_milliseconds = 2_000
-                try shims.setDisk(place, hanging)
+                try shims.setDisk(nodeIndex, hanging)
             }
-            await pause(.milliseconds(Int.random(in: 50...700, using: &dice)))
+            await pause(.milliseconds(Int.random(in: 50...700, using: &rng)))
         }
-        for place in places {
-            mneme.nodes[place].killAtOnce()
-            if isStaggered { await pause(dice.wait(meanMilliseconds: 300)) }
+        for nodeIndex in nodeIndices {
+            mneme.nodes[nodeIndex].killAtOnce()
+            if isStaggered { await pause(rng.wait(meanMilliseconds: 300)) }
         }
-        let loss = try await UnsyncedLoss.take(from: places, mneme, shims, &dice)
-        return Strike(nodes: places, detail: ["staggered": .bool(isStaggered)]) { () async throws(HarnessError) in
-            for place in places { try await bed.database.start(place) }
+        let loss = try await UnsyncedLoss.take(from: nodeIndices, mneme, shims, &rng)
+        return Strike(nodes: nodeIndices, detail: ["staggered": .bool(isStaggered)]) { () async throws(HarnessError) in
+            for nodeIndex in nodeIndices { try await bed.database.start(nodeIndex) }
             return loss.evidence
         }
     }
@@ -60,15 +60,16 @@ struct UnsyncedLoss: Sendable {
     /// Kills the nodes, discards their unsynced data and clears their disk faults.
     /// - Parameter isTotal: Whether all unsynced data is lost. Otherwise a random part of it survives.
     static func take(
-        from places: [Int], _ mneme: MnemeDatabase, _ shims: Shims, isTotal: Bool = false, _ dice: inout Dice
+        from nodeIndices: [Int], _ mneme: MnemeDatabase, _ shims: Shims, isTotal: Bool = false, _ rng: inout Dice
     ) async throws(HarnessError) -> UnsyncedLoss {
-        for place in places { mneme.nodes[place].killAtOnce() }
+        for nodeIndex in nodeIndices { mneme.nodes[nodeIndex].killAtOnce() }
         var loss = UnsyncedLoss()
-        for place in places {
-            try await mneme.nodes[place].kill()
-            loss.writes += try shims.diskCounters(place).writes
-            try shims.setDisk(place, disk_shim_faults())
-            let report = try shims.losePower(place, data: mneme.nodeDirectory(of: place), isTotal: isTotal, &dice)
+        for nodeIndex in nodeIndices {
+            try await mneme.nodes[nodeIndex].kill()
+            loss.writes += try shims.diskCounters(nodeIndex).writes
+            try shims.setDisk(nodeIndex, disk_shim_faults())
+            let report = try shims.losePower(
+                nodeIndex, data: mneme.nodeDirectory(of: nodeIndex), isTotal: isTotal, &rng)
             loss.blocks += report.blocks_restored + report.lengths_restored
             loss.names += report.files_removed + report.names_undone
         }
@@ -84,13 +85,13 @@ public struct BlackoutNemesis: Nemesis {
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
-        let places = Array(0..<bed.database.founderCount)
-        var fault = try await PowerLossNemesis.cut(places, bed, &dice)
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+        let nodeIndices = Array(0..<bed.database.founderCount)
+        var fault = try await PowerLossNemesis.cut(nodeIndices, bed, &rng)
         let start = fault.undo
         fault.undo = { () async throws(HarnessError) in
             let evidence = try await start()
-            try await bed.database.settled(places, within: .seconds(60))
+            try await bed.database.settled(nodeIndices, within: .seconds(60))
             return evidence
         }
         return fault

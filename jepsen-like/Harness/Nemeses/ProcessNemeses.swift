@@ -8,17 +8,17 @@ public struct KillNemesis: Nemesis {
     public let summary = "one, some or all nodes are killed with SIGKILL and restarted"
     public init() {}
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
-        let places = await Targets.some(bed, &dice)
-        guard !places.isEmpty else { return nil }
-        let before = places.map { bed.database.nodes[$0].processID }
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+        let nodeIndices = await Targets.some(bed, &rng)
+        guard !nodeIndices.isEmpty else { return nil }
+        let before = nodeIndices.map { bed.database.nodes[$0].processID }
         if bed.sabotage != .deadTargets {
-            for place in places { bed.database.nodes[place].killAtOnce() }
-            for place in places { try await bed.database.nodes[place].kill() }
+            for nodeIndex in nodeIndices { bed.database.nodes[nodeIndex].killAtOnce() }
+            for nodeIndex in nodeIndices { try await bed.database.nodes[nodeIndex].kill() }
         }
-        return Strike(nodes: places) { () async throws(HarnessError) in
-            for place in places { try await bed.database.start(place) }
-            let after = places.map { bed.database.nodes[$0].processID }
+        return Strike(nodes: nodeIndices) { () async throws(HarnessError) in
+            for nodeIndex in nodeIndices { try await bed.database.start(nodeIndex) }
+            let after = nodeIndices.map { bed.database.nodes[$0].processID }
             let isNew = zip(before, after).allSatisfy { $0 != nil && $0 != $1 }
             return isNew ? ["killed": .array(before.map { .integer(Int64($0 ?? 0)) })] : nil
         }
@@ -32,32 +32,34 @@ public struct StopNemesis: Nemesis {
     public let holdMilliseconds = 0...500
     public init() {}
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
-        let isRolling = dice.chance(1, of: 3)
-        let running = Targets.running(bed).shuffled(using: &dice)
-        let places = isRolling ? running : await Targets.one(bed, &dice).map { [$0] } ?? []
-        guard let first = places.first else { return nil }
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+        let isRolling = rng.chance(1, of: 3)
+        let running = Targets.running(bed).shuffled(using: &rng)
+        let nodeIndices = isRolling ? running : await Targets.one(bed, &rng).map { [$0] } ?? []
+        guard let first = nodeIndices.first else { return nil }
         var exits: [JSONValue] = []
-        for place in places.dropFirst() {
-            exits.append(try await Self.stop(place, bed))
-            try await bed.database.start(place)
+        for nodeIndex in nodeIndices.dropFirst() {
+            exits.append(try await Self.stop(nodeIndex, bed))
+            try await bed.database.start(nodeIndex)
             // As in a real rolling restart, stop the next node only after this one has caught up.
             try await bed.database.settled(running, within: .seconds(30))
         }
         exits.append(try await Self.stop(first, bed))
         let ended = exits
-        return Strike(nodes: places, detail: ["rolling": .bool(isRolling)]) { () async throws(HarnessError) in
+        return Strike(nodes: nodeIndices, detail: ["rolling": .bool(isRolling)]) { () async throws(HarnessError) in
             try await bed.database.start(first)
             return ["exits": .array(ended)]
         }
     }
 
-    private static func stop(_ place: Int, _ bed: TestBed) async throws(HarnessError) -> JSONValue {
-        let exit = try await bed.database.nodes[place].stop()
+    private static func stop(_ nodeIndex: Int, _ bed: TestBed) async throws(HarnessError) -> JSONValue {
+        let exit = try await bed.database.nodes[nodeIndex].stop()
         // etcd exits by re-raising SIGTERM, and a Mneme node that has not started serving also dies of the signal.
         guard exit == .code(0) || exit == .signal(SIGTERM) else {
             throw HarnessError(
-                "\(bed.database.name(of: place)) was asked to stop and ended with \(exit?.description ?? "nothing")",
+                """
+                \(bed.database.name(of: nodeIndex)) was asked to stop and ended with \(exit?.description ?? "nothing")
+                """,
                 isFinding: true)
         }
         return .string(exit?.description ?? "was not running")
@@ -71,13 +73,13 @@ public struct PauseNemesis: Nemesis {
     public let holdMilliseconds = 500...6_000
     public init() {}
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
-        let places = await Targets.some(bed, &dice)
-        let paused = places.filter { bed.database.nodes[$0].pause() }
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+        let nodeIndices = await Targets.some(bed, &rng)
+        let paused = nodeIndices.filter { bed.database.nodes[$0].pause() }
         guard !paused.isEmpty else { return nil }
         return Strike(nodes: paused) { () async throws(HarnessError) in
             let states = paused.map { bed.database.nodes[$0].systemState }
-            for place in paused { _ = bed.database.nodes[place].resume() }
+            for nodeIndex in paused { _ = bed.database.nodes[nodeIndex].resume() }
             return states.allSatisfy { $0 == "T" } ? ["state": "T"] : nil
         }
     }

@@ -11,13 +11,13 @@ extension MnemeDatabase {
 
     /// Waits until the node has caught up, and rebuilds it if it exits.
     /// - Returns: Whether the node exited and had to be rebuilt.
-    func repair(_ place: Int) async throws(HarnessError) -> Bool {
+    func repair(_ nodeIndex: Int) async throws(HarnessError) -> Bool {
         let deadline = ContinuousClock.now + Self.repairLimit
         var refused = false
         while true {
-            if !nodes[place].isRunning {
+            if !nodes[nodeIndex].isRunning {
                 refused = true
-                do throws(HarnessError) { try await rebuild(place) } catch {
+                do throws(HarnessError) { try await rebuild(nodeIndex) } catch {
                     // This node may have been the leader. The cluster cannot add a member until it has elected another,
                     // so retry.
                     guard ContinuousClock.now < deadline, await pause(.milliseconds(300)) else {
@@ -25,37 +25,37 @@ extension MnemeDatabase {
                     }
                     continue
                 }
-                try await start(place)
-                nodes[place].expectItsEnd()
+                try await start(nodeIndex)
+                nodes[nodeIndex].expectItsEnd()
             }
             let found = await standings()
             let leading = found.compactMap(\.self).filter(\.isLeader).max { $0.term < $1.term }
-            if let own = found[place], let leading, own.applied + 50 >= leading.committed {
+            if let own = found[nodeIndex], let leading, own.applied + 50 >= leading.committed {
                 // Damage is detected only when it is read, so read every table before treating the node as healthy.
                 let all = ClientRequest(method: "GET", target: "/cluster/v1/digests?tables=true")
-                if await json(all, place, within: .seconds(20)) != nil { return refused }
+                if await json(all, nodeIndex, within: .seconds(20)) != nil { return refused }
             }
             guard ContinuousClock.now < deadline, await pause(.milliseconds(100)) else {
                 throw HarnessError(
-                    "\(name(of: place)) did not recover from damage within \(Self.repairLimit)", isFinding: true)
+                    "\(name(of: nodeIndex)) did not recover from damage within \(Self.repairLimit)", isFinding: true)
             }
         }
     }
 
     /// Runs `mneme recover`, which replaces this node with a new member.
-    func rebuild(_ place: Int) async throws(HarnessError) {
-        let others = nodes.indices.filter { $0 != place && nodes[$0].isRunning }.map { endpoint(of: $0).url }
-        let id = await nodeIDs()[peerAddress(of: place)]
+    func rebuild(_ nodeIndex: Int) async throws(HarnessError) {
+        let others = nodes.indices.filter { $0 != nodeIndex && nodes[$0].isRunning }.map { endpoint(of: $0).url }
+        let id = await nodeIDs()[peerAddress(of: nodeIndex)]
         var command = [
             options.executable, "recover", "--from-peers", others.joined(separator: ","), "--data-dir",
-            dataDirectory(of: place), "--advertise", peerAddress(of: place),
+            dataDirectory(of: nodeIndex), "--advertise", peerAddress(of: nodeIndex),
         ]
         if let id { command += ["--replaces", "\(id)"] }
         if let flagIndex = options.serveArguments.firstIndex(of: "--segment-bytes") {
             command += options.serveArguments[flagIndex...flagIndex + 1]
         }
         _ = try await SystemCommand.run(command, environment: tls?.environment ?? [:])
-        becameAnother(place)
+        becameAnother(nodeIndex)
     }
 
     /// Returns the member ids, keyed by address.

@@ -21,58 +21,58 @@ public struct RestoredNemesis: Nemesis {
 
     public func problem(in bed: TestBed) async -> String? { needsMneme(bed) ?? needsNodes(3, bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mneme = bed.mneme, Targets.running(bed).count == mneme.nodes.count,
-            let place = await Targets.one(bed, &dice)
+            let nodeIndex = await Targets.one(bed, &rng)
         else { return nil }
-        let directory = mneme.dataDirectory(of: place)
+        let directory = mneme.dataDirectory(of: nodeIndex)
         let copy = directory + ".copy"
-        _ = try await mneme.nodes[place].stop()
+        _ = try await mneme.nodes[nodeIndex].stop()
         try Self.replace(copy, by: directory)
-        try await mneme.start(place)
+        try await mneme.start(nodeIndex)
         // A peer can recognize the copy as outdated only if it has seen this restart. The pause lets the peers persist
         // that.
         try await mneme.settled(Array(mneme.nodes.indices), within: .seconds(60))
         await pause(.milliseconds(300))
         // This variant needs an odd node count, because half of an even count is not a quorum.
-        let isNeeded = mneme.proxy != nil && mneme.nodes.count % 2 == 1 && dice.chance(1, of: 2)
-        let others = mneme.nodes.indices.filter { $0 != place }.shuffled(using: &dice)
+        let isNeeded = mneme.proxy != nil && mneme.nodes.count % 2 == 1 && rng.chance(1, of: 2)
+        let others = mneme.nodes.indices.filter { $0 != nodeIndex }.shuffled(using: &rng)
         let (behind, down) = isNeeded ? (others.prefix(others.count / 2), others.dropFirst(others.count / 2)) : ([], [])
         let links = Link.around(Array(behind), of: mneme.nodes.count)
         await mneme.proxy?.set(links, LinkRule(cut: .drop))
         let detail: JSONValue = ["down_meanwhile": .array(down.map { .string(mneme.name(of: $0)) })]
-        return Strike(nodes: [place], detail: detail) { () async throws(HarnessError) in
-            for node in [place] + down { try await mneme.nodes[node].kill() }
+        return Strike(nodes: [nodeIndex], detail: detail) { () async throws(HarnessError) in
+            for node in [nodeIndex] + down { try await mneme.nodes[node].kill() }
             try Self.replace(directory, by: copy)
             await mneme.proxy?.set(links, .open)
-            try await mneme.start(place)
-            mneme.nodes[place].expectItsEnd()
-            try await Self.awaitRefusal(of: place, mneme)
+            try await mneme.start(nodeIndex)
+            mneme.nodes[nodeIndex].expectItsEnd()
+            try await Self.awaitRefusal(of: nodeIndex, mneme)
             for node in down { try await mneme.start(node) }
-            try await mneme.settled(mneme.nodes.indices.filter { $0 != place }, within: .seconds(60))
-            _ = try await mneme.repair(place)
+            try await mneme.settled(mneme.nodes.indices.filter { $0 != nodeIndex }, within: .seconds(60))
+            _ = try await mneme.repair(nodeIndex)
             try Self.remove(copy)
             return ["refused": true, "others_down": .integer(Int64(down.count))]
         }
     }
 
-    private static func awaitRefusal(of place: Int, _ mneme: MnemeDatabase) async throws(HarnessError) {
+    private static func awaitRefusal(of nodeIndex: Int, _ mneme: MnemeDatabase) async throws(HarnessError) {
         let deadline = ContinuousClock.now + endLimit
-        while mneme.nodes[place].isRunning {
+        while mneme.nodes[nodeIndex].isRunning {
             guard ContinuousClock.now < deadline, await pause(.milliseconds(50)) else {
                 throw HarnessError(
-                    "\(mneme.name(of: place)) goes on with an older copy of its directory", isFinding: true)
+                    "\(mneme.name(of: nodeIndex)) goes on with an older copy of its directory", isFinding: true)
             }
         }
-        let log = FileManager.default.contents(atPath: mneme.nodes[place].logPath) ?? Data()
-        let exit = mneme.nodes[place].exit
+        let log = FileManager.default.contents(atPath: mneme.nodes[nodeIndex].logPath) ?? Data()
+        let exit = mneme.nodes[nodeIndex].exit
         guard exit == .code(endCode), String(decoding: log, as: UTF8.self).contains("older copy") else {
             throw HarnessError(
                 """
-                \(mneme.name(of: place)) ended on an older copy with \(exit?.description ?? "nothing"), and these \
+                \(mneme.name(of: nodeIndex)) ended on an older copy with \(exit?.description ?? "nothing"), and these \
                 words:
                 """
-                    + NodeLogs.tail(mneme.nodes[place].logPath), isFinding: true)
+                    + NodeLogs.tail(mneme.nodes[nodeIndex].logPath), isFinding: true)
         }
     }
 

@@ -11,21 +11,21 @@ public struct SilentLogNemesis: Nemesis {
 
     public func problem(in bed: TestBed) async -> String? { needsMneme(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
-        guard let place = await Targets.one(bed, &dice) else { return nil }
-        let node = bed.database.nodes[place]
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+        guard let nodeIndex = await Targets.one(bed, &rng) else { return nil }
+        let node = bed.database.nodes[nodeIndex]
         let pipe = try FullPipe(path: "\(bed.directory)/silent-\(bed.uniqueNumber()).pipe")
         try await node.kill()
         node.divertNextOutput(to: pipe.path)
-        try await bed.database.start(place)
-        return Strike(nodes: [place]) { () async throws(HarnessError) in
-            try await bed.database.settled(Array(Set(Targets.running(bed) + [place])), within: .seconds(60))
+        try await bed.database.start(nodeIndex)
+        return Strike(nodes: [nodeIndex]) { () async throws(HarnessError) in
+            try await bed.database.settled(Array(Set(Targets.running(bed) + [nodeIndex])), within: .seconds(60))
             let exit = try await node.stop()
             guard exit == .code(0) else {
                 let end = exit?.description ?? "nothing"
                 throw HarnessError("\(node.name), whose log nobody read, ended with \(end)", isFinding: true)
             }
-            try await bed.database.start(place)
+            try await bed.database.start(nodeIndex)
             return pipe.isFull ? ["pipe": "full"] : nil
         }
     }

@@ -19,9 +19,9 @@ struct StaleSides: Hashable, Sendable {
     var others: [Int]
 
     /// - Returns: Nil if the cluster is too small to form a majority without the leader.
-    init?(count: Int, leader: Int, _ dice: inout Dice) {
+    init?(count: Int, leader: Int, _ rng: inout Dice) {
         let majority = count / 2 + 1
-        let rest = (0..<count).filter { $0 != leader }.shuffled(using: &dice)
+        let rest = (0..<count).filter { $0 != leader }.shuffled(using: &rng)
         guard rest.count >= majority else { return nil }
         self.leader = leader
         others = rest.prefix(majority).sorted()
@@ -47,10 +47,10 @@ public struct StaleLeaderNemesis: Nemesis {
 
     public func problem(in bed: TestBed) async -> String? { needsProxy(bed) ?? needsNodes(3, bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         let count = bed.database.nodes.count
         guard let proxy = bed.database.proxy, Targets.running(bed).count == count,
-            let leader = await bed.database.leader(), let sides = StaleSides(count: count, leader: leader, &dice)
+            let leader = await bed.database.leader(), let sides = StaleSides(count: count, leader: leader, &rng)
         else { return nil }
         let before = await proxy.disturbed(on: sides.answers.union(sides.severed))
         // Raise the delay gradually. A single step would leave the leader without responses for more than an election

@@ -19,11 +19,11 @@ public struct StrangerNemesis: Nemesis {
 
     public func problem(in bed: TestBed) async -> String? { needsProxy(bed) ?? needsNodes(3, bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         let status = ClientRequest(method: "GET", target: "/cluster/v1/status")
-        guard let mneme = bed.mneme, let place = await Targets.one(bed, &dice),
-            let other = Targets.running(bed).first(where: { $0 != place }),
-            let id = await mneme.json(status, place)?["node_id"]?.integerValue
+        guard let mneme = bed.mneme, let nodeIndex = await Targets.one(bed, &rng),
+            let other = Targets.running(bed).first(where: { $0 != nodeIndex }),
+            let id = await mneme.json(status, nodeIndex)?["node_id"]?.integerValue
         else { return nil }
         let directory = "\(bed.directory)/stranger-\(bed.uniqueNumber())"
         let stranger = NodeProcess(name: "the stranger", logPath: directory + ".log")
@@ -31,21 +31,23 @@ public struct StrangerNemesis: Nemesis {
         var arguments: [String] = [
             "serve", "--exit-with-parent", "--no-embeddings", "--data-dir", directory, "--segment-bytes", "9437184",
             "--cluster-id", mneme.clusterName, "--node-id", "\(id)", "--port", "\(port)", "--raft-port",
-            "\(mneme.raftPorts[place])",
+            "\(mneme.raftPorts[nodeIndex])",
         ]
         // The certificate comes from the same CA, so only the cluster identity distinguishes the two clusters.
-        if let tls = mneme.tls { arguments += tls.arguments(of: place, knownPorts: []) + ["--allow-plain", "clients"] }
-        try await mneme.nodes[place].kill()
+        if let tls = mneme.tls {
+            arguments += tls.arguments(of: nodeIndex, knownPorts: []) + ["--allow-plain", "clients"]
+        }
+        try await mneme.nodes[nodeIndex].kill()
         try stranger.start(NodeProcess.Launch(executable: mneme.options.executable, arguments: arguments))
         let hasAdded = await Self.add("127.0.0.1:\(mneme.raftPorts[other])", throughPort: port)
-        return Strike(nodes: [place]) { () async throws(HarnessError) in
+        return Strike(nodes: [nodeIndex]) { () async throws(HarnessError) in
             try await stranger.kill()
             // Any leftovers are removed with the run's directory.
             try? FileManager.default.removeItem(atPath: directory)
             if let end = stranger.unexpectedEnds.first {
                 throw HarnessError(end + NodeLogs.tail(stranger.logPath), isFinding: true)
             }
-            try await mneme.start(place)
+            try await mneme.start(nodeIndex)
             let refusals = NodeLogs.count(["refused a connection"], in: stranger.logPath)
             return hasAdded && refusals > 0 ? ["refusals": .integer(Int64(refusals))] : nil
         }

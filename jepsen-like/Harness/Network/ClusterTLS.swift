@@ -17,9 +17,9 @@ struct ClusterTLS: Sendable {
 
     init(in directory: String, hosts: [String], pairPorts: [Int]) throws(HarnessError) {
         let folder = CertificateFolder(path: directory + "/certs")
-        let holders = hosts.enumerated().map { place, host in
+        let holders = hosts.enumerated().map { nodeIndex, host in
             CertificateFolder.Holder(
-                name: "n\(place + 1)", kind: .node(numbers: Array(1...Self.numberMax), hosts: [host]))
+                name: "n\(nodeIndex + 1)", kind: .node(numbers: Array(1...Self.numberMax), hosts: [host]))
         }
         try operating { () throws(ToolError) in try folder.create(holders, valid: Self.validity) }
         nodeDirectories = holders.map { folder.files(of: $0).directory }
@@ -45,10 +45,10 @@ struct ClusterTLS: Sendable {
     /// Returns the TLS flags of one node.
     /// - Parameter knownPorts: The members' advertised ports. They are replicated and so cannot differ per node, which
     ///   is why `--dial-via` redirects them.
-    func arguments(of place: Int, knownPorts: [Int]) -> [String] {
-        var flags = ["--certs", nodeDirectories[place]]
-        for (other, known) in knownPorts.enumerated() where other != place && !pairPorts.isEmpty {
-            flags += ["--dial-via", "127.0.0.1:\(known)=127.0.0.1:\(port(Link(place, other)))"]
+    func arguments(of nodeIndex: Int, knownPorts: [Int]) -> [String] {
+        var flags = ["--certs", nodeDirectories[nodeIndex]]
+        for (other, known) in knownPorts.enumerated() where other != nodeIndex && !pairPorts.isEmpty {
+            flags += ["--dial-via", "127.0.0.1:\(known)=127.0.0.1:\(port(Link(nodeIndex, other)))"]
         }
         return flags
     }

@@ -23,8 +23,9 @@ public final class FaultProxy: Sendable {
 
     /// Accepts connections for the node at `nodeIndex` and forwards them to `target`, where the node actually listens.
     /// - Parameter sender: The only node that connects to this port, if the port is dedicated to one pair.
-    public func listen(for place: Int, from sender: Int? = nil, port: Int, target: Endpoint) async throws(HarnessError)
-    {
+    public func listen(
+        for nodeIndex: Int, from sender: Int? = nil, port: Int, target: Endpoint
+    ) async throws(HarnessError) {
         let core = core
         let channel: any Channel
         do {
@@ -34,7 +35,7 @@ public final class FaultProxy: Sendable {
                 .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
                 .childChannelInitializer { channel in
                     channel.eventLoop.makeCompletedFuture {
-                        let connection = ProxyConnection(core: core.value, from: sender, to: place, target: target)
+                        let connection = ProxyConnection(core: core.value, from: sender, to: nodeIndex, target: target)
                         try channel.pipeline.syncOperations.addHandler(connection)
                     }
                 }

@@ -68,8 +68,8 @@ public struct NetworkNamespaces: Sendable {
         }
         try await run(["ip", "-n", hub, "link", "add", "bridge", "type", "bridge"])
         try await run(["ip", "-n", hub, "link", "set", "bridge", "up"])
-        for place in 0..<count {
-            try await connect(name(place), interface: "v\(place)", address: address(of: place))
+        for nodeIndex in 0..<count {
+            try await connect(name(nodeIndex), interface: "v\(nodeIndex)", address: address(of: nodeIndex))
         }
         // The harness reaches the nodes from its own namespace through one more veth pair.
         let own = "\(prefix)h"
@@ -78,40 +78,42 @@ public struct NetworkNamespaces: Sendable {
         try await run(["ip", "link", "set", own, "up"])
         try await run(["ip", "-n", hub, "link", "set", "harness", "master", "bridge"])
         try await run(["ip", "-n", hub, "link", "set", "harness", "up"])
-        for place in 0..<count {
+        for nodeIndex in 0..<count {
             try await filter(
-                place,
+                nodeIndex,
                 "add table inet chaos; add chain inet chaos input { type filter hook input priority 0; policy accept; }"
             )
         }
     }
 
     private var hub: String { "\(prefix)-hub" }
-    private func name(_ place: Int) -> String { "\(prefix)-n\(place + 1)" }
-    public func address(of place: Int) -> String { "\(subnet).\(place + 1)" }
+    private func name(_ nodeIndex: Int) -> String { "\(prefix)-n\(nodeIndex + 1)" }
+    public func address(of nodeIndex: Int) -> String { "\(subnet).\(nodeIndex + 1)" }
 
     /// Wraps a launch so that it runs in the node's namespace. `ip netns exec` keeps the process id.
-    func inside(_ place: Int, _ launch: NodeProcess.Launch) -> NodeProcess.Launch {
+    func inside(_ nodeIndex: Int, _ launch: NodeProcess.Launch) -> NodeProcess.Launch {
         var launch = launch
-        launch.arguments = ["netns", "exec", name(place), launch.executable] + launch.arguments
+        launch.arguments = ["netns", "exec", name(nodeIndex), launch.executable] + launch.arguments
         launch.executable = "ip"
         return launch
     }
 
     /// Drops the packets on exactly these links, and heals all others.
     public func cut(_ links: Set<Link>) async throws(HarnessError) {
-        for place in 0..<count {
+        for nodeIndex in 0..<count {
             var rules = "flush chain inet chaos input"
-            for link in links.sorted(by: { $0.from < $1.from }) where link.to == place {
+            for link in links.sorted(by: { $0.from < $1.from }) where link.to == nodeIndex {
                 rules += "; add rule inet chaos input ip saddr \(address(of: link.from)) counter drop"
             }
-            try await filter(place, rules)
+            try await filter(nodeIndex, rules)
         }
     }
 
     /// Returns the number of packets to this node that were dropped since its rules were last set.
-    public func droppedPackets(at place: Int) async throws(HarnessError) -> Int {
-        let text = try await run(["ip", "netns", "exec", name(place), "nft", "list", "chain", "inet", "chaos", "input"])
+    public func droppedPackets(at nodeIndex: Int) async throws(HarnessError) -> Int {
+        let text = try await run([
+            "ip", "netns", "exec", name(nodeIndex), "nft", "list", "chain", "inet", "chaos", "input",
+        ])
         return text.split(separator: "\n").reduce(0) { sum, line in
             let words = line.split(separator: " ")
             guard let position = words.firstIndex(of: "packets"), position + 1 < words.count else { return sum }
@@ -136,8 +138,8 @@ public struct NetworkNamespaces: Sendable {
         try await run(["ip", "-n", hub, "link", "set", interface, "up"])
     }
 
-    private func filter(_ place: Int, _ rules: String) async throws(HarnessError) {
-        try await run(["ip", "netns", "exec", name(place), "nft", rules])
+    private func filter(_ nodeIndex: Int, _ rules: String) async throws(HarnessError) {
+        try await run(["ip", "netns", "exec", name(nodeIndex), "nft", rules])
     }
 
     @discardableResult

@@ -41,10 +41,11 @@ public enum PeerDialect: Sendable {
         }
         guard bytes.getInteger(at: body, as: UInt8.self) == 0xF0, length <= 300 else { return .stranger }
         guard let address = bytes.getString(at: body + 55, length: Int(length)) else { return .unknownYet }
-        guard let port = address.split(separator: ":").last.flatMap({ Int($0) }), let place = nodesByPort[port] else {
+        guard let port = address.split(separator: ":").last.flatMap({ Int($0) }), let nodeIndex = nodesByPort[port]
+        else {
             return .stranger
         }
-        return .from(place)
+        return .from(nodeIndex)
     }
 
     private static func etcdIdentity(_ bytes: ByteBuffer, _ members: (String) -> Int?) -> Identity {

@@ -33,11 +33,11 @@ final class ProxyConnection: ChannelInboundHandler {
     private var lastDeparture = NIODeadline.now()
     private var terms = WireWatch.Connection()
 
-    init(core: ProxyCore, from sender: Int?, to place: Int, target: Endpoint) {
+    init(core: ProxyCore, from sender: Int?, to nodeIndex: Int, target: Endpoint) {
         self.sender = sender
         self.core = core
         self.target = target
-        to = place
+        to = nodeIndex
     }
 
     func handlerAdded(context: ChannelHandlerContext) {

@@ -27,41 +27,41 @@ public struct Shims: Sendable {
         try RunDirectory.make(directory)
     }
 
-    func diskState(of place: Int) -> String { "\(directory)/disk-\(place + 1)" }
-    func clockState(of place: Int) -> String { "\(directory)/clock-\(place + 1)" }
+    func diskState(of nodeIndex: Int) -> String { "\(directory)/disk-\(nodeIndex + 1)" }
+    func clockState(of nodeIndex: Int) -> String { "\(directory)/clock-\(nodeIndex + 1)" }
 
     /// Returns the environment variables that load the shims into a node.
     /// - Parameter data: The directory whose I/O the disk shim intercepts. It must exist.
-    func environment(of place: Int, data: String) throws(HarnessError) -> [String: String] {
-        try RunDirectory.make(diskState(of: place))
+    func environment(of nodeIndex: Int, data: String) throws(HarnessError) -> [String: String] {
+        try RunDirectory.make(diskState(of: nodeIndex))
         guard isLoaded else { return [:] }
         return [
             "LD_PRELOAD": "\(diskLibrary) \(clockLibrary)",
-            DISK_SHIM_DATA_VARIABLE: data, DISK_SHIM_STATE_VARIABLE: diskState(of: place),
-            CLOCK_SHIM_STATE_VARIABLE: clockState(of: place),
+            DISK_SHIM_DATA_VARIABLE: data, DISK_SHIM_STATE_VARIABLE: diskState(of: nodeIndex),
+            CLOCK_SHIM_STATE_VARIABLE: clockState(of: nodeIndex),
         ]
     }
 
     // MARK: Disks
 
-    func setDisk(_ place: Int, _ faults: disk_shim_faults) throws(HarnessError) {
+    func setDisk(_ nodeIndex: Int, _ faults: disk_shim_faults) throws(HarnessError) {
         var faults = faults
-        let code = disk_shim_faults_write(diskState(of: place), &faults)
+        let code = disk_shim_faults_write(diskState(of: nodeIndex), &faults)
         guard code == 0 else {
-            throw HarnessError("cannot set the disk faults of node \(place + 1): \(Self.text(code))")
+            throw HarnessError("cannot set the disk faults of node \(nodeIndex + 1): \(Self.text(code))")
         }
     }
 
-    func healDisks(_ places: [Int]) {
+    func healDisks(_ nodeIndices: [Int]) {
         // This runs while another error is being propagated, and that error is the more useful one.
-        for place in places { try? setDisk(place, disk_shim_faults()) }
+        for nodeIndex in nodeIndices { try? setDisk(nodeIndex, disk_shim_faults()) }
     }
 
-    func diskCounters(_ place: Int) throws(HarnessError) -> disk_shim_counters {
+    func diskCounters(_ nodeIndex: Int) throws(HarnessError) -> disk_shim_counters {
         var counters = disk_shim_counters()
-        let code = disk_shim_counters_read(diskState(of: place), &counters)
+        let code = disk_shim_counters_read(diskState(of: nodeIndex), &counters)
         guard code == 0 else {
-            throw HarnessError("cannot read the disk counters of node \(place + 1): \(Self.text(code))")
+            throw HarnessError("cannot read the disk counters of node \(nodeIndex + 1): \(Self.text(code))")
         }
         return counters
     }
@@ -71,33 +71,37 @@ public struct Shims: Sendable {
     ///   - data: The directory whose I/O the disk shim intercepted.
     ///   - isTotal: Whether all unsynced data is lost. Otherwise a random part of it survives.
     func losePower(
-        _ place: Int, data: String, isTotal: Bool = false, _ dice: inout Dice
+        _ nodeIndex: Int, data: String, isTotal: Bool = false, _ rng: inout Dice
     ) throws(HarnessError) -> power_loss_report {
         let modes = [POWER_LOSS_EVERYTHING, POWER_LOSS_RANDOM, POWER_LOSS_TORN, POWER_LOSS_PREFIX]
-        let mode = isTotal ? POWER_LOSS_EVERYTHING : dice.pick(modes)
-        var options = power_loss_options(mode: mode, seed: dice.next())
+        let mode = isTotal ? POWER_LOSS_EVERYTHING : rng.pick(modes)
+        var options = power_loss_options(mode: mode, seed: rng.next())
         var report = power_loss_report()
         var message = [CChar](repeating: 0, count: 512)
-        let code = power_loss_apply(diskState(of: place), data, &options, &report, &message, message.count)
+        let code = power_loss_apply(diskState(of: nodeIndex), data, &options, &report, &message, message.count)
         guard code == 0 else {
             let text = String(decoding: message.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
-            throw HarnessError("the power loss of node \(place + 1) failed: \(text)")
+            throw HarnessError("the power loss of node \(nodeIndex + 1) failed: \(text)")
         }
         return report
     }
 
     // MARK: Clocks
 
-    func setClock(_ place: Int, _ setting: clock_shim_setting) throws(HarnessError) {
+    func setClock(_ nodeIndex: Int, _ setting: clock_shim_setting) throws(HarnessError) {
         var setting = setting
-        let code = clock_shim_set(clockState(of: place), &setting)
-        guard code == 0 else { throw HarnessError("the clock of node \(place + 1) cannot be set: \(Self.text(code))") }
+        let code = clock_shim_set(clockState(of: nodeIndex), &setting)
+        guard code == 0 else {
+            throw HarnessError("the clock of node \(nodeIndex + 1) cannot be set: \(Self.text(code))")
+        }
     }
 
-    func clock(_ place: Int) throws(HarnessError) -> (setting: clock_shim_setting, counters: clock_shim_counters) {
+    func clock(_ nodeIndex: Int) throws(HarnessError) -> (setting: clock_shim_setting, counters: clock_shim_counters) {
         var (setting, counters) = (clock_shim_setting(), clock_shim_counters())
-        let code = clock_shim_read(clockState(of: place), &setting, &counters)
-        guard code == 0 else { throw HarnessError("the clock of node \(place + 1) cannot be read: \(Self.text(code))") }
+        let code = clock_shim_read(clockState(of: nodeIndex), &setting, &counters)
+        guard code == 0 else {
+            throw HarnessError("the clock of node \(nodeIndex + 1) cannot be read: \(Self.text(code))")
+        }
         return (setting, counters)
     }
 

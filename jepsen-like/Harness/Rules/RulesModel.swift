@@ -7,6 +7,7 @@ struct RulesModel {
         var name: String
         var position: String?
     }
+    /// When a memory expires: at its tier's default (`usual`), never, in the past (`over`) or at an explicit Unix time.
     enum Life: Hashable {
         case usual, never, over
         case set(Int64)
@@ -47,24 +48,26 @@ struct RulesModel {
 
     // MARK: Visibility
 
-    func sees(_ who: Asker, _ note: Note) -> Bool {
-        guard let position = who.position, note.scope != "collective", note.namespace != position else { return true }
+    func sees(_ caller: Asker, _ note: Note) -> Bool {
+        guard let position = caller.position, note.scope != "collective", note.namespace != position else {
+            return true
+        }
         let root = position.split(separator: "/").dropLast(Self.scopes.firstIndex(of: note.scope) ?? 0)
         return note.scope != "private" && !root.isEmpty && note.namespace.split(separator: "/").starts(with: root)
     }
 
     /// Returns the memory that the caller can access by id. This includes an expired memory until it is
     /// garbage-collected.
-    func reach(_ id: String, _ who: Asker) -> Note? {
-        notes[id].flatMap { $0.place == .live && sees(who, $0) ? $0 : nil }
+    func reach(_ id: String, _ caller: Asker) -> Note? {
+        notes[id].flatMap { $0.place == .live && sees(caller, $0) ? $0 : nil }
     }
-    func listed(_ who: Asker) -> [Note] { notes.keys.compactMap { reach($0, who) }.filter { $0.life != .over } }
-    func reaches(_ link: Link, _ who: Asker) -> Bool {
-        reach(link.source, who) != nil && reach(link.target, who) != nil
+    func listed(_ caller: Asker) -> [Note] { notes.keys.compactMap { reach($0, caller) }.filter { $0.life != .over } }
+    func reaches(_ link: Link, _ caller: Asker) -> Bool {
+        reach(link.source, caller) != nil && reach(link.target, caller) != nil
     }
 
-    func archived(in namespace: String, _ who: Asker) -> [Note] {
-        notes.values.filter { $0.place != .live && $0.namespace == namespace && sees(who, $0) }
+    func archived(in namespace: String, _ caller: Asker) -> [Note] {
+        notes.values.filter { $0.place != .live && $0.namespace == namespace && sees(caller, $0) }
     }
 
     func namesake(_ note: Note) -> Note? {
@@ -74,44 +77,49 @@ struct RulesModel {
     // MARK: Permissions
 
     private func may(
-        _ who: Asker, _ act: KeyPath<Policy, String>, in namespace: String, owner: String? = nil
+        _ caller: Asker, _ act: KeyPath<Policy, String>, in namespace: String, owner: String? = nil
     ) -> Verdict {
         switch policies[namespace]?[keyPath: act] {
-        case "registered": registered.contains(who.name) ? .allow : .deny
-        case "owner": who.name == owner ? .allow : .deny
+        case "registered": registered.contains(caller.name) ? .allow : .deny
+        case "owner": caller.name == owner ? .allow : .deny
         case "approve": .wait
         default: .allow
         }
     }
 
-    private func mayDelete(_ who: Asker, _ note: Note) -> Verdict {
-        may(who, \.delete, in: note.namespace, owner: note.author)
+    private func mayDelete(_ caller: Asker, _ note: Note) -> Verdict {
+        may(caller, \.delete, in: note.namespace, owner: note.author)
     }
-    private func keeps(_ who: Asker, _ namespace: String) -> Bool { policies[namespace]?.steward == who.name }
-    func mayBringIn(_ who: Asker, to namespace: String) -> Bool {
-        keeps(who, namespace) || may(who, \.write, in: namespace) == .allow
+    private func keeps(_ caller: Asker, _ namespace: String) -> Bool { policies[namespace]?.steward == caller.name }
+    func mayBringIn(_ caller: Asker, to namespace: String) -> Bool {
+        keeps(caller, namespace) || may(caller, \.write, in: namespace) == .allow
     }
 
     /// Returns the policy decision for an action, or nil if the memory does not exist or is not visible.
-    func verdict(on action: Action, _ who: Asker) -> Verdict? {
+    func verdict(on action: Action, _ caller: Asker) -> Verdict? {
         switch action {
-        case .delete(let id): return reach(id, who).map { mayDelete(who, $0) }
-        case .promote(let id): return reach(id, who).map { may(who, \.promote, in: $0.namespace, owner: $0.author) }
+        case .delete(let id): return reach(id, caller).map { mayDelete(caller, $0) }
+        case .promote(let id):
+            return reach(id, caller).map { may(caller, \.promote, in: $0.namespace, owner: $0.author) }
         case .store(let note):
-            var decisions = [may(who, \.write, in: note.namespace)]
+            var decisions = [may(caller, \.write, in: note.namespace)]
             guard let old = namesake(note), old.life != .over else { return decisions[0] }
-            if old.author != who.name { decisions.append(sees(who, old) ? mayDelete(who, old) : .deny) }
-            if note.isLong, !old.isLong { decisions.append(may(who, \.promote, in: old.namespace, owner: old.author)) }
-            if case .set = note.life, note.isLong || old.life != .never { decisions.append(mayDelete(who, old)) }
+            if old.author != caller.name { decisions.append(sees(caller, old) ? mayDelete(caller, old) : .deny) }
+            if note.isLong, !old.isLong {
+                decisions.append(may(caller, \.promote, in: old.namespace, owner: old.author))
+            }
+            if case .set = note.life, note.isLong || old.life != .never { decisions.append(mayDelete(caller, old)) }
             return decisions.max()
         }
     }
 
     /// - Parameter policy: The new policy, or nil to clear it.
-    mutating func setPolicy(_ policy: Policy?, of namespace: String, _ who: Asker) -> Int {
+    mutating func setPolicy(_ policy: Policy?, of namespace: String, _ caller: Asker) -> Int {
         let acts: [KeyPath<Policy, String>] = [\.write, \.promote, \.delete]
-        guard keeps(who, namespace) || acts.allSatisfy({ may(who, $0, in: namespace) == .allow }) else { return 403 }
-        let steward = policies[namespace]?.steward ?? who.name
+        guard keeps(caller, namespace) || acts.allSatisfy({ may(caller, $0, in: namespace) == .allow }) else {
+            return 403
+        }
+        let steward = policies[namespace]?.steward ?? caller.name
         policies[namespace] = policy
         policies[namespace]?.steward = steward
         return policy == nil ? 200 : 201
@@ -143,22 +151,24 @@ struct RulesModel {
         }
     }
 
-    mutating func update(_ id: String, _ change: Change, _ who: Asker) -> Int {
-        guard let old = reach(id, who) else { return 404 }
+    mutating func update(_ id: String, _ change: Change, _ caller: Asker) -> Int {
+        guard let old = reach(id, caller) else { return 404 }
         var new = old
-        var decisions = [may(who, \.write, in: old.namespace, owner: old.author)]
-        if old.author != who.name { decisions.append(mayDelete(who, old)) }
+        var decisions = [may(caller, \.write, in: old.namespace, owner: old.author)]
+        if old.author != caller.name { decisions.append(mayDelete(caller, old)) }
         switch change {
-        case .content(let text): (new.content, new.writer) = (text, old.author == who.name ? nil : who.name)
+        case .content(let text): (new.content, new.writer) = (text, old.author == caller.name ? nil : caller.name)
         case .long where !old.isLong:
-            decisions.append(may(who, \.promote, in: old.namespace, owner: old.author))
+            decisions.append(may(caller, \.promote, in: old.namespace, owner: old.author))
             new.isLong = true
             new.life = .never
         case .end(let life):
-            if old.life != .over { decisions.append(mayDelete(who, old)) }
+            if old.life != .over { decisions.append(mayDelete(caller, old)) }
             new.life = life
         case .move(let target) where target != old.namespace:
-            decisions += [keeps(who, old.namespace) ? .allow : mayDelete(who, old), may(who, \.write, in: target)]
+            decisions += [
+                keeps(caller, old.namespace) ? .allow : mayDelete(caller, old), may(caller, \.write, in: target),
+            ]
             new.namespace = target
         case .long, .move: break
         }
@@ -169,15 +179,15 @@ struct RulesModel {
     }
 
     /// Models both archive and forget. The whole request is denied if the caller may not delete one of the memories.
-    mutating func archive(_ chosen: [Note], isDryRun: Bool, _ who: Asker) -> Int {
-        guard chosen.allSatisfy({ mayDelete(who, $0) == .allow }) else { return 403 }
+    mutating func archive(_ chosen: [Note], isDryRun: Bool, _ caller: Asker) -> Int {
+        guard chosen.allSatisfy({ mayDelete(caller, $0) == .allow }) else { return 403 }
         for note in chosen where !isDryRun { notes[note.id]?.place = .archived }
         return 200
     }
 
-    mutating func restore(_ id: String, _ who: Asker) -> Int {
-        guard var note = notes[id], note.place != .live, sees(who, note) else { return 404 }
-        guard mayBringIn(who, to: note.namespace) else { return 403 }
+    mutating func restore(_ id: String, _ caller: Asker) -> Int {
+        guard var note = notes[id], note.place != .live, sees(caller, note) else { return 404 }
+        guard mayBringIn(caller, to: note.namespace) else { return 403 }
         guard freeTitle(of: note) else { return 409 }
         note.place = .live
         note.isLong = true
@@ -186,21 +196,22 @@ struct RulesModel {
         return 200
     }
 
-    mutating func purge(_ namespace: String, isDryRun: Bool, _ who: Asker) -> Int {
-        let chosen = archived(in: namespace, who)
-        guard keeps(who, namespace) || chosen.allSatisfy({ mayDelete(who, $0) == .allow }) else { return 403 }
+    mutating func purge(_ namespace: String, isDryRun: Bool, _ caller: Asker) -> Int {
+        let chosen = archived(in: namespace, caller)
+        guard keeps(caller, namespace) || chosen.allSatisfy({ mayDelete(caller, $0) == .allow }) else { return 403 }
         for note in chosen where !isDryRun { erase(note.id) }
         return 200
     }
 
-    mutating func consolidate(_ ids: [String], into summary: Note, _ who: Asker) -> Int {
-        let sources = ids.compactMap { reach($0, who) }
+    mutating func consolidate(_ ids: [String], into summary: Note, _ caller: Asker) -> Int {
+        let sources = ids.compactMap { reach($0, caller) }
         guard sources.count == ids.count else { return 404 }
-        guard may(who, \.write, in: summary.namespace) == .allow, archive(sources, isDryRun: true, who) == 200 else {
+        guard may(caller, \.write, in: summary.namespace) == .allow, archive(sources, isDryRun: true, caller) == 200
+        else {
             return 403
         }
         guard !ids.contains(namesake(summary)?.id ?? ""), freeTitle(of: summary) else { return 409 }
-        _ = archive(sources, isDryRun: false, who)
+        _ = archive(sources, isDryRun: false, caller)
         var new = summary
         new.isLong = true
         new.life = .never

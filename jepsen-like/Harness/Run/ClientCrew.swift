@@ -25,9 +25,9 @@ struct ClientCrew: Sendable {
     /// Performs the final reads, with one client per node.
     func finish(_ workers: [Worker]) async -> [Worker] {
         let count = options.sabotage == .oneFinalReader ? 1 : bed.database.founderCount
-        let readers = (0..<count).map { place in
-            var worker = workers.first { $0.number == place } ?? worker(place)
-            worker.settle(at: place)
+        let readers = (0..<count).map { nodeIndex in
+            var worker = workers.first { $0.number == nodeIndex } ?? worker(nodeIndex)
+            worker.settle(at: nodeIndex)
             return worker
         }
         return await together(readers) { await workload.finish(&$0) }

@@ -10,10 +10,10 @@ enum Convergence {
     static func judge(_ bed: TestBed) async -> Judgement? {
         guard let mneme = bed.mneme else { return nil }
         var judgement = Judgement("convergence")
-        var places = Array(0..<mneme.founderCount)
-        if bed.sabotage == .partialDigest { places.removeLast() }
+        var nodeIndices = Array(0..<mneme.founderCount)
+        if bed.sabotage == .partialDigest { nodeIndices.removeLast() }
         do throws(ToolError) {
-            let report = try await DigestComparison(places.map(mneme.endpoint), within: limit).run(content: true)
+            let report = try await DigestComparison(nodeIndices.map(mneme.endpoint), within: limit).run(content: true)
             for difference in report.differences { judgement.violated(difference) }
             judgement.fact("tables", report.tablesCompared)
             judgement.need(report.tablesCompared, "table that the nodes could be compared by")

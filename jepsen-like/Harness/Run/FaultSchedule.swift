@@ -60,7 +60,7 @@ public final class FaultSchedule: Sendable {
         }
         let begun = ContinuousClock.now
         let deadline = begun + (goal == nil ? time : .seconds(86_400))
-        var dice = Dice(seed: bed.seed, stream: "faults")
+        var rng = Dice(seed: bed.seed, stream: "faults")
         // Cycle through the kinds, reshuffled each round, so that even a short run covers all of them.
         var order: [any Nemesis] = []
         while goal?.isOpen(after: results) ?? true {
@@ -71,11 +71,11 @@ public final class FaultSchedule: Sendable {
                 }
                 order = missing
             }
-            guard await pause(dice.wait(meanMilliseconds: quietMilliseconds)) else { return }
-            if order.isEmpty { order = nemeses.shuffled(using: &dice) }
+            guard await pause(rng.wait(meanMilliseconds: quietMilliseconds)) else { return }
+            if order.isEmpty { order = nemeses.shuffled(using: &rng) }
             let nemesis = order.removeLast()
-            let hold = Duration.milliseconds(Int.random(in: nemesis.holdMilliseconds, using: &dice))
-            guard let fault = try await nemesis.strike(bed, &dice) else { continue }
+            let hold = Duration.milliseconds(Int.random(in: nemesis.holdMilliseconds, using: &rng))
+            guard let fault = try await nemesis.strike(bed, &rng) else { continue }
             note(nemesis.name, "start", fault, evidence: nil)
             await pause(hold)
             // Heal even after cancellation, because a paused node must be resumed before the run can clean up.

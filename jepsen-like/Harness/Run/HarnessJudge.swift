@@ -20,8 +20,8 @@ enum HarnessJudge {
         }
         if let final = events.firstIndex(where: { $0.process == Event.nemesis && $0.function == "final" }) {
             let read = Set(calls.filter { $0.invoked > final && $0.outcome == .ok }.compactMap(\.node))
-            for place in 0..<database.founderCount where !read.contains(database.name(of: place)) {
-                judgement.doubt("\(database.name(of: place)) was not read at the end")
+            for nodeIndex in 0..<database.founderCount where !read.contains(database.name(of: nodeIndex)) {
+                judgement.doubt("\(database.name(of: nodeIndex)) was not read at the end")
             }
             judgeLastQuestions(calls.filter { $0.invoked > final }, &judgement)
         } else {

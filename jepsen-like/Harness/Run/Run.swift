@@ -115,7 +115,7 @@ public struct Run: Sendable {
         }
         if let other = options.otherExecutable {
             // The first half of the nodes starts on the other build. A node that restarts gets the build under test.
-            mneme.firstExecutables = { [nodes = options.nodes] place in place < (nodes + 1) / 2 ? other : nil }
+            mneme.firstExecutables = { [nodes = options.nodes] nodeIndex in nodeIndex < (nodes + 1) / 2 ? other : nil }
         }
         return try await MnemeDatabase(mneme, guardian: guardian)
     }
@@ -178,7 +178,7 @@ public struct Run: Sendable {
     private func begin(_ workload: any Workload, _ bed: TestBed, _ disks: SmallDisks?) async throws(HarnessError) {
         let database = bed.database
         say("starting \(options.nodes) nodes of \(database.name)")
-        for place in 0..<database.founderCount { try await database.start(place) }
+        for nodeIndex in 0..<database.founderCount { try await database.start(nodeIndex) }
         try await database.settled(Array(0..<database.founderCount), within: .seconds(60))
         if let mutant = options.mutant { try requireMutant(mutant, database) }
         try await disks?.writeStock()
@@ -188,7 +188,7 @@ public struct Run: Sendable {
     /// Verifies that the nodes enabled the mutant. A normal build ignores the variable and would look like an
     /// undetected mutant.
     private func requireMutant(_ mutant: String, _ database: any Database) throws(HarnessError) {
-        for (place, node) in database.nodes.enumerated() where options.mutantPlaces?.contains(place) ?? true {
+        for (nodeIndex, node) in database.nodes.enumerated() where options.mutantPlaces?.contains(nodeIndex) ?? true {
             let log = String(decoding: FileManager.default.contents(atPath: node.logPath) ?? Data(), as: UTF8.self)
             guard log.contains("a bug on purpose: \(mutant)") else {
                 throw HarnessError("\(options.executable) has no mutants: build it with MNEME_MUTANTS=1")
@@ -200,9 +200,9 @@ public struct Run: Sendable {
     private func heal(_ bed: TestBed) async throws(HarnessError) {
         let database = bed.database
         await database.proxy?.healAll()
-        for place in 0..<database.founderCount {
-            if database.nodes[place].isPaused { _ = database.nodes[place].resume() }
-            try await database.start(place)
+        for nodeIndex in 0..<database.founderCount {
+            if database.nodes[nodeIndex].isPaused { _ = database.nodes[nodeIndex].resume() }
+            try await database.start(nodeIndex)
         }
         try await database.settled(Array(0..<database.founderCount), within: .seconds(60))
         try await bed.mesh?.heal()

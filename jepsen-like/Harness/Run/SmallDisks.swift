@@ -27,16 +27,18 @@ struct SmallDisks: Sendable {
         guard let mneme = bed.mneme, let shims = mneme.options.shims else {
             throw HarnessError("--small-disks requires Mneme nodes that run with the disk shim")
         }
-        var dice = Dice(seed: bed.seed, stream: "stock")
+        var rng = Dice(seed: bed.seed, stream: "stock")
         self.mneme = mneme
         self.shims = shims
         stockBytes = mebibytes << 20
-        noise = (0..<Self.valueBytes).map { _ in UInt8(truncatingIfNeeded: dice.next()) }
+        noise = (0..<Self.valueBytes).map { _ in UInt8(truncatingIfNeeded: rng.next()) }
         try resize(dataBytes: UInt64(stockBytes))
     }
 
     private func resize(dataBytes: UInt64) throws(HarnessError) {
-        for place in mneme.nodes.indices { try shims.setCapacity(place, DISK_SHIM_SIZE, bytes: dataBytes / 2 * 5) }
+        for nodeIndex in mneme.nodes.indices {
+            try shims.setCapacity(nodeIndex, DISK_SHIM_SIZE, bytes: dataBytes / 2 * 5)
+        }
     }
 
     private func value(_ number: Int) -> [UInt8] { Array("\(number) ".utf8) + noise }
@@ -49,8 +51,8 @@ struct SmallDisks: Sendable {
         let deadline = ContinuousClock.now + .seconds(30)
         while ContinuousClock.now < deadline {
             // Writing the same value twice is harmless, so any error is retried.
-            let answer = try? await connection.send(request, within: .seconds(10))
-            if let answer, answer.status < 500 || Self.isForRoom(answer.bodyText) { return answer }
+            let response = try? await connection.send(request, within: .seconds(10))
+            if let response, response.status < 500 || Self.isForRoom(response.bodyText) { return response }
             guard await pause(.milliseconds(100)) else { break }
         }
         return nil
@@ -63,8 +65,8 @@ struct SmallDisks: Sendable {
                 group.addTask {
                     let connection = NodeConnection(endpoint)
                     for number in stride(from: writer, to: stockCount, by: Self.writerCount) {
-                        let answer = await ask("PUT", number, connection)
-                        if answer?.status != 200 { return "register \(number): \(answer?.bodyText ?? "no answer")" }
+                        let response = await ask("PUT", number, connection)
+                        if response?.status != 200 { return "register \(number): \(response?.bodyText ?? "no answer")" }
                     }
                     return nil
                 }
@@ -79,8 +81,8 @@ struct SmallDisks: Sendable {
     func follow(_ bed: TestBed) async {
         var dataBytes = UInt64(stockBytes)
         while !bed.isOver, await pause(.seconds(1)) {
-            for place in mneme.nodes.indices {
-                let files = mneme.fileSizes(place)
+            for nodeIndex in mneme.nodes.indices {
+                let files = mneme.fileSizes(nodeIndex)
                 let largest = { (suffix: String) in files.filter { $0.path.hasSuffix(suffix) }.map(\.bytes).max() ?? 0 }
                 dataBytes = max(dataBytes, largest("/state.db") + largest(".hnsw"))
             }
@@ -98,11 +100,11 @@ struct SmallDisks: Sendable {
         var judgement = Self.judge(bed.recorder.events, logs: logs)
         let connection = NodeConnection(mneme.endpoint(of: 0))
         for number in 0..<stockCount {
-            guard let answer = await ask("GET", number, connection) else {
+            guard let response = await ask("GET", number, connection) else {
                 judgement.doubt("register \(number) of the stock could not be read")
                 break
             }
-            if answer.bodyBytes != value(number) { judgement.violated("register \(number) of the stock is lost") }
+            if response.bodyBytes != value(number) { judgement.violated("register \(number) of the stock is lost") }
         }
         return judgement
     }

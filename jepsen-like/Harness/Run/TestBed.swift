@@ -56,11 +56,11 @@ public final class TestBed: Sendable {
     /// Returns all shared values of a kind, oldest first.
     public func remembered(_ kind: String) -> [JSONValue] { made.withLock { $0[kind] ?? [] } }
     /// Returns a random one of the last `among` values of a kind, or nil if there is none yet.
-    public func recent(_ kind: String, among: Int, _ dice: inout Dice) -> JSONValue? {
+    public func recent(_ kind: String, among: Int, _ rng: inout Dice) -> JSONValue? {
         made.withLock { made in
             let all = made[kind] ?? []
             return all.isEmpty
-                ? nil : all.suffix(among)[all.count - 1 - Int.random(in: 0..<min(among, all.count), using: &dice)]
+                ? nil : all.suffix(among)[all.count - 1 - Int.random(in: 0..<min(among, all.count), using: &rng)]
         }
     }
 

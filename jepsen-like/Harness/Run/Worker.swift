@@ -37,12 +37,12 @@ public struct Worker: Sendable {
     ///   - summarize: Converts a successful result to the value that is recorded. By default it is recorded unchanged.
     @discardableResult
     public mutating func perform(
-        _ function: String, key: String? = nil, _ input: JSONValue = .null, at place: Int? = nil,
+        _ function: String, key: String? = nil, _ input: JSONValue = .null, at nodeIndex: Int? = nil,
         shown: (JSONValue) -> JSONValue = { $0 }, _ action: (NodeConnection) async -> Answer
     ) async -> Answer {
-        let place = place ?? nextPlace()
-        let connection = connection(to: place)
-        return await perform(function, key: key, input, named: bed.database.name(of: place), shown: shown) {
+        let nodeIndex = nodeIndex ?? nextPlace()
+        let connection = connection(to: nodeIndex)
+        return await perform(function, key: key, input, named: bed.database.name(of: nodeIndex), shown: shown) {
             await action(connection)
         }
     }
@@ -57,10 +57,10 @@ public struct Worker: Sendable {
         var event = Event(
             process: process, nanoseconds: 0, kind: .invoke, function: function, key: key, value: input, node: node)
         if bed.sabotage != .lateInvocations { bed.recorder.note(event) }
-        let answer = await action()
+        let result = await action()
         if bed.sabotage == .lateInvocations { bed.recorder.note(event) }
         event.value = .null
-        switch answer {
+        switch result {
         case .ok(let value, _, let index):
             event.kind = .ok
             event.value = shown(value)
@@ -77,7 +77,7 @@ public struct Worker: Sendable {
         }
         bed.recorder.note(event)
         if event.kind == .info { process += workerCount }
-        return answer
+        return result
     }
 
     /// Returns the index of the node for the next operation: a random one if the client roams, and otherwise `home`.
@@ -86,16 +86,16 @@ public struct Worker: Sendable {
     }
 
     /// Pins the client to this node.
-    mutating func settle(at place: Int) { (home, roams) = (place, false) }
+    mutating func settle(at nodeIndex: Int) { (home, roams) = (nodeIndex, false) }
 
     /// Moves the client to a random new home node.
     public mutating func move() { home = Int.random(in: 0..<bed.database.founderCount, using: &dice) }
 
     /// Returns this client's connection to a node, creating it on first use.
-    public mutating func connection(to place: Int) -> NodeConnection {
-        if let connection = connections[place] { return connection }
-        let connection = NodeConnection(bed.database.endpoint(of: place))
-        connections[place] = connection
+    public mutating func connection(to nodeIndex: Int) -> NodeConnection {
+        if let connection = connections[nodeIndex] { return connection }
+        let connection = NodeConnection(bed.database.endpoint(of: nodeIndex))
+        connections[nodeIndex] = connection
         return connection
     }
 }

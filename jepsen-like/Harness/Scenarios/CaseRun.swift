@@ -81,15 +81,15 @@ public struct CaseRun: Sendable {
             database: database, recorder: recorder, guardian: guardian, seed: options.seed,
             directory: options.directory + "/data")
         let initialMembers = Array(0..<scenario.founders)
-        for place in initialMembers { try await database.start(place) }
+        for nodeIndex in initialMembers { try await database.start(nodeIndex) }
         try await database.settled(initialMembers, within: Self.settleLimit)
-        let stage = CaseStage(bed: bed, mneme: database)
+        let fixture = CaseStage(bed: bed, mneme: database)
         let begun = ContinuousClock.now
-        let failure = await play(stage)
+        let failure = await play(fixture)
         var result = CaseResult(
             number: scenario.number, failure: failure, milliseconds: (ContinuousClock.now - begun).milliseconds)
         if failure == nil {
-            do throws(CaseFailure) { try await Self.compare(stage) } catch { result.failure = error }
+            do throws(CaseFailure) { try await Self.compare(fixture) } catch { result.failure = error }
         }
         switch result.failure {
         case .broken: break
@@ -102,33 +102,33 @@ public struct CaseRun: Sendable {
     }
 
     /// Runs the case. On Ctrl-C the nodes are killed immediately, which ends any request that the case is waiting for.
-    private func play(_ stage: CaseStage) async -> CaseFailure? {
+    private func play(_ fixture: CaseStage) async -> CaseFailure? {
         await withTaskCancellationHandler {
             do throws(CaseFailure) {
-                try await scenario.play(stage)
+                try await scenario.play(fixture)
                 return nil
             } catch {
                 return error
             }
         } onCancel: {
-            for node in stage.mneme.nodes { node.killAtOnce() }
+            for node in fixture.mneme.nodes { node.killAtOnce() }
         }
     }
 
     /// Heals the cluster and checks that all nodes hold identical rows, which every case requires.
-    private static func compare(_ stage: CaseStage) async throws(CaseFailure) {
-        let mneme = stage.mneme
-        await stage.heal()
-        for place in 0..<mneme.founderCount {
-            try await CaseFailure.harness { () async throws(HarnessError) in try await mneme.start(place) }
+    private static func compare(_ fixture: CaseStage) async throws(CaseFailure) {
+        let mneme = fixture.mneme
+        await fixture.heal()
+        for nodeIndex in 0..<mneme.founderCount {
+            try await CaseFailure.harness { () async throws(HarnessError) in try await mneme.start(nodeIndex) }
         }
-        let places = stage.running.map(\.place)
+        let nodeIndices = fixture.running.map(\.place)
         try await CaseFailure.harness { () async throws(HarnessError) in
-            try await mneme.settled(places, within: settleLimit)
+            try await mneme.settled(nodeIndices, within: settleLimit)
         }
         let report: DigestComparison.Report
         do throws(ToolError) {
-            report = try await DigestComparison(places.map(mneme.endpoint)).run(content: true)
+            report = try await DigestComparison(nodeIndices.map(mneme.endpoint)).run(content: true)
         } catch {
             throw .unprovoked("the nodes could not be compared: \(error)")
         }

@@ -20,32 +20,32 @@ extension NamedCase {
             joiners: 1, hasShims: true, play: firstContact),
     ]
 
-    @Sendable private static func thousandRows(_ stage: CaseStage) async throws(CaseFailure) {
-        let (a, c) = (stage.a, stage.c)
+    @Sendable private static func thousandRows(_ fixture: CaseStage) async throws(CaseFailure) {
+        let (a, c) = (fixture.a, fixture.c)
         // A newly bootstrapped cluster accepts no import until it has heard from every node. This write gets it past
         // that point.
         let agent: JSONValue = ["agent_id": "ada", "agent_type": "human"]
         try await a.sendUntilKnown("POST", "/api/v1/agents", agent, key: "ada").expect(201)
         // 1. C is cut off, and ten requests import a thousand rows with the same timestamp. At 3 MB they do not fit
         // into a single message to C.
-        try await stage.lead(a)
-        await stage.isolate(c)
+        try await fixture.lead(a)
+        await fixture.isolate(c)
         let titles = (1_000..<2_000).map { "row \($0)" }
         for first in stride(from: 0, to: titles.count, by: 100) {
             let rows = titles[first..<first + 100].map { largeRow($0) }
             let taken = try await a.send("POST", "/api/v1/import", ["memories": .array(rows)]).expect(200)
-            try stage.expect("rows taken in", taken["imported"], is: 100)
+            try fixture.expect("rows taken in", taken["imported"], is: 100)
         }
         let all = await a.read("/api/v1/memories?limit=1000&namespace=bulk")
         let times = Set((all["memories"].arrayValue ?? []).map { $0["updated_at"] })
-        try stage.provoked("all rows have one time", times.count == 1)
-        try stage.provoked("C has none of them", await c.titles(in: "bulk", .stale) == [])
-        try stage.provoked("C lacks ten entries of the log", await stage.entriesLacking(at: c, upTo: all) >= 10)
+        try fixture.provoked("all rows have one time", times.count == 1)
+        try fixture.provoked("C has none of them", await c.titles(in: "bulk", .stale) == [])
+        try fixture.provoked("C lacks ten entries of the log", await fixture.entriesLacking(at: c, upTo: all) >= 10)
         // 2. The links are healed, and C must get every row.
-        await stage.heal()
-        try await stage.everywhere("the rows", is: .array(titles.map { .string($0) })) { await $0.titles(in: "bulk") }
+        await fixture.heal()
+        try await fixture.everywhere("the rows", is: .array(titles.map { .string($0) })) { await $0.titles(in: "bulk") }
         // 3. Pages of 300 end between rows with the same timestamp, and must not skip any row.
-        try await stage.everywhere("rows seen page by page", is: 1_000) { node in
+        try await fixture.everywhere("rows seen page by page", is: 1_000) { node in
             var (seen, cursor): (Set<JSONValue>, String?) = ([], "")
             while let current = cursor {
                 let page = await node.read("/api/v1/memories?limit=300&namespace=bulk&cursor=\(current)")
@@ -67,13 +67,13 @@ extension NamedCase {
         ]
     }
 
-    @Sendable private static func poisonRows(_ stage: CaseStage) async throws(CaseFailure) {
-        let (a, b) = (stage.a, stage.b)
+    @Sendable private static func poisonRows(_ fixture: CaseStage) async throws(CaseFailure) {
+        let (a, b) = (fixture.a, fixture.b)
         // 1. A is cut off. B gets 500 deletions of ids that never existed, and then stores a valid row. A request with
         // a full id goes into the log, so every node must reject it when applying it.
-        try await stage.lead(b)
-        await stage.isolate(a)
-        let refused = await stage.atOnce(Array(0..<20)) { client -> [CaseReply] in
+        try await fixture.lead(b)
+        await fixture.isolate(a)
+        let refused = await fixture.atOnce(Array(0..<20)) { client -> [CaseReply] in
             var replies: [CaseReply] = []
             for number in 0..<25 {
                 let path = "/api/v1/memories/00000000-0000-4000-8000-\(100_000_000_000 + 25 * client + number)"
@@ -84,66 +84,68 @@ extension NamedCase {
         for reply in refused.joined() { try reply.expect(404) }
         let stored = try await b.store("good").expect(201)
         let good = stored["id"].stringValue ?? ""
-        try stage.provoked("A lacks the good row", await a.memory(good, nil, .stale) == .null)
-        try stage.provoked("A lacks the 500 before it", await stage.entriesLacking(at: a, upTo: stored) > 500)
+        try fixture.provoked("A lacks the good row", await a.memory(good, nil, .stale) == .null)
+        try fixture.provoked("A lacks the 500 before it", await fixture.entriesLacking(at: a, upTo: stored) > 500)
         // 2. The links are healed. A must get past the rejected entries promptly and have the valid row.
-        await stage.heal()
-        try stage.expect("the good row at A", await a.memory(good, "title"), is: "good")
-        try await stage.everywhere("all titles", is: ["good"]) { await $0.titles() }
+        await fixture.heal()
+        try fixture.expect("the good row at A", await a.memory(good, "title"), is: "good")
+        try await fixture.everywhere("all titles", is: ["good"]) { await $0.titles() }
     }
 
-    @Sendable private static func futureTime(_ stage: CaseStage) async throws(CaseFailure) {
-        let (a, b) = (stage.a, stage.b)
+    @Sendable private static func futureTime(_ fixture: CaseStage) async throws(CaseFailure) {
+        let (a, b) = (fixture.a, fixture.b)
         // 1. B's clock is an hour ahead for a single write, which A receives.
-        try await stage.lead(b)
-        try await stage.setClock(b, secondsAhead: 3_600)
+        try await fixture.lead(b)
+        try await fixture.setClock(b, secondsAhead: 3_600)
         let first = try await b.create("of the future")
-        try await stage.setClock(b, secondsAhead: 0)
-        try await stage.everywhere("the first title", is: "of the future") { await $0.memory(first, "title") }
+        try await fixture.setClock(b, secondsAhead: 0)
+        try await fixture.everywhere("the first title", is: "of the future") { await $0.memory(first, "title") }
         // 2. A is cut off while B writes again, with a correct clock.
-        await stage.isolate(a)
+        await fixture.isolate(a)
         let second = try await b.create("of today")
         let times = (
             await b.memory(first, "updated_at").stringValue ?? "",
             await b.memory(second, "updated_at").stringValue ?? ""
         )
-        try stage.provoked("the second row is older by its time", times.1 < times.0)
-        try stage.provoked("A lacks the second row", await a.memory(second, nil, .stale) == .null)
+        try fixture.provoked("the second row is older by its time", times.1 < times.0)
+        try fixture.provoked("A lacks the second row", await a.memory(second, nil, .stale) == .null)
         // 3. The links are healed, and A must have both rows.
-        await stage.heal()
-        try await stage.everywhere("all titles", is: ["of the future", "of today"]) { await $0.titles() }
+        await fixture.heal()
+        try await fixture.everywhere("all titles", is: ["of the future", "of today"]) { await $0.titles() }
     }
 
-    @Sendable private static func peerOrder(_ stage: CaseStage) async throws(CaseFailure) {
-        let (a, b, c) = (stage.a, stage.b, stage.c)
+    @Sendable private static func peerOrder(_ fixture: CaseStage) async throws(CaseFailure) {
+        let (a, b, c) = (fixture.a, fixture.b, fixture.c)
         // 1. A leads and C is cut off, so A's replication progress for B gets far ahead of that for C.
-        try await stage.lead(a)
-        try await stage.everywhere("all titles", is: []) { await $0.titles() }
-        await stage.isolate(c)
+        try await fixture.lead(a)
+        try await fixture.everywhere("all titles", is: []) { await $0.titles() }
+        await fixture.isolate(c)
         let titles = (100..<160).map { "row \($0)" }
         for title in titles { _ = try await a.create(title) }
-        try stage.provoked("C has none of the rows", await c.titles(in: CaseNode.namespace, .stale) == [])
+        try fixture.provoked("C has none of the rows", await c.titles(in: CaseNode.namespace, .stale) == [])
         // 2. A is restarted with its peers in reverse order and leads again. Now B is cut off instead of C.
-        try await stage.restart(a, naming: [c, b, a])
-        try await stage.lead(a)
-        await stage.heal()
-        await stage.isolate(b)
+        try await fixture.restart(a, naming: [c, b, a])
+        try await fixture.lead(a)
+        await fixture.heal()
+        await fixture.isolate(b)
         // 3. C must get every row, although only A can send them. B must have them all after it reconnects.
-        try stage.expect("the titles at C", await c.titles(), is: .array(titles.map { .string($0) }))
+        try fixture.expect("the titles at C", await c.titles(), is: .array(titles.map { .string($0) }))
         _ = try await a.create("z")
-        await stage.heal()
-        try await stage.everywhere("all titles", is: .array((titles + ["z"]).map { .string($0) })) { await $0.titles() }
+        await fixture.heal()
+        try await fixture.everywhere("all titles", is: .array((titles + ["z"]).map { .string($0) })) {
+            await $0.titles()
+        }
     }
 
-    @Sendable private static func firstContact(_ stage: CaseStage) async throws(CaseFailure) {
-        let (a, b, d) = (stage.a, stage.b, stage.d)
+    @Sendable private static func firstContact(_ fixture: CaseStage) async throws(CaseFailure) {
+        let (a, b, d) = (fixture.a, fixture.b, fixture.d)
         // 1. The clocks of B and D are an hour behind. A has one row. D is empty and requests to join.
-        for node in [b, d] { try await stage.setClock(node, secondsAhead: -3_600) }
+        for node in [b, d] { try await fixture.setClock(node, secondsAhead: -3_600) }
         let first = try await a.create("0")
-        try await stage.join(d)
+        try await fixture.join(d)
         // 2. B writes continuously until D is a voter. D writes too, as soon as it is a member at all.
         var (titles, ofD) = (["0"], "")
-        try await stage.eventually("D is a full member", within: .seconds(120)) { () async throws(CaseFailure) in
+        try await fixture.eventually("D is a full member", within: .seconds(120)) { () async throws(CaseFailure) in
             let membership = await d.value("/cluster/v1/status", "membership", .stale)
             let isMember = membership == "joining" || membership == "voter"
             // The final list returns at most a thousand rows, so leave some of them for D.
@@ -159,9 +161,9 @@ extension NamedCase {
         let times = (
             await a.memory(first, "created_at").stringValue ?? "", await a.memory(ofD, "created_at").stringValue ?? ""
         )
-        try stage.provoked("what D wrote later has the earlier time", !ofD.isEmpty && times.1 < times.0)
+        try fixture.provoked("what D wrote later has the earlier time", !ofD.isEmpty && times.1 < times.0)
         // 3. Every node, including D, must have all rows.
         let all = JSONValue.array(titles.sorted().map { .string($0) })
-        try await stage.everywhere("all titles", is: all) { await $0.titles() }
+        try await fixture.everywhere("all titles", is: all) { await $0.titles() }
     }
 }

@@ -19,8 +19,8 @@ extension NamedCase {
         ["leader", "follower"].enumerated().map { offset, role in
             NamedCase(
                 "D\(2 * index + offset + 1)", "a bit flips in the \(role)'s \(damage.rawValue)", before: "not tried"
-            ) { stage async throws(CaseFailure) in
-                try await flipBit(stage, damage, leader: offset == 0 ? stage.a : stage.b)
+            ) { fixture async throws(CaseFailure) in
+                try await flipBit(fixture, damage, leader: offset == 0 ? fixture.a : fixture.b)
             }
         }
     }
@@ -28,69 +28,70 @@ extension NamedCase {
     private static let marker = "a-marker-that-is-in-one-memory-only"
 
     /// Runs one damage case. The damaged node is always A.
-    private static func flipBit(_ stage: CaseStage, _ damage: Damage, leader: CaseNode) async throws(CaseFailure) {
-        let victim = stage.a
-        let process = stage.mneme.nodes[victim.place]
+    private static func flipBit(_ fixture: CaseStage, _ damage: Damage, leader: CaseNode) async throws(CaseFailure) {
+        let victim = fixture.a
+        let process = fixture.mneme.nodes[victim.place]
         // The padding puts the marker on an overflow page, which writes to other memories do not touch.
         let padding = String(repeating: "x", count: 6_000)
         let note = JSONValue.string(padding + marker + padding)
-        try await stage.lead(leader)
+        try await fixture.lead(leader)
         let id = try await leader.create("marked", ["metadata": ["note": note]])
-        try await stage.everywhere("the note", is: note) { await $0.memory(id, "metadata")["note"] ?? .null }
-        let path = try file(damage.fileName, in: stage.mneme.dataDirectory(of: victim.place))
-        if damage != .writeAheadFile { try await checkpoint(stage, database: path) }
+        try await fixture.everywhere("the note", is: note) { await $0.memory(id, "metadata")["note"] ?? .null }
+        let path = try file(damage.fileName, in: fixture.mneme.dataDirectory(of: victim.place))
+        if damage != .writeAheadFile { try await checkpoint(fixture, database: path) }
         if damage == .uncheckedDatabase {
-            try await stage.kill(victim)
+            try await fixture.kill(victim)
             try flipMarker(in: path)
-            try stage.provoked("the checksums are removed", unlink(path + "-sums") == 0)
-            try await stage.start(victim)
+            try fixture.provoked("the checksums are removed", unlink(path + "-sums") == 0)
+            try await fixture.start(victim)
         }
-        try await stage.lead(leader)
+        try await fixture.lead(leader)
         process.expectItsEnd()
         if damage == .uncheckedDatabase {
-            try await stage.c.sendUntilKnown("PUT", "/api/v1/memories/\(id)", ["priority": 9], key: "priority").expect(
-                200)
+            try await fixture.c.sendUntilKnown("PUT", "/api/v1/memories/\(id)", ["priority": 9], key: "priority")
+                .expect(
+                    200)
         } else {
             try flipMarker(in: path)
             // A write makes the readers drop their cached pages.
-            try await stage.c.storeUntilKnown("later", key: "later").expect(201)
+            try await fixture.c.storeUntilKnown("later", key: "later").expect(201)
             let read = await victim.send("GET", "/api/v1/memories/\(id)")
             if read.isSuccess {
                 guard read["memory"]["metadata"]?["note"] == note else { throw .broken("A served the damaged value") }
                 throw .unprovoked("A did not read the damaged page")
             }
         }
-        try await stage.eventually("a node stops") { () async throws(CaseFailure) in stage.running.count < 3 }
+        try await fixture.eventually("a node stops") { () async throws(CaseFailure) in fixture.running.count < 3 }
         guard process.exit == .code(damage.exitCode), NodeLogs.count([damage.logText], in: process.logPath) > 0 else {
             throw .broken("A did not stop with code \(damage.exitCode) and its reason\(NodeLogs.tail(process.logPath))")
         }
-        for node in [stage.b, stage.c] {
+        for node in [fixture.b, fixture.c] {
             try await node.storeUntilKnown("through \(node.name)", key: "through-\(node.name)").expect(201)
         }
-        try await rebuild(victim, stage)
-        try await stage.everywhere("the note", is: note) { await $0.memory(id, "metadata")["note"] ?? .null }
+        try await rebuild(victim, fixture)
+        try await fixture.everywhere("the note", is: note) { await $0.memory(id, "metadata")["note"] ?? .null }
     }
 
     /// Writes until the marker is in the database, and the write-ahead file has been restarted without it.
-    private static func checkpoint(_ stage: CaseStage, database: String) async throws(CaseFailure) {
+    private static func checkpoint(_ fixture: CaseStage, database: String) async throws(CaseFailure) {
         func salt() -> Data? { FileManager.default.contents(atPath: database + "-wal")?.dropFirst(16).prefix(8) }
         let first = salt()
         // Checkpoints are triggered by compressed bytes, so the filler is random.
-        var dice = Dice(seed: 1)
-        let content = JSONValue.string((0..<3_000).map { _ in String(dice.next(), radix: 36) }.joined(separator: " "))
-        try await stage.until("A has made a checkpoint") { () async throws(CaseFailure) in
-            _ = try await stage.a.create("filler \(stage.bed.uniqueNumber())", ["content": content])
+        var rng = Dice(seed: 1)
+        let content = JSONValue.string((0..<3_000).map { _ in String(rng.next(), radix: 36) }.joined(separator: " "))
+        try await fixture.until("A has made a checkpoint") { () async throws(CaseFailure) in
+            _ = try await fixture.a.create("filler \(fixture.bed.uniqueNumber())", ["content": content])
             return salt() != first
                 && FileManager.default.contents(atPath: database)?.range(of: Data(marker.utf8)) != nil
         }
     }
 
     /// Rebuilds the node with `mneme recover`, as its last log message advises.
-    private static func rebuild(_ node: CaseNode, _ stage: CaseStage) async throws(CaseFailure) {
-        try await CaseFailure.harness { () async throws(HarnessError) in try await stage.mneme.rebuild(node.place) }
-        try await stage.start(node)
-        try await stage.eventually("the rebuilt node has replaced the damaged one") { () async throws(CaseFailure) in
-            await stage.atOnce(stage.nodes) { await $0.value("/cluster/v1/members", "members", .stale) }
+    private static func rebuild(_ node: CaseNode, _ fixture: CaseStage) async throws(CaseFailure) {
+        try await CaseFailure.harness { () async throws(HarnessError) in try await fixture.mneme.rebuild(node.place) }
+        try await fixture.start(node)
+        try await fixture.eventually("the rebuilt node has replaced the damaged one") { () async throws(CaseFailure) in
+            await fixture.atOnce(fixture.nodes) { await $0.value("/cluster/v1/members", "members", .stale) }
                 .allSatisfy { $0.arrayValue?.map { $0["id"] } == [2, 3, 4] }
         }
     }

@@ -21,59 +21,59 @@ extension NamedCase {
             play: deletionInSnapshot),
     ]
 
-    @Sendable private static func missedDeletion(_ stage: CaseStage) async throws(CaseFailure) {
-        let (a, b, c) = (stage.a, stage.b, stage.c)
+    @Sendable private static func missedDeletion(_ fixture: CaseStage) async throws(CaseFailure) {
+        let (a, b, c) = (fixture.a, fixture.b, fixture.c)
         // 1. M is on all nodes. Messages to C are dropped, but C's own still arrive. A deletes M.
-        try await stage.lead(a)
+        try await fixture.lead(a)
         let id = try await a.create("M", ["content": "walnut"])
-        try await stage.everywhere("M's content", is: "walnut") { await $0.memory(id, "content") }
-        await stage.drop(from: a, to: c)
-        await stage.drop(from: b, to: c)
+        try await fixture.everywhere("M's content", is: "walnut") { await $0.memory(id, "content") }
+        await fixture.drop(from: a, to: c)
+        await fixture.drop(from: b, to: c)
         let deleted = try await a.delete(id).expect(200)
         // 2. C is unaware of the deletion, and M is recalled there five times, which is enough to promote it
         // permanently.
         for _ in 0..<5 {
             let found = await c.read("/api/v1/recall?context=walnut&namespace=\(CaseNode.namespace)", .stale)
-            try stage.provoked("C still finds M", found["memories"].arrayValue?.first?["id"] == .string(id))
+            try fixture.provoked("C still finds M", found["memories"].arrayValue?.first?["id"] == .string(id))
         }
         // C keeps reporting recalls to the leader for as long as it knows a leader, which is at least half a second.
-        try await stage.until("a recall at C comes after the deletion in the log", within: .seconds(5)) {
+        try await fixture.until("a recall at C comes after the deletion in the log", within: .seconds(5)) {
             () async throws(CaseFailure) in
-            await stage.mneme.standing(of: a.place)?.committed ?? 0 > deleted.index ?? .max
+            await fixture.mneme.standing(of: a.place)?.committed ?? 0 > deleted.index ?? .max
         }
         // 3. The links are healed. C must apply the deletion before it serves anything, so it cannot update M.
-        await stage.heal()
+        await fixture.heal()
         try await c.update(id, ["content": "again"]).expect(404)
-        try stage.expect("M at C", await c.memory(id), is: .null)
-        try await stage.everywhere("M", is: .null) { await $0.memory(id) }
+        try fixture.expect("M at C", await c.memory(id), is: .null)
+        try await fixture.everywhere("M", is: .null) { await $0.memory(id) }
     }
 
-    @Sendable private static func overtakenStore(_ stage: CaseStage) async throws(CaseFailure) {
-        let (a, b, c) = (stage.a, stage.b, stage.c)
+    @Sendable private static func overtakenStore(_ fixture: CaseStage) async throws(CaseFailure) {
+        let (a, b, c) = (fixture.a, fixture.b, fixture.c)
         // 1. A's messages to C are held. A and B store M, and the client deletes it immediately.
-        try await stage.lead(a)
-        await stage.hold(from: a, to: c)
+        try await fixture.lead(a)
+        await fixture.hold(from: a, to: c)
         let id = try await a.create("M")
-        try stage.provoked("C has not heard of M", await c.memory(id, nil, .stale) == .null)
+        try fixture.provoked("C has not heard of M", await c.memory(id, nil, .stale) == .null)
         let deleted = try await a.delete(id).expect(200)
         // 2. B becomes the leader and brings C up to date, so C gets the deletion before A's held messages.
-        try await stage.lead(b)
-        try await stage.eventually("C has the deletion") { () async throws(CaseFailure) in
+        try await fixture.lead(b)
+        try await fixture.eventually("C has the deletion") { () async throws(CaseFailure) in
             // An election may make A the leader again, and C cannot receive from A.
-            try await stage.lead(b)
+            try await fixture.lead(b)
             return await c.read("/api/v1/memories/\(id)", .stale).index ?? 0 >= deleted.index ?? .max
         }
         // 3. Only now are the held messages delivered, which contain the store of M.
-        let before = await stage.passed(from: a, to: c)
-        await stage.heal()
-        try await stage.until("the old messages arrive") { () async throws(CaseFailure) in
-            await stage.passed(from: a, to: c) > before
+        let before = await fixture.passed(from: a, to: c)
+        await fixture.heal()
+        try await fixture.until("the old messages arrive") { () async throws(CaseFailure) in
+            await fixture.passed(from: a, to: c) > before
         }
-        try await stage.everywhere("M", is: .null) { await $0.memory(id) }
+        try await fixture.everywhere("M", is: .null) { await $0.memory(id) }
     }
 
-    @Sendable private static func repeatedAfterFailure(_ stage: CaseStage) async throws(CaseFailure) {
-        let (a, c) = (stage.a, stage.c)
+    @Sendable private static func repeatedAfterFailure(_ fixture: CaseStage) async throws(CaseFailure) {
+        let (a, c) = (fixture.a, fixture.c)
         let (gone, back, kept) = (try await a.create("gone"), try await a.create("back"), try await a.create("kept"))
         try await a.send("POST", "/api/v1/archive", ["ids": [.string(back)]]).expect(200)
         let (yes, no) = (try await proposal("yes", a), try await proposal("no", a))
@@ -83,30 +83,30 @@ extension NamedCase {
             ("/api/v1/archive", "POST", ["ids": [.string(kept)]]), ("/api/v1/pending/\(yes)/approve", "POST", nil),
             ("/api/v1/pending/\(no)/reject", "POST", nil),
         ]
-        try await stage.lead(a)
-        await stage.isolate(a)
-        let failed = await stage.atOnce(requests) {
+        try await fixture.lead(a)
+        await fixture.isolate(a)
+        let failed = await fixture.atOnce(requests) {
             await a.send($0.method, $0.path, $0.body, key: $0.path, within: .seconds(2))
         }
         for reply in failed {
-            try stage.expect("whether \(reply.question), alone, may be repeated", .bool(reply.isTemporary), is: true)
+            try fixture.expect("whether \(reply.question), alone, may be repeated", .bool(reply.isTemporary), is: true)
         }
         // 2. The links are healed. Each client retries at A and again at C, and must get the real outcome both times,
         // never 404.
-        await stage.heal()
+        await fixture.heal()
         for request in requests {
             let outcome = try await a.sendUntilKnown(request.method, request.path, request.body, key: request.path)
                 .expect(200)
             let again = try await c.sendUntilKnown(request.method, request.path, request.body, key: request.path)
                 .expect(200)
-            try stage.expect("\(again.question), repeated", again.body, is: outcome.body)
+            try fixture.expect("\(again.question), repeated", again.body, is: outcome.body)
         }
         // 3. Each request must have taken effect exactly once, on all nodes.
-        try await stage.everywhere("what is live", is: ["back"]) { await $0.titles() }
-        try await stage.everywhere("what was decided", is: ["_standard:governed", "yes"]) {
+        try await fixture.everywhere("what is live", is: ["back"]) { await $0.titles() }
+        try await fixture.everywhere("what was decided", is: ["_standard:governed", "yes"]) {
             await $0.titles(in: "governed")
         }
-        try await stage.everywhere("what is archived", is: [.string(kept)]) {
+        try await fixture.everywhere("what is archived", is: [.string(kept)]) {
             .array((await $0.value("/api/v1/archive", "archived").arrayValue ?? []).compactMap { $0["id"] })
         }
     }
@@ -119,57 +119,57 @@ extension NamedCase {
         return reply["pending_id"].stringValue ?? ""
     }
 
-    @Sendable private static func archivedBehindItsBack(_ stage: CaseStage) async throws(CaseFailure) {
-        let (a, c) = (stage.a, stage.c)
+    @Sendable private static func archivedBehindItsBack(_ fixture: CaseStage) async throws(CaseFailure) {
+        let (a, c) = (fixture.a, fixture.c)
         // 1. C is cut off, and A archives M.
-        try await stage.lead(a)
+        try await fixture.lead(a)
         let id = try await a.create("M", ["content": "old"])
-        try await stage.everywhere("M's content", is: "old") { await $0.memory(id, "content") }
-        await stage.isolate(c)
+        try await fixture.everywhere("M's content", is: "old") { await $0.memory(id, "content") }
+        await fixture.isolate(c)
         try await a.send("POST", "/api/v1/archive", ["ids": [.string(id)]]).expect(200)
-        try stage.provoked("M is live at C", await c.memory(id, "content", .stale) == "old")
+        try fixture.provoked("M is live at C", await c.memory(id, "content", .stale) == "old")
         // 2. The links are healed, and M is updated through C. The update is ordered after the archiving, so it gets
         // 404.
-        await stage.heal()
+        await fixture.heal()
         try await c.update(id, ["content": "x"]).expect(404)
-        try await stage.everywhere("M while it is archived", is: .null) { await $0.memory(id) }
+        try await fixture.everywhere("M while it is archived", is: .null) { await $0.memory(id) }
         // 3. M can be restored, and is then live and no longer in the archive.
         try await c.send("POST", "/api/v1/archive/\(id)/restore").expect(200)
-        try await stage.everywhere("M's content after it was restored", is: "old") { await $0.memory(id, "content") }
-        try await stage.everywhere("the archive", is: []) { await $0.value("/api/v1/archive", "archived") }
+        try await fixture.everywhere("M's content after it was restored", is: "old") { await $0.memory(id, "content") }
+        try await fixture.everywhere("the archive", is: []) { await $0.value("/api/v1/archive", "archived") }
     }
 
-    @Sendable private static func deletionInSnapshot(_ stage: CaseStage) async throws(CaseFailure) {
-        let (a, b, c) = (stage.a, stage.b, stage.c)
+    @Sendable private static func deletionInSnapshot(_ fixture: CaseStage) async throws(CaseFailure) {
+        let (a, b, c) = (fixture.a, fixture.b, fixture.c)
         // 1. M is on all nodes. C is cut off, and A deletes M.
-        try await stage.lead(a)
+        try await fixture.lead(a)
         let id = try await a.create("M")
-        try await stage.everywhere("M's title", is: "M") { await $0.memory(id, "title") }
-        await stage.isolate(c)
+        try await fixture.everywhere("M's title", is: "M") { await $0.memory(id, "title") }
+        await fixture.isolate(c)
         try await a.delete(id).expect(200)
         let known = await c.read("/api/v1/memories/\(id)", .stale).index ?? 0
         // 2. Write until both A and B have truncated the log entries that C still needs.
-        try await stage.until("the deletion is in snapshots only", within: .seconds(60)) {
+        try await fixture.until("the deletion is in snapshots only", within: .seconds(60)) {
             () async throws(CaseFailure) in
-            await fill(stage)
-            let first = await stage.atOnce([a, b]) {
+            await fill(fixture)
+            let first = await fixture.atOnce([a, b]) {
                 await $0.value("/cluster/v1/status", "first_index").integerValue ?? 0
             }
             return first.allSatisfy { $0 > Int(known) + 1 }
         }
-        try stage.provoked("M is live at C", await c.memory(id, "title", .stale) == "M")
+        try fixture.provoked("M is live at C", await c.memory(id, "title", .stale) == "M")
         // 3. All nodes are restarted and the links are healed. C gets a snapshot that includes the deletion.
-        for node in stage.nodes { try await stage.kill(node) }
-        await stage.heal()
-        for node in stage.nodes { try await stage.start(node) }
-        try await stage.everywhere("M", is: .null) { await $0.memory(id) }
+        for node in fixture.nodes { try await fixture.kill(node) }
+        await fixture.heal()
+        for node in fixture.nodes { try await fixture.start(node) }
+        try await fixture.everywhere("M", is: .null) { await $0.memory(id) }
     }
 
     /// Writes about a megabyte of incompressible data.
-    private static func fill(_ stage: CaseStage) async {
-        _ = await stage.atOnce(Array(0..<100)) { number in
+    private static func fill(_ fixture: CaseStage) async {
+        _ = await fixture.atOnce(Array(0..<100)) { number in
             let words = (0..<600).map { _ in String(UInt64.random(in: 0 ... .max), radix: 36) }
-            return await stage.a.send(
+            return await fixture.a.send(
                 "PUT", "/cluster/v1/registers/fill-\(number)", .string(words.joined())
             ).isSuccess
         }

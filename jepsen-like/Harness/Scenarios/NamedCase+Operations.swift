@@ -11,27 +11,27 @@ extension NamedCase {
             play: lifetimes),
     ]
 
-    @Sendable private static func localOperations(_ stage: CaseStage) async throws(CaseFailure) {
-        let a = stage.a
+    @Sendable private static func localOperations(_ fixture: CaseStage) async throws(CaseFailure) {
+        let a = fixture.a
         let (x, y) = (try await a.create("X"), try await a.create("Y"))
         // 1. Forget a namespace.
         _ = try await a.create("old", ["namespace": "attic"])
         try await a.send("POST", "/api/v1/forget", ["namespace": "attic"]).expect(200)
-        try await stage.everywhere("what was forgotten", is: []) { await $0.titles(in: "attic") }
+        try await fixture.everywhere("what was forgotten", is: []) { await $0.titles(in: "attic") }
         // 2. Invalidate a link, then delete it.
         var link: JSONValue = ["source_id": .string(x), "target_id": .string(y), "relation": "supersedes"]
         try await a.send("POST", "/api/v1/links", link).expect(201)
         let ended = try await a.send("POST", "/api/v1/kg/invalidate", link).expect(200)
-        try await stage.everywhere("the end of the link", is: ended["valid_until"]) {
+        try await fixture.everywhere("the end of the link", is: ended["valid_until"]) {
             await $0.value("/api/v1/kg/timeline?source_id=\(x)", "events").arrayValue?.first?["valid_until"] ?? .null
         }
         link = ["source_id": .string(x), "target_id": .string(y)]
         try await a.send("DELETE", "/api/v1/links", link).expect(200)
-        try await stage.everywhere("the links of X", is: []) { await $0.value("/api/v1/links/\(x)", "links") }
+        try await fixture.everywhere("the links of X", is: []) { await $0.value("/api/v1/links/\(x)", "links") }
         // 3. Create an entity and find it by its alias.
         let entity: JSONValue = ["canonical_name": "PostgreSQL", "namespace": "cases", "aliases": ["pg"]]
         let made = try await a.send("POST", "/api/v1/entities", entity).expect(201)
-        try await stage.everywhere("who is called pg", is: made["entity_id"]) {
+        try await fixture.everywhere("who is called pg", is: made["entity_id"]) {
             await $0.value("/api/v1/entities/by_alias?alias=pg", "entity_id")
         }
         // 4. Import a row with old timestamps.
@@ -42,13 +42,13 @@ extension NamedCase {
             "updated_at": time,
         ]
         try await a.send("POST", "/api/v1/import", ["memories": [row]]).expect(200)
-        try await stage.everywhere("the imported row", is: time) { await $0.memory("imported", "created_at") }
-        try await votes(stage)
+        try await fixture.everywhere("the imported row", is: time) { await $0.memory("imported", "created_at") }
+        try await votes(fixture)
     }
 
     /// Approves an action that needs two votes, which arrive through different nodes.
-    private static func votes(_ stage: CaseStage) async throws(CaseFailure) {
-        let (a, b, c) = (stage.a, stage.b, stage.c)
+    private static func votes(_ fixture: CaseStage) async throws(CaseFailure) {
+        let (a, b, c) = (fixture.a, fixture.b, fixture.c)
         let policy: JSONValue = ["governance": ["write": "approve", "approver": ["consensus": 2]]]
         try await a.send("POST", "/api/v1/namespaces/governed/standard", policy).expect(201)
         for agent in ["ada", "bob"] {
@@ -58,36 +58,36 @@ extension NamedCase {
         let path = "/api/v1/pending/\(proposal["pending_id"].stringValue ?? "")/approve"
         try await a.send("POST", path, headers: ["X-Agent-Id": "ada"]).expect(202)
         let decision = try await b.send("POST", path, headers: ["X-Agent-Id": "bob"]).expect(200)
-        try await stage.everywhere("what two votes decided", is: "plan") {
+        try await fixture.everywhere("what two votes decided", is: "plan") {
             await $0.memory(decision["memory_id"].stringValue ?? "", "title")
         }
         // The decision is final.
         try await c.send("POST", path, headers: ["X-Agent-Id": "ada"]).expect(403)
     }
 
-    @Sendable private static func lifetimes(_ stage: CaseStage) async throws(CaseFailure) {
-        let (a, b, c) = (stage.a, stage.b, stage.c)
+    @Sendable private static func lifetimes(_ fixture: CaseStage) async throws(CaseFailure) {
+        let (a, b, c) = (fixture.a, fixture.b, fixture.c)
         // 1. M and N have a TTL of three seconds. M is recalled on A only, which extends its expiry.
-        try await stage.lead(b)
+        try await fixture.lead(b)
         let m = try await a.create("M", ["content": "walnut", "ttl_secs": 3])
         let n = try await a.create("N", ["content": "harbour", "ttl_secs": 3])
         let short = await a.memory(m, "expires_at")
-        let term = await stage.mneme.standing(of: b.place)?.term
+        let term = await fixture.mneme.standing(of: b.place)?.term
         let recalled = await a.read("/api/v1/recall?context=walnut&namespace=cases")
-        try stage.provoked("A recalled M", recalled["memories"].arrayValue?.first?["id"] == .string(m))
-        try await stage.eventually("M lives longer") { () async throws(CaseFailure) in
+        try fixture.provoked("A recalled M", recalled["memories"].arrayValue?.first?["id"] == .string(m))
+        try await fixture.eventually("M lives longer") { () async throws(CaseFailure) in
             if await a.memory(m, "expires_at") != short { return true }
             // A recall is reported to the leader only once, so it may be lost if the leader changes.
-            try stage.provoked("B led all the time", await stage.mneme.standing(of: b.place)?.term == term)
+            try fixture.provoked("B led all the time", await fixture.mneme.standing(of: b.place)?.term == term)
             return false
         }
         // 2. All nodes must agree on the new expiry.
-        let long = try await stage.everywhere("the end of M's life") { await $0.memory(m, "expires_at") }
+        let long = try await fixture.everywhere("the end of M's life") { await $0.memory(m, "expires_at") }
         // 3. After three seconds, garbage collection is requested at C. It must remove N and keep M on every node.
-        try await stage.eventually("N has expired") { () async throws(CaseFailure) in await c.titles() == ["M"] }
+        try await fixture.eventually("N has expired") { () async throws(CaseFailure) in await c.titles() == ["M"] }
         try await c.send("POST", "/api/v1/gc").expect(200)
-        try await stage.everywhere("N", is: .null) { await $0.memory(n) }
-        try await stage.everywhere("the end of M's life", is: long) { await $0.memory(m, "expires_at") }
-        try await stage.everywhere("all titles", is: ["M"]) { await $0.titles() }
+        try await fixture.everywhere("N", is: .null) { await $0.memory(n) }
+        try await fixture.everywhere("the end of M's life", is: long) { await $0.memory(m, "expires_at") }
+        try await fixture.everywhere("all titles", is: ["M"]) { await $0.titles() }
     }
 }

@@ -31,8 +31,8 @@ public struct ApprovalsWorkload: Workload {
             requests.append(.post("/api/v1/agents", ["agent_id": .string(agent), "agent_type": "human"]))
         }
         for request in requests {
-            let answer = await MnemeDatabase.send(request, on: NodeConnection(bed.database.endpoint(of: 0)))
-            guard case .ok = answer else { throw HarnessError("the policies could not be set: \(answer)") }
+            let result = await MnemeDatabase.send(request, on: NodeConnection(bed.database.endpoint(of: 0)))
+            guard case .ok = result else { throw HarnessError("the policies could not be set: \(result)") }
         }
     }
 
@@ -64,8 +64,8 @@ public struct ApprovalsWorkload: Workload {
     private static func approveStore(_ worker: inout Worker) async {
         guard let asked = worker.bed.recent("asked", among: 400, &worker.dice),
             UnixSeconds.now - Int64(asked["at"]?.integerValue ?? 0) > waitSeconds,
-            let answer = await worker.tell("approve", vote("ada", on: asked["pending"])),
-            let id = answer["memory_id"]?.stringValue
+            let result = await worker.tell("approve", vote("ada", on: asked["pending"])),
+            let id = result["memory_id"]?.stringValue
         else { return }
         let promise: JSONValue = [
             "promise": "life", "expects": ["there": true], "least": ["seconds": .integer(lifeSeconds - 1)],

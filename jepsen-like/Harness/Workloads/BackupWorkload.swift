@@ -53,8 +53,8 @@ public struct BackupWorkload: Workload {
     }
 
     public func finish(_ worker: inout Worker) async {
-        let answer = await Self.export(&worker)
-        guard worker.number == 0, case .ok(let export, _, _) = answer, let cluster = worker.bed.mneme else { return }
+        let result = await Self.export(&worker)
+        guard worker.number == 0, case .ok(let export, _, _) = result, let cluster = worker.bed.mneme else { return }
         let bed = worker.bed
         await worker.perform("restore", Self.contents(export), shown: Self.contents) { _ in
             do throws(HarnessError) {
@@ -81,18 +81,18 @@ public struct BackupWorkload: Workload {
             throw error
         }
         let connection = NodeConnection(single.endpoint(of: 0))
-        var answer = Answer.failed("there is nothing to import")
+        var result = Answer.failed("there is nothing to import")
         let memories = export["memories"]?.arrayValue ?? []
         for start in stride(from: 0, to: memories.count, by: importMax) {
             let part = JSONValue.array(Array(memories[start..<min(memories.count, start + importMax)]))
-            answer = await MnemeDatabase.send(.post("/api/v1/import", ["memories": part]), on: connection)
-            guard case .ok = answer else { break }
+            result = await MnemeDatabase.send(.post("/api/v1/import", ["memories": part]), on: connection)
+            guard case .ok = result else { break }
         }
-        if case .ok = answer {
-            answer = await MnemeDatabase.read(ClientRequest(method: "GET", target: "/api/v1/export"), on: connection)
+        if case .ok = result {
+            result = await MnemeDatabase.read(ClientRequest(method: "GET", target: "/api/v1/export"), on: connection)
         }
         await single.stop()
-        return answer
+        return result
     }
 
     public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {

@@ -30,9 +30,9 @@ public struct BankWorkload: Workload {
         let request = ClientRequest.post(
             "/api/v1/memories",
             ["title": "accounts", "content": .string(balances.text), "namespace": "bank", "tier": "long"])
-        let answer = await MnemeDatabase.send(request, on: NodeConnection(bed.database.endpoint(of: 0)))
-        guard case .ok(let body, _, _) = answer, let id = body["id"] else {
-            throw HarnessError("cannot create the accounts: \(answer)")
+        let result = await MnemeDatabase.send(request, on: NodeConnection(bed.database.endpoint(of: 0)))
+        guard case .ok(let body, _, _) = result, let id = body["id"] else {
+            throw HarnessError("cannot create the accounts: \(result)")
         }
         bed.remember("bank", id)
     }
@@ -48,8 +48,8 @@ public struct BankWorkload: Workload {
         let order: JSONValue = [
             "from": .string("a\(from)"), "to": .string("a\(to)"), "amount": .integer(Int64(amount)),
         ]
-        let (sender, place) = (worker, worker.nextPlace())
-        await worker.perform("transfer", order, at: place, shown: { _ in .null }) { connection in
+        let (sender, nodeIndex) = (worker, worker.nextPlace())
+        await worker.perform("transfer", order, at: nodeIndex, shown: { _ in .null }) { connection in
             for _ in 0..<Self.attemptsMax {
                 let found = await Self.balances(sender.bed, connection)
                 guard case .ok(let balances, let version, _) = found else { return found }
@@ -64,7 +64,7 @@ public struct BankWorkload: Workload {
                     ("key", .string(sender.freshKey())), ("content", .string(JSONValue.object(changed).text)),
                     ("version", .integer(Int64(version))),
                 ])
-                let written = await sender.sendUntilKnown(Self.request(.object(sent), sender.bed), from: place)
+                let written = await sender.sendUntilKnown(Self.request(.object(sent), sender.bed), from: nodeIndex)
                 if case .ok(_, let made?, _) = written {
                     sent["answer"] = .integer(Int64(made))
                     sender.bed.remember("sent", .object(sent))
@@ -87,10 +87,10 @@ public struct BankWorkload: Workload {
 
     private static func sendAgain(_ sent: JSONValue, _ worker: inout Worker) async {
         let request = request(sent, worker.bed)
-        let place = Int.random(in: 0..<worker.bed.database.founderCount, using: &worker.dice)
-        await worker.perform("again", sent["answer"] ?? .null, at: place) {
-            let answer = await MnemeDatabase.send(request, on: $0)
-            guard case .ok(_, let version, let index) = answer else { return answer }
+        let nodeIndex = Int.random(in: 0..<worker.bed.database.founderCount, using: &worker.dice)
+        await worker.perform("again", sent["answer"] ?? .null, at: nodeIndex) {
+            let result = await MnemeDatabase.send(request, on: $0)
+            guard case .ok(_, let version, let index) = result else { return result }
             return .ok(version.map { .integer(Int64($0)) } ?? .null, version: version, index: index)
         }
     }
@@ -101,8 +101,8 @@ public struct BankWorkload: Workload {
 
     /// Reads the balances. A successful result includes the version of the memory that holds them.
     private static func balances(_ bed: TestBed, _ connection: NodeConnection) async -> Answer {
-        let answer = await MnemeDatabase.read(ClientRequest(method: "GET", target: target(bed)), on: connection)
-        guard case .ok(let body, let version, let index) = answer else { return answer }
+        let result = await MnemeDatabase.read(ClientRequest(method: "GET", target: target(bed)), on: connection)
+        guard case .ok(let body, let version, let index) = result else { return result }
         guard let text = body["memory"]?["content"]?.stringValue, let balances = JSONValue(bytes: Array(text.utf8))
         else {
             return .ok(.string("no accounts: \(body.text.prefix(200))"), version: nil, index: index)

@@ -20,10 +20,10 @@ public struct ExpiryWorkload: Workload {
                 "title": .string("mortal \(worker.bed.uniqueNumber())"), "content": "for a while",
                 "namespace": "mortals", "ttl_secs": .integer(seconds),
             ]
-            let answer = await worker.perform("store", ["seconds": .integer(seconds)], shown: { $0["id"] ?? .null }) {
+            let result = await worker.perform("store", ["seconds": .integer(seconds)], shown: { $0["id"] ?? .null }) {
                 await MnemeDatabase.send(.post("/api/v1/memories", body), on: $0)
             }
-            if case .ok(let body, _, _) = answer, let id = body["id"] { worker.bed.remember("mortals", id) }
+            if case .ok(let body, _, _) = result, let id = body["id"] { worker.bed.remember("mortals", id) }
             return
         }
         await Self.look(id, &worker)

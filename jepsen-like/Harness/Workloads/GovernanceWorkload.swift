@@ -26,8 +26,8 @@ public struct GovernanceWorkload: Workload {
             requests.append(.post("/api/v1/agents", ["agent_id": .string(agent), "agent_type": "human"]))
         }
         for request in requests {
-            let answer = await MnemeDatabase.send(request, on: NodeConnection(bed.database.endpoint(of: 0)))
-            guard case .ok = answer else { throw HarnessError("the policy could not be set: \(answer)") }
+            let result = await MnemeDatabase.send(request, on: NodeConnection(bed.database.endpoint(of: 0)))
+            guard case .ok = result else { throw HarnessError("the policy could not be set: \(result)") }
         }
     }
 
@@ -40,17 +40,17 @@ public struct GovernanceWorkload: Workload {
                 ["title": .string(title), "content": "to be approved", "namespace": .string(Self.namespace)],
                 headers: [.init("X-Agent-Id", "fay")])
             let shown = { (body: JSONValue) -> JSONValue in ["pending": body["pending_id"] ?? .null] }
-            let answer = await worker.perform("propose", ["title": .string(title)], shown: shown) {
+            let result = await worker.perform("propose", ["title": .string(title)], shown: shown) {
                 await MnemeDatabase.send(request, on: $0)
             }
-            if case .ok(let body, _, _) = answer, let id = body["pending_id"] { bed.remember("pending", id) }
+            if case .ok(let body, _, _) = result, let id = body["pending_id"] { bed.remember("pending", id) }
             return
         }
         let decision = worker.dice.chance(1, of: 8) ? "reject" : "approve"
         let agents = Self.agents.shuffled(using: &worker.dice)
-        let answer = await Self.vote(decision, on: pending, by: agents[0], &worker)
+        let result = await Self.vote(decision, on: pending, by: agents[0], &worker)
         // Late approvals from agents that are unaware of the decision must not execute the action again.
-        guard case .ok(let body, _, _) = answer, body["executed"] == true, worker.dice.chance(1, of: 2) else { return }
+        guard case .ok(let body, _, _) = result, body["executed"] == true, worker.dice.chance(1, of: 2) else { return }
         for agent in agents.prefix(3) { await Self.vote("approve", on: pending, by: agent, &worker) }
     }
 

@@ -17,15 +17,15 @@ extension Worker {
     }
 
     /// - Returns: The first definite result, or the last unknown one.
-    func sendUntilKnown(_ request: ClientRequest, from place: Int) async -> Answer {
+    func sendUntilKnown(_ request: ClientRequest, from nodeIndex: Int) async -> Answer {
         var request = request
         if request.idempotencyKey == nil { request.idempotencyKey = freshKey() }
         var mayHaveHappened: String?
         for attempt in 0..<Worker.attemptsMax {
-            let next = (place + attempt) % bed.database.founderCount
-            let answer = await MnemeDatabase.send(request, on: NodeConnection(bed.database.endpoint(of: next)))
-            switch answer {
-            case .ok, .mismatch: return answer
+            let next = (nodeIndex + attempt) % bed.database.founderCount
+            let result = await MnemeDatabase.send(request, on: NodeConnection(bed.database.endpoint(of: next)))
+            switch result {
+            case .ok, .mismatch: return result
             case .unknown(let reason):
                 if bed.isClientBroken {
                     // The deliberate bug: a lost response is treated as a failure, and the write is retried with a new
@@ -38,9 +38,9 @@ extension Worker {
                 // A failure applies only to this attempt. An earlier attempt with an unknown outcome may still take
                 // effect.
                 guard mayHaveHappened != nil || reason.hasPrefix("503") || reason.hasPrefix("cannot") else {
-                    return answer
+                    return result
                 }
-                if mayHaveHappened == nil, attempt == Worker.attemptsMax - 1 { return answer }
+                if mayHaveHappened == nil, attempt == Worker.attemptsMax - 1 { return result }
             }
             if bed.isOver { break }
             await pause(.milliseconds(150))

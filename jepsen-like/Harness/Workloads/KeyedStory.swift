@@ -12,8 +12,8 @@ struct IssuedKey {
     var id: String
     var secret: String
 
-    init?(_ answer: JSONValue?) {
-        guard let id = answer?["id"]?.stringValue, let secret = answer?["secret"]?.stringValue else { return nil }
+    init?(_ result: JSONValue?) {
+        guard let id = result?["id"]?.stringValue, let secret = result?["secret"]?.stringValue else { return nil }
         self.id = id
         self.secret = secret
     }
@@ -22,9 +22,9 @@ struct IssuedKey {
 
     static func makeFirst(_ bed: TestBed) async throws(HarnessError) {
         let body: JSONValue = ["agent_id": "harness", "gradually": true, "grants": [grant("admin", "**")]]
-        let answer = await MnemeDatabase.send(.post(path, body), on: NodeConnection(bed.database.endpoint(of: 0)))
-        guard case .ok(let key, _, _) = answer else {
-            throw HarnessError("cannot create the administrator key: \(answer)")
+        let result = await MnemeDatabase.send(.post(path, body), on: NodeConnection(bed.database.endpoint(of: 0)))
+        guard case .ok(let key, _, _) = result else {
+            throw HarnessError("cannot create the administrator key: \(result)")
         }
         bed.remember(kind, key)
     }
@@ -51,7 +51,7 @@ extension Worker {
     ///   depend on this one.
     @discardableResult
     mutating func expect(
-        _ status: Int, _ promise: String, _ request: ClientRequest, at place: Int? = nil,
+        _ status: Int, _ promise: String, _ request: ClientRequest, at nodeIndex: Int? = nil,
         finding wanted: JSONValue = .null,
         shown: (JSONValue) -> JSONValue? = { _ in nil }
     ) async -> JSONValue? {
@@ -59,9 +59,9 @@ extension Worker {
         let input: JSONValue = [
             "promise": .string(promise), "request": .string("\(request.method) \(request.target)"), "expects": expected,
         ]
-        let place = place ?? Int.random(in: 0..<bed.database.founderCount, using: &dice)
+        let nodeIndex = nodeIndex ?? Int.random(in: 0..<bed.database.founderCount, using: &dice)
         var matchingBody: JSONValue?
-        await perform(request.method == "GET" ? "look" : "change", input, at: place) { connection in
+        await perform(request.method == "GET" ? "look" : "change", input, at: nodeIndex) { connection in
             let response: HTTPResponse
             do { response = try await connection.send(request, within: .seconds(1)) } catch {
                 return .unknown("\(error)")

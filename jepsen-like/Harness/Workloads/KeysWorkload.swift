@@ -27,21 +27,21 @@ public struct KeysWorkload: Workload {
         await Self.use(key, isValid: true, &worker)
         let (path, rotates) = ("\(IssuedKey.path)/\(key.id)", worker.dice.chance(1, of: 2))
         let ending = rotates ? root.request("POST", path + "/rotate") : root.request("DELETE", path)
-        guard let answer = await worker.expect(rotates ? 201 : 200, "allowed", ending) else { return }
+        guard let result = await worker.expect(rotates ? 201 : 200, "allowed", ending) else { return }
         await Self.use(key, isValid: false, &worker)
         worker.bed.remember(Self.ended, ["id": .string(key.id), "secret": .string(key.secret)])
-        guard let next = IssuedKey(answer) else { return }
+        guard let next = IssuedKey(result) else { return }
         await Self.use(next, isValid: true, &worker)
         await worker.expect(200, "allowed", root.request("DELETE", "\(IssuedKey.path)/\(next.id)"))
     }
 
     private static func use(_ key: IssuedKey, isValid: Bool, _ worker: inout Worker) async {
-        for place in (0..<worker.bed.database.founderCount).shuffled(using: &worker.dice) {
+        for nodeIndex in (0..<worker.bed.database.founderCount).shuffled(using: &worker.dice) {
             let reads = worker.dice.chance(1, of: 2)
             let request =
                 reads
                 ? key.request("GET", "/api/v1/memories?limit=1") : key.store(isValid ? "in time" : "late", in: "keys")
-            await worker.expect(!isValid ? 401 : reads ? 200 : 201, isValid ? "valid" : "ended", request, at: place)
+            await worker.expect(!isValid ? 401 : reads ? 200 : 201, isValid ? "valid" : "ended", request, at: nodeIndex)
         }
     }
 

@@ -46,12 +46,12 @@ public struct MeaningWorkload: Workload {
         let body: JSONValue = [
             "title": .string(text.title), "content": .string(text.content), "namespace": "meant",
         ]
-        let answer = await worker.perform(
+        let result = await worker.perform(
             "store", ["title": .string(text.title)], shown: { ["id": $0["id"] ?? .null] }
         ) {
             await MnemeDatabase.send(.post("/api/v1/memories", body), on: $0)
         }
-        if case .ok(let body, _, _) = answer, let id = body["id"] {
+        if case .ok(let body, _, _) = result, let id = body["id"] {
             worker.bed.remember("told", ["id": id, "text": .string(text.whole)])
         }
     }
@@ -68,12 +68,12 @@ public struct MeaningWorkload: Workload {
         let ids = { (body: JSONValue) -> JSONValue in
             .array((body["memories"]?.arrayValue ?? []).compactMap { $0["id"] })
         }
-        let answer = await worker.perform(
+        let result = await worker.perform(
             "recall", ["query": text, "expects": isKnown ? [id] : []], shown: ids
         ) {
             await MnemeDatabase.read(ClientRequest(method: "GET", target: target), on: $0)
         }
-        guard !isKnown, case .ok(let body, _, _) = answer, ids(body).arrayValue?.contains(id) == true else { return }
+        guard !isKnown, case .ok(let body, _, _) = result, ids(body).arrayValue?.contains(id) == true else { return }
         worker.bed.remember("found", memory)
     }
 

@@ -36,10 +36,10 @@ public struct MemoryWorkload: Workload {
             let content = JSONValue.string("the \(word) in the \(Self.crowdedWord(number)) was changed")
             let request = ClientRequest.with("PUT", target, ["content": content])
             let input: JSONValue = ["id": id, "content": content, "word": .string(word)]
-            let answer = await worker.perform("update", input, shown: { ["version": $0["version"] ?? .null] }) {
+            let result = await worker.perform("update", input, shown: { ["version": $0["version"] ?? .null] }) {
                 await MnemeDatabase.send(request, on: $0)
             }
-            if case .ok = answer { worker.bed.remember("memories", ["id": id, "word": .string(word)]) }
+            if case .ok = result { worker.bed.remember("memories", ["id": id, "word": .string(word)]) }
         case 9..<11:
             await worker.perform("delete", id, shown: { _ in .null }) {
                 await MnemeDatabase.send(ClientRequest(method: "DELETE", target: target), on: $0)
@@ -79,10 +79,10 @@ public struct MemoryWorkload: Workload {
             "title": .string(title), "content": .string(content), "namespace": .string(namespace),
         ]
         let input: JSONValue = ["title": .string(title), "content": .string(content), "word": .string(word)]
-        let answer = await worker.perform("store", input, shown: { ["id": $0["id"] ?? .null] }) {
+        let result = await worker.perform("store", input, shown: { ["id": $0["id"] ?? .null] }) {
             await MnemeDatabase.send(.post("/api/v1/memories", body), on: $0)
         }
-        if case .ok(let body, _, _) = answer, let id = body["id"] {
+        if case .ok(let body, _, _) = result, let id = body["id"] {
             worker.bed.remember("memories", ["id": id, "word": .string(word)])
         }
     }
@@ -115,10 +115,10 @@ public struct MemoryWorkload: Workload {
             "tags": [.string(corner)],
         ]
         let input: JSONValue = ["title": .string("from \(corner)"), "content": .string(content)]
-        let answer = await worker.perform("store", input, shown: { ["id": $0["id"] ?? .null] }) {
+        let result = await worker.perform("store", input, shown: { ["id": $0["id"] ?? .null] }) {
             await MnemeDatabase.send(.post("/api/v1/memories", body), on: $0)
         }
-        if case .ok(let body, _, _) = answer, let id = body["id"] {
+        if case .ok(let body, _, _) = result, let id = body["id"] {
             worker.bed.remember("corners", ["id": id, "corner": .string(corner), "word": .string(word)])
         }
     }

@@ -70,18 +70,20 @@ public struct RegisterWorkload: Workload {
 
     @discardableResult
     static func read(
-        _ key: String, at place: Int? = nil, isLeased: Bool = false, _ worker: inout Worker
+        _ key: String, at nodeIndex: Int? = nil, isLeased: Bool = false, _ worker: inout Worker
     ) async -> Answer {
         let database = worker.bed.database
-        return await worker.perform("read", key: key, at: place) {
+        return await worker.perform("read", key: key, at: nodeIndex) {
             await database.perform(isLeased ? .readLeased(key) : .read(key), on: $0)
         }
     }
 
     @discardableResult
-    static func write(_ key: String, _ value: JSONValue, at place: Int? = nil, _ worker: inout Worker) async -> Answer {
+    static func write(
+        _ key: String, _ value: JSONValue, at nodeIndex: Int? = nil, _ worker: inout Worker
+    ) async -> Answer {
         let database = worker.bed.database
-        return await worker.perform("write", key: key, value, at: place, shown: { _ in value }) {
+        return await worker.perform("write", key: key, value, at: nodeIndex, shown: { _ in value }) {
             await database.perform(.write(key, value, .always), on: $0)
         }
     }

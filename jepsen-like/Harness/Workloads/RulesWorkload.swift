@@ -22,9 +22,9 @@ public struct RulesWorkload: Workload {
     /// Sends a dry run to each node, which succeeds only once the node is at the feature level that has these rules.
     public func prepare(_ bed: TestBed) async throws(HarnessError) {
         let request = ClientRequest.post("/api/v1/archive", ["ids": [], "dry_run": true])
-        for place in 0..<bed.database.founderCount {
-            let answer = await MnemeDatabase.send(request, on: NodeConnection(bed.database.endpoint(of: place)))
-            guard case .ok = answer else { throw HarnessError("the rules are not in force: \(answer)") }
+        for nodeIndex in 0..<bed.database.founderCount {
+            let result = await MnemeDatabase.send(request, on: NodeConnection(bed.database.endpoint(of: nodeIndex)))
+            guard case .ok = result else { throw HarnessError("the rules are not in force: \(result)") }
         }
     }
 

@@ -16,11 +16,11 @@ extension Worker {
         _ function: String, _ request: ClientRequest, _ promise: JSONValue = .null,
         shown: (JSONValue) -> JSONValue = { _ in .null }
     ) async -> JSONValue? {
-        let (sender, place) = (self, nextPlace())
-        let answer = await perform(function, promise, at: place, shown: shown) { _ in
-            await sender.sendUntilKnown(request, from: place).withRefusals
+        let (sender, nodeIndex) = (self, nextPlace())
+        let result = await perform(function, promise, at: nodeIndex, shown: shown) { _ in
+            await sender.sendUntilKnown(request, from: nodeIndex).withRefusals
         }
-        guard case .ok(let body, _, _) = answer else { return nil }
+        guard case .ok(let body, _, _) = result else { return nil }
         return body
     }
 
@@ -29,15 +29,15 @@ extension Worker {
     mutating func look(
         _ function: String, _ target: String, _ promise: JSONValue, shown: (JSONValue) -> JSONValue
     ) async -> JSONValue? {
-        let answer = await perform(function, promise, shown: shown) {
-            let answer = await MnemeDatabase.read(ClientRequest(method: "GET", target: target), on: $0)
-            guard case .ok(let body, let version?, let index) = answer, var fields = body.objectValue else {
-                return answer
+        let result = await perform(function, promise, shown: shown) {
+            let result = await MnemeDatabase.read(ClientRequest(method: "GET", target: target), on: $0)
+            guard case .ok(let body, let version?, let index) = result, var fields = body.objectValue else {
+                return result
             }
             fields["etag"] = .integer(Int64(version))
             return .ok(.object(fields), version: version, index: index)
         }
-        guard case .ok(let body, _, _) = answer else { return nil }
+        guard case .ok(let body, _, _) = result else { return nil }
         return body
     }
 }

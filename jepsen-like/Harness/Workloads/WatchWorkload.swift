@@ -26,10 +26,10 @@ public struct WatchWorkload: Workload {
         for number in 1...Self.receivers {
             let receiver = try await HookReceiver(name: "w\(number)", process: -1 - number, recorder: bed.recorder)
             bed.keep(receiver)
-            let answer = await MnemeDatabase.send(
+            let result = await MnemeDatabase.send(
                 .post("/api/v1/subscriptions", ["url": .string(receiver.url)]),
                 on: NodeConnection(bed.database.endpoint(of: 0)))
-            guard case .ok = answer else { throw HarnessError("cannot subscribe: \(answer)") }
+            guard case .ok = result else { throw HarnessError("cannot subscribe: \(result)") }
         }
     }
 
