@@ -5,55 +5,55 @@ import Testing
 
 @testable import TLS
 
-/// The handler between two channels in memory: what arrives, in which order, and who is told of an end.
+/// Tests the handler between two in-memory channels: the data delivered, its order and how closure is reported.
 @Suite("TLS handler")
 struct TLSHandlerTests {
     private static let longText = String((0..<300_000).map { Character(Unicode.Scalar(UInt8(97 + $0 % 23))) })
 
     @Test(
-        "both sides understand each other, in one piece and byte by byte", arguments: Pair.Version.allCases,
+        "data is exchanged in both directions, all at once or byte by byte", arguments: Pair.Version.allCases,
         [1, 7, .max])
     func conversation(_ version: Pair.Version, _ step: Int) async throws {
         let pair = try await Pair.make(version: version)
         defer { pair.end() }
         let text = step == 1 ? String(Self.longText.prefix(20_000)) : Self.longText
-        // Written before the handshake is done, so it has to wait.
-        let fates = Pair.Fates()
-        pair.write("hello ", on: pair.client, into: fates)
-        #expect(fates.told.isEmpty)
+        // This write precedes the end of the handshake, so it must be buffered.
+        let results = Pair.Fates()
+        pair.write("hello ", on: pair.client, into: results)
+        #expect(results.told.isEmpty)
         try pair.carry(step: step)
-        pair.write(text, on: pair.client, into: fates)
-        pair.write("and to you", on: pair.server, into: fates)
+        pair.write(text, on: pair.client, into: results)
+        pair.write("and to you", on: pair.server, into: results)
         try pair.carry(step: step)
-        #expect(fates.told == ["written", "written", "written"])
+        #expect(results.told == ["written", "written", "written"])
         #expect(String(buffer: pair.atServer.received) == "hello " + text)
         #expect(String(buffer: pair.atClient.received) == "and to you")
         #expect(pair.atServer.established?.version == (version == .tls12 ? "TLSv1.2" : "TLSv1.3"))
         #expect(pair.atClient.errors.isEmpty && pair.atServer.errors.isEmpty)
     }
 
-    @Test("no plain byte leaves, and none of the writes of a flush is lost or told twice")
+    @Test("no plaintext is sent, and each write of a flush completes exactly once")
     func writes() async throws {
         let pair = try await Pair.make()
         defer { pair.end() }
-        let fates = Pair.Fates()
+        let results = Pair.Fates()
         for number in 0..<100 {
-            // Every tenth says nothing, which OpenSSL must not be asked to encrypt.
-            pair.write(number % 10 == 0 ? "" : "secret\(number);", on: pair.client, into: fates, flush: false)
+            // Every tenth write is empty, and must not be passed to OpenSSL.
+            pair.write(number % 10 == 0 ? "" : "secret\(number);", on: pair.client, into: results, flush: false)
         }
-        #expect(fates.told.isEmpty)
+        #expect(results.told.isEmpty)
         pair.client.flush()
         try pair.carry { #expect(!$0.readableBytesView.contains(sequence: Array("secret".utf8))) }
-        #expect(fates.told == Array(repeating: "written", count: 100))
+        #expect(results.told == Array(repeating: "written", count: 100))
         let expected = (0..<100).filter { $0 % 10 != 0 }.map { "secret\($0);" }.joined()
         #expect(String(buffer: pair.atServer.received) == expected)
-        // Who hears that a write is done may write the next one at once.
+        // A write's completion callback may start the next write immediately.
         pair.write("a", on: pair.client) { pair.client.writeAndFlush(ByteBuffer(string: "b"), promise: nil) }
         try pair.carry()
         #expect(String(buffer: pair.atServer.received) == expected + "ab")
     }
 
-    @Test("a clean end is told from a cut, whatever came before")
+    @Test("a clean shutdown is distinguished from a truncated connection")
     func ends() async throws {
         for isClean in [true, false] {
             let pair = try await Pair.make()
@@ -71,18 +71,18 @@ struct TLSHandlerTests {
         }
     }
 
-    @Test("each write ends once when the handshake fails, when its deadline passes, and when somebody closes")
+    @Test("each pending write fails exactly once if the handshake fails, times out or is closed")
     func abandoned() async throws {
         for cause in ["garbage", "silence", "close", "gone"] {
             let pair = try await Pair.make()
             defer { pair.end() }
-            let fates = Pair.Fates()
-            for _ in 0..<3 { pair.write("x", on: pair.client, into: fates) }
+            let results = Pair.Fates()
+            for _ in 0..<3 { pair.write("x", on: pair.client, into: results) }
             switch cause {
             case "garbage": pair.client.pipeline.fireChannelRead(ByteBuffer(string: "HTTP/1.1 400 Bad Request\r\n\r\n"))
             case "silence":
                 pair.loop.advanceTime(by: .milliseconds(9_999))
-                #expect(fates.told.isEmpty && pair.client.isActive)
+                #expect(results.told.isEmpty && pair.client.isActive)
                 pair.loop.advanceTime(by: .milliseconds(1))
             case "close": pair.client.close(promise: nil)
             default: pair.client.pipeline.fireChannelInactive()
@@ -95,49 +95,50 @@ struct TLSHandlerTests {
                 case "close": ChannelError.ioOnClosedChannel
                 default: TLSError.closedInHandshake
                 }
-            #expect(fates.told == Array(repeating: "\(reason)", count: 3), "\(cause)")
+            #expect(results.told == Array(repeating: "\(reason)", count: 3), "\(cause)")
             #expect(pair.atClient.isInactive)
             #expect(pair.atClient.errors.map { "\($0)" } == (cause == "close" ? [] : ["\(reason)"]), "\(cause)")
         }
     }
 
-    @Test("random garbage in any state ends that connection with a reason, and no other one on the thread")
+    @Test("random garbage in any state fails that connection with a reason, without affecting others")
     func garbage() async throws {
         let steady = try await Pair.make()
         defer { steady.end() }
         try steady.carry()
         var random = SeededGenerator(seed: 7)
         var noticed = 0
-        // Reading all the authorities that the system trusts takes longer than the rest of a round.
+        // Reuse the contexts, because loading the system's CA certificates takes longer than the rest of a round.
         let server = try await Sockets.server()
         let clients = try await [Sockets.client(), Sockets.client()]
         for round in 0..<400 {
             let pair = try Pair(
                 server: server, client: clients[round % 2], version: round % 2 == 0 ? .tls12 : .tls13)
-            // After so many messages between the two, one is damaged or replaced.
+            // Corrupt or replace one message, after a random number of intact ones.
             var left = Int.random(in: 0..<6, using: &random)
-            var isHurt = false
-            let hurt = { (bytes: inout ByteBuffer) in
+            var isCorrupted = false
+            let corrupt = { (bytes: inout ByteBuffer) in
                 left -= 1
-                guard left < 0, !isHurt else { return }
-                isHurt = true
+                guard left < 0, !isCorrupted else { return }
+                isCorrupted = true
                 if Bool.random(using: &random) {
                     let noise = (0..<Int.random(in: 1...600, using: &random)).map { _ in
                         UInt8.random(in: 0...255, using: &random)
                     }
                     bytes = ByteBuffer(bytes: noise + Array(repeating: 0xff, count: 20_000))
                 } else {
-                    let place = Int.random(in: bytes.readerIndex..<bytes.writerIndex, using: &random)
-                    let old = bytes.getInteger(at: place, as: UInt8.self) ?? 0
-                    bytes.setInteger(old ^ UInt8.random(in: 1...255, using: &random), at: place)
+                    let offset = Int.random(in: bytes.readerIndex..<bytes.writerIndex, using: &random)
+                    let old = bytes.getInteger(at: offset, as: UInt8.self) ?? 0
+                    bytes.setInteger(old ^ UInt8.random(in: 1...255, using: &random), at: offset)
                 }
             }
-            try pair.carry(change: hurt)
+            try pair.carry(change: corrupt)
             pair.client.writeAndFlush(ByteBuffer(string: "question"), promise: nil)
-            try pair.carry(change: hurt)
+            try pair.carry(change: corrupt)
             pair.server.writeAndFlush(ByteBuffer(string: "answer"), promise: nil)
-            try pair.carry(change: hurt)
-            // All or nothing. A damaged length makes them wait for more, until the deadline of whoever wants an answer.
+            try pair.carry(change: corrupt)
+            // Data arrives completely or not at all. A corrupt length makes the receiver wait for more, until the
+            // caller times out.
             #expect(["", "question"].contains(String(buffer: pair.atServer.received)), "round \(round)")
             #expect(["", "answer"].contains(String(buffer: pair.atClient.received)), "round \(round)")
             if !pair.atServer.tlsErrors.isEmpty || !pair.atClient.tlsErrors.isEmpty { noticed += 1 }
@@ -147,11 +148,11 @@ struct TLSHandlerTests {
             #expect(steady.atServer.received.readableBytes == round + 1, "round \(round)")
         }
         #expect(steady.atClient.errors.isEmpty && steady.atServer.errors.isEmpty)
-        #expect(noticed > 200, "the garbage did no harm")
+        #expect(noticed > 200, "too few corruptions were detected")
     }
 }
 
-/// The same numbers for the same seed.
+/// A deterministic random number generator.
 struct SeededGenerator: RandomNumberGenerator {
     private var state: UInt64
     init(seed: UInt64) { state = seed }

@@ -1,4 +1,4 @@
-// Small logs for tests: tiny segments, fixed salts, entries that say where they belong.
+// Helpers for small test logs: tiny segments, deterministic salts and payloads derived from the entry's position.
 
 import Simulator
 import Synchronization
@@ -9,7 +9,7 @@ import Testing
 let testIdentity = LogIdentity(
     clusterID: Array(1...16), nodeID: NodeID(1), incarnation: 1)
 
-/// Small enough that a few dozen entries fill several segments.
+/// Returns options with limits so small that a few dozen entries fill several segments.
 func smallOptions(
     segmentBytes: Int = 8192, recordBytesMax: Int = 2048, recordBytesTarget: Int = 512, batchBytesMax: Int = 4096
 ) -> LogOptions {
@@ -19,7 +19,7 @@ func smallOptions(
         batchBytesMax: batchBytesMax, readIndexSpacingBytes: 256, makeSalt: { salts.next() })
 }
 
-/// Different salts, the same in every run.
+/// Generates distinct salts that are the same in every run.
 final class SaltCounter: Sendable {
     private let count = Mutex<UInt64>(0)
     func next() -> UInt64 {
@@ -78,7 +78,7 @@ func allEntries(_ log: WriteAheadLog) throws(LogError) -> [Entry] {
     return try log.entries(from: log.firstIndex, through: log.lastIndex, bytesMax: .max)
 }
 
-/// The visible bytes of every file, for "nothing was changed".
+/// Returns the visible bytes of every file, for checking that nothing was changed.
 func contents(_ disk: MemoryDisk) throws -> [String: [UInt8]] {
     var result: [String: [UInt8]] = [:]
     for name in try disk.list() { result[name] = disk.content(of: name) }
@@ -93,7 +93,7 @@ func lastSegment(_ disk: any Disk) throws -> String {
     try #require(try segmentNames(disk).last)
 }
 
-/// The error `body` throws; nil (and a recorded issue) when it throws none.
+/// Returns the error that `body` throws. Records an issue and returns nil if it does not throw.
 func logError(_ body: () throws(LogError) -> Void) -> LogError? {
     do throws(LogError) {
         try body()

@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-/// The codec against generated, cut, flipped and random bytes.
+/// Tests the message codec with generated, truncated, corrupted and random bytes.
 @Suite("Message codec")
 struct MessageCodecTests {
     @Test("every kind of message survives encoding and decoding")
@@ -40,7 +40,7 @@ struct MessageCodecTests {
         #expect(try MessageCodec.encode(message) == expected)
     }
 
-    @Test("to a build that speaks layout 3 goes what that layout has, and what it sends is read")
+    @Test("layout 3 encodes only its own fields and can be decoded")
     func layoutBefore() throws {
         let reply = HeartbeatReply(
             round: 7, featureLevelMax: 1, matched: LogIndex(9), hasNoRoom: true, storageIsLow: true,
@@ -106,7 +106,7 @@ struct MessageCodecTests {
         }
     }
 
-    @Test("bytes behind a message are an error that counts them")
+    @Test("trailing bytes after a message are an error that reports their count")
     func trailing() throws {
         var random = WireRandom(seed: 4)
         for kind in 0..<WireSamples.kinds {
@@ -177,7 +177,7 @@ struct MessageCodecTests {
         var decoded = 0
         for round in 0..<100_000 {
             var bytes = random.bytes(Int(random.next() % 96))
-            // Three of four get far enough in to reach the fields.
+            // Give three of four inputs a valid type and version, so that decoding reaches the fields.
             if round % 4 != 0, bytes.count > 1 {
                 bytes[0] = UInt8(1 + random.next() % 16)
                 bytes[1] = MessageCodec.version
@@ -187,7 +187,7 @@ struct MessageCodecTests {
                 decoded += 1
                 #expect(try MessageCodec.encode(message) == bytes)
             } catch {
-                if error.description.isEmpty { Issue.record("an error without words: \(error)") }
+                if error.description.isEmpty { Issue.record("an error has no description: \(error)") }
             }
         }
         #expect(decoded > 0)
@@ -204,7 +204,7 @@ struct MessageCodecTests {
             }
             do throws(WireError) {
                 let message = try MessageCodec.decode(bytes)
-                // The damage may have made an earlier layout of it.
+                // The corruption may have changed the layout version to an earlier one.
                 let again = try MessageCodec.encode(message, layout: bytes[1])
                 if again != bytes { Issue.record("two encodings of \(message)") }
             } catch { continue }

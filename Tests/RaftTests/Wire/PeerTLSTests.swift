@@ -6,7 +6,8 @@ import RaftTCP
 import TLS
 import Testing
 
-/// Transports with certificates: who is let in as which node, and what new files do to connections that are open.
+/// Tests the transport with mutual TLS: which certificate is accepted for which node, and how reloaded files affect
+/// open connections.
 @Suite(.timeLimit(.minutes(1))) final class PeerTLSTests {
     private let directory: ClusterTools.TemporaryDirectory
     private let ours: CertificateFolder
@@ -17,11 +18,11 @@ import Testing
         ours = CertificateFolder(path: directory.path + "/ours")
         foreign = CertificateFolder(path: directory.path + "/foreign")
         for folder in [ours, foreign] { try folder.create([.node(1), .node(2), .node(3)]) }
-        // The foreign node trusts us, so that it is our side that has to refuse.
+        // The foreign node trusts our CA, so that any refusal comes from our side.
         try trust([ours, foreign], in: foreign.files(of: .node(2)))
     }
 
-    // What cannot be removed is in the system's directory for such things.
+    // A failed removal only leaves files in the system's temporary directory.
     deinit { try? directory.remove() }
 
     private func trust(_ folders: [CertificateFolder], in files: CertificateFiles) throws {
@@ -36,7 +37,7 @@ import Testing
         }
     }
 
-    /// Nodes 1 and 2, dialling each other.
+    /// Runs `body` with nodes 1 and 2 dialling each other.
     private func pair(
         _ one: WatchedContext, _ two: WatchedContext?, allowsPlain: Bool = false,
         _ body: (WireNode, WireNode) async throws -> Void
@@ -72,7 +73,7 @@ import Testing
         #expect(problem.contains(reason))
     }
 
-    @Test(arguments: [false, true]) func `two nodes with certificates speak TLS`(allowsPlain: Bool) async throws {
+    @Test(arguments: [false, true]) func `two nodes with certificates use TLS`(allowsPlain: Bool) async throws {
         try await pair(watch(1, of: ours), watch(2, of: ours), allowsPlain: allowsPlain) { first, second in
             try await expectMessagesPass(first, second)
             let peers = try await first.transport.statistics
@@ -81,18 +82,18 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `the certificate of another node or authority is refused both ways, and never leads to plain`(
+    func `a certificate of another node or CA is refused both ways, with no plaintext fallback`(
         allowsPlain: Bool
     ) async throws {
         try await pair(watch(1, of: ours), watch(3, of: ours), allowsPlain: allowsPlain) {
             try await expectNoConnection($0, $1, because: "is not for node 2")
         }
         try await pair(watch(1, of: ours), watch(2, of: foreign), allowsPlain: allowsPlain) {
-            try await expectNoConnection($0, $1, because: "signed by another authority")
+            try await expectNoConnection($0, $1, because: "signed by a different CA")
         }
     }
 
-    @Test func `a node without certificates takes part only while that is allowed, and is named`() async throws {
+    @Test func `a plaintext node connects only if allowed, and is reported as such`() async throws {
         try await pair(watch(1, of: ours), nil) { try await expectNoConnection($0, $1, because: "--certs") }
         try await pair(watch(1, of: ours), nil, allowsPlain: true) { first, second in
             try await expectMessagesPass(first, second)
@@ -101,7 +102,7 @@ import Testing
         }
     }
 
-    @Test func `dropping an authority ends the connections of its nodes in both directions`() async throws {
+    @Test func `removing a CA closes the connections of its nodes in both directions`() async throws {
         try trust([ours, foreign], in: ours.files(of: .node(1)))
         let files = try watch(1, of: ours)
         try await pair(files, watch(2, of: foreign)) { first, second in
