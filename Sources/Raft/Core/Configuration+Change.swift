@@ -63,20 +63,20 @@ public enum MembershipProblem: Error, Hashable, Sendable, CustomStringConvertibl
 
     public var description: String {
         switch self {
-        case .nothingToDo: "the change changes nothing"
-        case .changeUnderWay: "another change of membership is under way"
+        case .nothingToDo: "the change has no effect"
+        case .changeUnderWay: "another membership change is in progress"
         case .idUsedBefore(let id, let next):
-            "node id \(id.rawValue) is not free: it was used before, or was skipped by the founders or before feature "
-                + "level \(Configuration.skippedIDsLevel). The next free one is \(next.rawValue)"
+            "node id \(id.rawValue) is not available: it was used before, or was skipped at bootstrap or before "
+                + "feature level \(Configuration.skippedIDsLevel). The next free id is \(next.rawValue)"
         case .unknownMember(let id): "node \(id.rawValue) is not a member"
         case .notALearner(let id): "node \(id.rawValue) is not a learner"
         case .noVoterLeft: "the change would leave no voter"
-        case .tooManyMembers(let count): "\(count) members, the limit is \(Configuration.membersMax)"
+        case .tooManyMembers(let count): "\(count) members exceed the limit of \(Configuration.membersMax)"
         case .addressTooLong(let id, let count):
-            "the address of node \(id.rawValue) has \(count) bytes, the limit is \(Member.addressBytesMax)"
-        case .namedTwice(let id): "node \(id.rawValue) is named twice in one change"
+            "the address of node \(id.rawValue) has \(count) bytes; the limit is \(Member.addressBytesMax)"
+        case .namedTwice(let id): "node \(id.rawValue) appears twice in one change"
         case .idTooLarge(let id):
-            "node id \(id.rawValue) is beyond \(Configuration.nodeIDMax.rawValue), the last there is"
+            "node id \(id.rawValue) exceeds the maximum of \(Configuration.nodeIDMax.rawValue)"
         }
     }
 }

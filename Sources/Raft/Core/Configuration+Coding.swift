@@ -44,24 +44,24 @@ extension Configuration {
         let found = try reader.uint8("version")
         guard (version...skippedVersion).contains(found) else { throw reader.problem("unknown version \(found)") }
         let featureLevel = try reader.uint16("feature level")
-        let usedThrough = try reader.node("used through")
+        let usedThrough = try reader.node("highest used id")
         let members = try reader.members("members")
         let voters = try reader.nodes("voters", isAscending: true)
         let outgoing = try reader.nodes("outgoing voters", isAscending: true)
         let identity = found >= identityVersion ? try reader.uint64("identity") : 0
         let skipped = found >= skippedVersion ? try reader.ranges("skipped ids") : []
         try reader.finish()
-        guard found != identityVersion || identity != 0 else { throw reader.problem("an identity of zero") }
+        guard found != identityVersion || identity != 0 else { throw reader.problem("the cluster identity is zero") }
         guard !voters.isEmpty else { throw reader.problem("no voters") }
         for voter in voters + outgoing where !members.contains(where: { $0.id == voter }) {
-            throw reader.problem("voter \(voter) is no member")
+            throw reader.problem("voter \(voter) is not a member")
         }
         guard let last = members.last, last.id <= usedThrough else {
-            throw reader.problem("a member beyond \(usedThrough), the last id used")
+            throw reader.problem("a member id exceeds the highest used id, \(usedThrough)")
         }
         for range in skipped where range.upperBound >= usedThrough || members.contains(where: { range.contains($0.id) })
         {
-            throw reader.problem("skipped ids from \(range.lowerBound) include a used one")
+            throw reader.problem("the skipped ids starting at \(range.lowerBound) include a used id")
         }
         return Configuration(
             members: members, voters: voters, outgoing: outgoing, usedThrough: usedThrough, skipped: skipped,
@@ -105,7 +105,7 @@ extension MembershipChange {
             change.prioritise.append(Priority(id: id, priority: try reader.uint8("priority")))
         }
         if found >= 2 {
-            change.relocate = try reader.members("members that moved").map { Location(id: $0.id, address: $0.address) }
+            change.relocate = try reader.members("relocated members").map { Location(id: $0.id, address: $0.address) }
         }
         try reader.finish()
         return change

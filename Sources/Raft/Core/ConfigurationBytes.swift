@@ -64,7 +64,7 @@ struct ConfigurationReader {
     mutating func count(_ field: String) throws(ConfigurationDecodingError) -> Int {
         let count = Int(try uint16("\(field) count"))
         guard count <= Configuration.membersMax else {
-            throw problem("\(count) \(field), the limit is \(Configuration.membersMax)")
+            throw problem("\(count) \(field) exceed the limit of \(Configuration.membersMax)")
         }
         return count
     }
@@ -73,7 +73,9 @@ struct ConfigurationReader {
         var nodes: [NodeID] = []
         for _ in 0..<(try count(field)) {
             let node = try node(field)
-            if isAscending, let last = nodes.last, last >= node { throw problem("\(field) not ascending at \(node)") }
+            if isAscending, let last = nodes.last, last >= node {
+                throw problem("\(field) are not in ascending order at \(node)")
+            }
             nodes.append(node)
         }
         return nodes
@@ -87,7 +89,7 @@ struct ConfigurationReader {
             let last = try node(field)
             guard first.rawValue > 0, first <= last,
                 ranges.last.map({ $0.upperBound.rawValue < first.rawValue - 1 }) ?? true
-            else { throw problem("\(field) not ascending at \(first)") }
+            else { throw problem("\(field) are not in ascending order at \(first)") }
             ranges.append(first...last)
         }
         guard !ranges.isEmpty else { throw problem("no \(field)") }
@@ -98,7 +100,7 @@ struct ConfigurationReader {
         var members: [Member] = []
         for _ in 0..<(try count(field)) {
             let id = try node("member id")
-            if let last = members.last, last.id >= id { throw problem("\(field) not ascending at \(id)") }
+            if let last = members.last, last.id >= id { throw problem("\(field) are not in ascending order at \(id)") }
             let incarnation = try uint64("incarnation")
             let priority = try uint8("priority")
             let flags = try uint8("flags")
@@ -106,9 +108,9 @@ struct ConfigurationReader {
             let replaces = try node("replaces")
             let length = Int(try uint16("address length"))
             guard length <= Member.addressBytesMax else {
-                throw problem("an address of \(length) bytes, the limit is \(Member.addressBytesMax)")
+                throw problem("an address of \(length) bytes exceeds the limit of \(Member.addressBytesMax)")
             }
-            guard bytes.count - offset >= length else { throw problem("address cut short") }
+            guard bytes.count - offset >= length else { throw problem("address is truncated") }
             let text = bytes[offset..<offset + length]
             offset += length
             guard let address = String(validating: text, as: UTF8.self) else {
@@ -123,11 +125,11 @@ struct ConfigurationReader {
     }
 
     func finish() throws(ConfigurationDecodingError) {
-        guard offset == bytes.count else { throw problem("\(bytes.count - offset) bytes too many") }
+        guard offset == bytes.count else { throw problem("\(bytes.count - offset) unexpected trailing bytes") }
     }
 
     private mutating func number(_ field: String, bytes count: Int) throws(ConfigurationDecodingError) -> UInt64 {
-        guard bytes.count - offset >= count else { throw problem("\(field) cut short") }
+        guard bytes.count - offset >= count else { throw problem("\(field) is truncated") }
         var value: UInt64 = 0
         for byteIndex in 0..<count { value |= UInt64(bytes[offset + byteIndex]) << UInt64(8 * byteIndex) }
         offset += count

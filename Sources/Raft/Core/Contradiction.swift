@@ -37,65 +37,60 @@ public struct Contradiction: Hashable, Sendable, CustomStringConvertible {
     public var last: LogPosition
 
     public var description: String {
-        let cause = "was damaged or changed, or a data directory was put back from an older copy"
+        let cause = "was corrupted or modified, or a data directory was restored from an older copy"
         switch finding {
         case .majorityDiffers:
-            return "\(facts). This cannot be unless the data of this node \(cause). Leave the other nodes running and "
-                + "rebuild this one from them: mneme recover --from-peers URL --data-dir DIR. That keeps the old "
-                    + """
-                    directory. If it was the others that were put back, this node may hold the only copy of some \
-                    writes: 
-                    """
-                + "stop them instead, and start a new cluster from this directory with mneme restore --from DIR"
+            return """
+                \(facts). This cannot be unless this node's data \(cause). Leave the other nodes running and rebuild \
+                this one from them: mneme recover --from-peers URL --data-dir DIR. That command keeps the old \
+                directory. If the other nodes were restored instead, this node may have the only copy of some \
+                writes. In that case, stop them and start a new cluster from this directory: mneme restore --from DIR
+                """
         case .stateDiffers:
-            return "\(facts). This cannot be unless the data of one of the two \(cause). Do not rebuild either node "
-                + "yet: start all members with this build, this node included, and the one that differs from the "
-                + "majority stops. If there can be no such majority, stop the nodes, restore each directory with mneme "
-                + "restore --from DIR, and go on with the one whose data is right"
+            return """
+                \(facts). This cannot be unless the data of one of the two nodes \(cause). Do not rebuild either node \
+                yet. Start all members with this build, including this node: the node that differs from the majority \
+                will stop. If no such majority is possible, stop the nodes, restore each directory with mneme restore \
+                --from DIR, and continue with the one that has the correct data
+                """
         default:
-            return "\(facts). This cannot be unless the data directory of some node was put back from an older copy or "
-                + "lost what was on its disk. \(Contradiction.waysOut)"
+            return """
+                \(facts). This cannot be unless some node's data directory was restored from an older copy or lost \
+                data. \(Contradiction.waysOut)
+                """
         }
     }
 
     private var facts: String {
-        let own = "this node's log ends at \(Self.name(last)) and is committed through \(commit.rawValue)"
+        let own = "this node's log ends at entry \(Self.name(last)) and is committed through \(commit.rawValue)"
         let peer = "node \(peer.rawValue)"
-        let leads = "\(peer), which leads term \(term.rawValue),"
+        let leader = "\(peer), the leader of term \(term.rawValue),"
         switch finding {
         case .committedDiffers(let mine, let theirs):
-            return
-                """
-                entry \(Self.name(mine)) is committed here, but \(leads) has one of term \(theirs.term.rawValue) \
-                there; 
-                """
-                    + own
+            return "entry \(Self.name(mine)) is committed here, but \(leader) has an entry of term "
+                + "\(theirs.term.rawValue) at that index; \(own)"
         case .snapshotDiffers(let mine, let theirs):
-            return "entry \(Self.name(mine)) is committed here, but \(leads) sends a snapshot with one of term "
-                + "\(theirs.term.rawValue) there; \(own)"
+            return "entry \(Self.name(mine)) is committed here, but \(leader) sent a snapshot with an entry of term "
+                + "\(theirs.term.rawValue) at that index; \(own)"
         case .acknowledgedIsMissing(let index):
-            return "\(leads) counts on entry \(index.rawValue), which this node acknowledged and does not have: \(own)"
+            return "\(leader) relies on entry \(index.rawValue), which this node acknowledged but no longer has; \(own)"
         case .leaderChanged(let mine, let theirs):
-            return
-                "\(leads) sent entry \(Self.name(mine)) and now has one of term \(theirs.term.rawValue) there; \(own)"
+            return "\(leader) sent entry \(Self.name(mine)) but now has an entry of term \(theirs.term.rawValue) at "
+                + "that index; \(own)"
         case .entryDiffers(let position):
-            return "\(leads) has another entry \(Self.name(position)) than this node; \(own)"
-        case .secondLeader(let leader):
-            return
-                """
-                both node \(leader.rawValue) and \(peer) lead term \(term.rawValue): some node voted twice in it; \
-                \(own)
-                """
+            return "\(leader) and this node have different contents for entry \(Self.name(position)); \(own)"
+        case .secondLeader(let first):
+            return "node \(first.rawValue) and \(peer) are both leaders of term \(term.rawValue), so some node voted "
+                + "twice in that term; \(own)"
         case .stateDiffers(let index):
-            return
-                "after entry \(index.rawValue) \(leads) holds other rows than this node, and no majority confirms "
-                + "either; \(own)"
+            return "after entry \(index.rawValue), \(leader) holds other rows than this node, and no majority confirms "
+                + "either state; \(own)"
         case .majorityDiffers(let index):
-            return "after entry \(index.rawValue) this node holds other rows than a majority of the voters, who agree "
-                + "with each other; \(own)"
+            return "after entry \(index.rawValue), this node holds other rows than a majority of the voters, which "
+                + "agree with each other; \(own)"
         case .followerIsAhead(let committed):
-            return "\(peer) has entries committed through \(committed.rawValue) that this node, which leads term "
-                + "\(term.rawValue), lacks: \(own)"
+            return "\(peer) has committed entries through \(committed.rawValue) that are missing on this node, the "
+                + "leader of term \(term.rawValue); \(own)"
         }
     }
 
@@ -104,13 +99,12 @@ public struct Contradiction: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Recovery instructions for the operator, shared by all errors that report a rolled-back data directory.
-    public static let waysOut =
-        "Nothing was changed, and acknowledged writes may be in this directory alone: keep it. To go on with what the "
-            + """
-            other nodes have, rebuild this one: mneme recover --from-peers URL --data-dir DIR sets the directory \
-            aside. To 
-            """
-        + "go on with what this one has, stop the others and found a new cluster from it: mneme restore --from DIR"
+    public static let waysOut = """
+        Nothing was changed. Keep this directory, because it may have the only copy of some acknowledged writes. To \
+        continue with the other nodes' data, rebuild this node, which moves the directory aside: mneme recover \
+        --from-peers URL --data-dir DIR. To continue with this node's data, stop the other nodes and start a new \
+        cluster from it: mneme restore --from DIR
+        """
 }
 
 extension RaftCore {

@@ -82,13 +82,13 @@ struct ByteReader {
     func failure(_ message: String) -> CodecError { CodecError(message: message, offset: offset) }
 
     mutating func byte(_ what: String) throws(CodecError) -> UInt8 {
-        guard offset < bytes.count else { throw failure("\(what): ends early") }
+        guard offset < bytes.count else { throw failure("\(what): truncated") }
         defer { offset += 1 }
         return bytes[offset]
     }
 
     mutating func fixed64(_ what: String) throws(CodecError) -> UInt64 {
-        guard remaining >= 8 else { throw failure("\(what): ends early") }
+        guard remaining >= 8 else { throw failure("\(what): truncated") }
         var value: UInt64 = 0
         for position in 0..<8 { value |= UInt64(bytes[offset + position]) << UInt64(8 * position) }
         offset += 8
@@ -141,7 +141,7 @@ struct ByteReader {
     mutating func length(_ what: String, max: Int) throws(CodecError) -> Int {
         let value = try varint(what)
         guard value <= UInt64(max) else { throw failure("\(what): \(value) exceeds the limit of \(max)") }
-        guard value <= UInt64(remaining) else { throw failure("\(what): ends early") }
+        guard value <= UInt64(remaining) else { throw failure("\(what): truncated") }
         return Int(value)
     }
 
@@ -176,6 +176,6 @@ struct ByteReader {
     }
 
     func finish() throws(CodecError) {
-        guard remaining == 0 else { throw failure("\(remaining) bytes too many") }
+        guard remaining == 0 else { throw failure("\(remaining) unexpected trailing bytes") }
     }
 }

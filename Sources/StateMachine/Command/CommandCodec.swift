@@ -109,7 +109,7 @@ public enum CommandCodec {
             vectors = try TextVectors(from: &reader)
         }
         let credential = found == version ? try Credential(from: &reader) : nil
-        let hasOptions = found == version ? try reader.bool("terms") : found == withTerms
+        let hasOptions = found == version ? try reader.bool("options") : found == withTerms
         let options = hasOptions ? try CommandTerms(from: &reader) : nil
         let kindOffset = reader.offset
         let kindByte = try reader.byte("command type")
@@ -130,7 +130,8 @@ public enum CommandCodec {
         envelope.credential = credential
         // Each command has one canonical encoding, so that equal commands have equal bytes.
         guard version(of: envelope) == found else {
-            throw CodecError(message: "command version \(found) is not the least that can say this", offset: 0)
+            throw CodecError(
+                message: "command version \(found) is not the canonical version for this command", offset: 0)
         }
         return envelope
     }

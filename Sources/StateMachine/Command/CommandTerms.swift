@@ -44,15 +44,15 @@ public struct CommandTerms: CommandBody {
         writer.optionalText(relation)
     }
     init(from reader: inout ByteReader) throws(CodecError) {
-        position = try reader.optionalText("position")
-        setLives = try reader.ids("set lives")
-        tierEnd = try reader.optionalText("end of the tier")
+        position = try reader.optionalText("viewing namespace")
+        setLives = try reader.ids("explicit expiries")
+        tierEnd = try reader.optionalText("default expiry of the tier")
         replacesRank = try reader.bool("replaces rank")
-        switch try reader.byte("manner") {
+        switch try reader.byte("mode") {
         case 0: break
         case 1: isDryRun = true
         case 2: step = try RemovalStep(from: &reader)
-        case let other: throw reader.failure("manner: \(other) is unknown")
+        case let other: throw reader.failure("mode: \(other) is unknown")
         }
         tags = try reader.tags()
         namespace = try reader.optionalText("namespace")

@@ -61,7 +61,7 @@ public struct MovedRows: CommandBody {
         writer.bodies(subscriptions)
     }
     init(from reader: inout ByteReader) throws(CodecError) {
-        setLives = try reader.bodies("set lives", countMax: CommandLimits.batchMax, as: Pair.self)
+        setLives = try reader.bodies("explicit expiries", countMax: CommandLimits.batchMax, as: Pair.self)
         stewards = try reader.bodies("stewards", countMax: CommandLimits.batchMax, as: Pair.self)
         archivedLinks = try reader.bodies("archived links", countMax: CommandLimits.idsMax, as: ImportedLink.self)
         linkHistory = try reader.bodies("link history", countMax: CommandLimits.idsMax, as: ImportedLink.self)

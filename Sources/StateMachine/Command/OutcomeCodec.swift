@@ -229,7 +229,9 @@ public enum OutcomeCodec {
 
     private static func mergedIDs(from reader: inout ByteReader) throws(CodecError) -> [MergedID] {
         let ids = try reader.ids("merged ids")
-        guard ids.count.isMultiple(of: 2) else { throw reader.failure("merged ids: \(ids.count) are no pairs") }
+        guard ids.count.isMultiple(of: 2) else {
+            throw reader.failure("merged ids: expected pairs, found \(ids.count) values")
+        }
         return stride(from: 0, to: ids.count, by: 2).map { MergedID(id: ids[$0], into: ids[$0 + 1]) }
     }
 
@@ -273,7 +275,9 @@ public enum OutcomeCodec {
             var report = PushReport()
             for field in PushReport.fields { report[keyPath: field] = try reader.integer("count") }
             let clock = try reader.ids("clock")
-            guard clock.count.isMultiple(of: 2) else { throw reader.failure("clock: \(clock.count) are no pairs") }
+            guard clock.count.isMultiple(of: 2) else {
+                throw reader.failure("clock: expected pairs, found \(clock.count) values")
+            }
             report.clock = stride(from: 0, to: clock.count, by: 2).map { .init(sender: clock[$0], seen: clock[$0 + 1]) }
             return .pushed(report)
         case .merged:
@@ -285,7 +289,7 @@ public enum OutcomeCodec {
             return .merged(report)
         case .none, .stored, .storedBatch, .updated, .deleted, .touched, .registerSet, .notFound, .versionConflict,
             .registerConflict, .titleTaken, .idTaken, .idempotencyMismatch:
-            throw reader.failure("outcome type \(kind.rawValue) is read by the other half")
+            throw reader.failure("outcome type \(kind.rawValue) was passed to the wrong decoder")
         }
     }
 

@@ -21,9 +21,9 @@ public struct RemovalStep: CommandBody {
         writer.optional(place) { $1.write(to: &$0) }
     }
     init(from reader: inout ByteReader) throws(CodecError) {
-        bytesMax = try reader.integer("bytes of a step")
-        guard bytesMax > 0 else { throw reader.failure("bytes of a step: \(bytesMax) is not positive") }
-        place = try reader.optional("place") { reader throws(CodecError) in try RemovalPlace(from: &reader) }
+        bytesMax = try reader.integer("step size")
+        guard bytesMax > 0 else { throw reader.failure("step size: \(bytesMax) is not positive") }
+        place = try reader.optional("cursor") { reader throws(CodecError) in try RemovalPlace(from: &reader) }
     }
 }
 

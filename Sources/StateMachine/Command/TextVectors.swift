@@ -73,7 +73,7 @@ extension TextVectors.Entry {
         text = try TextDigest(from: &reader)
         vector = try reader.blob("vector", max: CommandLimits.vectorBytesMax)
         guard !vector.isEmpty, vector.count.isMultiple(of: 4) else {
-            throw reader.failure("vector: \(vector.count) bytes are no 32-bit floats")
+            throw reader.failure("vector: \(vector.count) bytes are not a whole number of 32-bit floats")
         }
     }
 }
