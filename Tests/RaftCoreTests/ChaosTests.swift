@@ -3,14 +3,14 @@ import Testing
 
 @testable import RaftCore
 
-/// Random faults over whole clusters: safety after every event, convergence at the end.
+/// Injects random faults into whole clusters, checks safety after every event and checks convergence at the end.
 ///
-/// `RAFT_CHAOS_SEEDS=100000-102000` in the environment runs those seeds instead of the fixed few.
+/// Set `RAFT_CHAOS_SEEDS=100000-102000` in the environment to run that range of seeds instead of the default ones.
 @Suite struct ChaosTests {
-    private static func seeds(_ standard: Int) -> [UInt64] {
-        let asked = ProcessInfo.processInfo.environment["RAFT_CHAOS_SEEDS"]?.split(separator: "-") ?? []
-        let numbers = asked.compactMap { UInt64($0) }
-        guard numbers.count == 2, numbers[0] <= numbers[1] else { return (1...standard).map { UInt64($0) } }
+    private static func seeds(_ defaultCount: Int) -> [UInt64] {
+        let requested = ProcessInfo.processInfo.environment["RAFT_CHAOS_SEEDS"]?.split(separator: "-") ?? []
+        let numbers = requested.compactMap { UInt64($0) }
+        guard numbers.count == 2, numbers[0] <= numbers[1] else { return (1...defaultCount).map { UInt64($0) } }
         return Array(numbers[0]...numbers[1])
     }
 
@@ -28,19 +28,20 @@ import Testing
     @Test("Random drops, delays, duplicates, partitions and crashes break no invariant", arguments: [1, 2, 3, 5])
     func chaos(nodes: Int) {
         let coverage = run(.plain, nodes: nodes, seeds: nodes == 3 ? 30 : 8, events: 2500)
-        #expect(nodes < 3 || coverage.least > 0, "a rare place was never reached: \(coverage)")
+        #expect(nodes < 3 || coverage.least > 0, "a rare code path was never reached: \(coverage)")
     }
 
-    @Test("Changes of membership, transfers and full disks under faults break no invariant", arguments: [1, 3, 4])
+    @Test(
+        "Membership changes, leadership transfers and full disks under faults break no invariant", arguments: [1, 3, 4])
     func membership(nodes: Int) {
         let coverage = run(.membership, nodes: nodes, seeds: nodes == 3 ? 12 : 4, events: 3500)
-        #expect(nodes != 3 || coverage.leastOfMembers > 0, "a rare place was never reached: \(coverage)")
+        #expect(nodes != 3 || coverage.leastOfMembers > 0, "a rare code path was never reached: \(coverage)")
     }
 
-    @Test("Reads by lease are never stale, though clocks drift, ticks are late and nodes pause", arguments: [1, 3, 5])
+    @Test("Leader lease reads are never stale despite clock drift, late ticks and pauses", arguments: [1, 3, 5])
     func leases(nodes: Int) {
         let coverage = run(.leases, nodes: nodes, seeds: nodes == 3 ? 12 : 4, events: 3500)
-        #expect(coverage.leaseReads > 50, "hardly a read by lease: \(coverage)")
+        #expect(coverage.leaseReads > 50, "too few leader lease reads: \(coverage)")
     }
 
     @Test func `the same seed gives the same run`() {

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftCore
 
-/// The checker itself: what it must see, and what it must not take for a fault.
+/// Tests the invariant checker itself: it must report violations and accept valid states.
 @Suite struct ClusterInvariantsTests {
     private func view(
         _ id: UInt64, _ role: Role, term: UInt64, terms: [UInt64], commit: UInt64 = 0,
@@ -17,21 +17,21 @@ import Testing
             log: found.logTail, configuration: configuration, configurationIndex: LogIndex(index))
     }
 
-    @Test func `invariant 16: a leader of a term before the one an entry was committed in need not have it`() {
+    @Test func `invariant 16: a leader need not have an entry that was committed in a later term`() {
         var checker = ClusterInvariants()
-        // Node 1 leads t3 and reaches nobody; node 2 leads t4 and commits entries of t1 that node 1 lacks.
+        // Node 1 leads term 3 but is isolated. Node 2 leads term 4 and commits term 1 entries that node 1 lacks.
         let old = view(1, .leader, term: 3, terms: [1, 3])
         let views = [
             old, view(2, .leader, term: 4, terms: [1, 1, 1, 4], commit: 4),
             view(3, .follower, term: 4, terms: [1, 1, 1, 4]),
         ]
         #expect(checker.check(views).isEmpty)
-        // A leader of t5 must have them.
+        // A leader of term 5 must have those entries.
         let late = view(1, .leader, term: 5, terms: [1, 3])
         #expect(checker.check([late, views[1], views[2]]).map(\.invariant) == [.leaderCompleteness])
     }
 
-    @Test func `invariant 18: a commit is judged by both halves of a joint configuration, and by voters only`() {
+    @Test func `invariant 18: a commit needs both majorities of a joint configuration, counting only voters`() {
         let joint = voters(1, 2, outgoing: [1, 3, 4])
         func violations(holders: [UInt64]) -> [Invariant] {
             var checker = ClusterInvariants()
@@ -47,7 +47,7 @@ import Testing
         #expect(violations(holders: [1, 2, 4]).isEmpty)
     }
 
-    @Test func `invariant 11: committed configurations whose quorums need not meet are seen`() {
+    @Test func `invariant 11: committed configurations whose quorums may be disjoint are reported`() {
         func violations(_ next: Configuration) -> [Invariant] {
             var checker = ClusterInvariants(founding: voters(1, 2, 3))
             let views = (1...5).map { id in
@@ -61,7 +61,7 @@ import Testing
         #expect(violations(voters(1, 4, 5, outgoing: [1, 2, 3])).isEmpty)
     }
 
-    @Test func `invariant 12: a leader that is no voter of what is committed is seen`() {
+    @Test func `invariant 12: a leader that is not a voter in the committed configuration is reported`() {
         var checker = ClusterInvariants()
         let views = [view(1, .leader, term: 1, terms: [1], configuration: voters(2, 3))]
         #expect(checker.check(views).map(\.invariant) == [.onlyVotersCampaign])

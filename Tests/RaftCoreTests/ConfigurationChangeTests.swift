@@ -2,7 +2,7 @@ import Testing
 
 @testable import RaftCore
 
-/// Which configuration follows from which, without a log: every step there is, up to four voters.
+/// Tests configuration transitions without a log, exhaustively for up to four voters.
 @Suite struct ConfigurationChangeTests {
     private func subsets(_ count: Int) -> [[NodeID]] {
         (0..<(1 << count)).map { bits in
@@ -10,7 +10,7 @@ import Testing
         }
     }
 
-    /// Tries every pair of disjoint quorums, without the shortcut that the product takes.
+    /// Searches for a pair of disjoint quorums by brute force, without the shortcut in `everyQuorumIntersects`.
     private func quorumsIntersect(_ first: Configuration, _ second: Configuration) -> Bool {
         let all = Set(first.memberIDs + second.memberIDs).sorted()
         for subset in 0..<(1 << all.count) {
@@ -53,7 +53,7 @@ import Testing
         #expect(steps > 1000)
     }
 
-    @Test func `a member that moved stays what it is, and old builds read every change without one`() throws {
+    @Test func `relocation changes only the address, and other changes keep the old encoding`() throws {
         let before = Configuration(
             members: [Member(id: NodeID(1), address: "a:1"), Member(id: NodeID(2), address: "b:1", incarnation: 7)],
             voters: [NodeID(1), NodeID(2)])
@@ -73,7 +73,7 @@ import Testing
         }
     }
 
-    @Test func `the checker's shortcut agrees with trying all quorums`() {
+    @Test func `the checker's quorum intersection shortcut agrees with brute force`() {
         for first in subsets(4) where !first.isEmpty {
             for second in subsets(4) where !second.isEmpty {
                 for outgoing in subsets(4) {
@@ -101,7 +101,7 @@ import Testing
         #expect(joint.leavingJoint().wasRemoved(NodeID(2)))
     }
 
-    @Test func `changes that make no sense are refused by name`() {
+    @Test func `each invalid change is rejected with a specific problem`() {
         let before = voters(1, 2, 3)
         func problem(_ change: MembershipChange) -> MembershipProblem? {
             do { _ = try before.applying(change) } catch { return error }
@@ -122,7 +122,7 @@ import Testing
         }
     }
 
-    @Test func `bug 36: refining keeps roles, fills in directories once and never lowers the feature level`() throws {
+    @Test func `bug 36: refining keeps roles, sets incarnations once, never lowers the feature level`() throws {
         let before = try voters(1, 2).applying(MembershipChange(add: [Member(id: NodeID(3), isJoining: true)]))
         let refined = before.refining(incarnations: [(NodeID(1), 7), (NodeID(3), 9)], featureLevel: 4)
         #expect(refined.learners == [NodeID(3)] && refined.member(NodeID(3))?.isJoining == true)
@@ -136,7 +136,7 @@ import Testing
     }
 
     @Test(arguments: [[[6], [5], [4]], [[9], [6], [4, 8], [5], [7]], [[7, 5], [9], [6]]] as [[[UInt64]]])
-    func `an id that was never used is taken in any order, and only once`(steps: [[UInt64]]) throws {
+    func `unused ids can be added in any order, but only once`(steps: [[UInt64]]) throws {
         var configuration = voters(1, 2, 3).refining(incarnations: [], featureLevel: Configuration.skippedIDsLevel)
         var used: Set<UInt64> = [1, 2, 3]
         for ids in steps {
@@ -153,7 +153,7 @@ import Testing
         }
     }
 
-    @Test func `below its feature level, skipping an id keeps the released encoding`() throws {
+    @Test func `below the required feature level, skipping an id keeps the released encoding`() throws {
         let before = voters(1, 2, 3).refining(incarnations: [], featureLevel: Configuration.skippedIDsLevel - 1)
         let after = try adding([6], to: before)
         #expect(after.encode()[0] == 2 && !after.isFree(NodeID(5)))

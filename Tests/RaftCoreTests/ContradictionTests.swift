@@ -2,16 +2,16 @@ import Testing
 
 @testable import RaftCore
 
-/// Proof that some disk is older than it was: found at each place where it can show, and never in what a correct cluster
-/// sends, however late.
+/// A rolled-back disk is detected wherever it can become visible, and messages from a correct cluster are never
+/// reported, however late they arrive.
 @Suite struct ContradictionTests {
     private func findings(_ node: CoreDriver) -> [Contradiction.Finding] { node.contradictions.map(\.finding) }
 
     // MARK: Followers
 
-    @Test func `a leader with another entry where one is committed here`() {
+    @Test func `a follower reports a leader whose entry differs from a committed entry`() {
         var node = CoreDriver(terms: [1, 1, 1, 1], commit: 4, applied: 3)
-        // Its log ended at 2; it adds the first entry of its term.
+        // The leader's log ended at index 2, and it appends the first entry of its term.
         node.append(after: (2, 1), terms: [3], from: 2, term: 3)
         #expect(findings(node) == [.committedDiffers(own: position(3, 1), leaders: position(3, 3))])
         #expect(node.terms == [1, 1, 1, 1])
@@ -21,24 +21,24 @@ import Testing
         }
     }
 
-    @Test func `a leader that joins its entries to another one than the committed`() {
+    @Test func `a follower reports an append whose previous entry differs from a committed entry`() {
         var node = CoreDriver(terms: [1, 1, 1], commit: 3)
         node.append(after: (3, 2), terms: [4], from: 2, term: 4)
         #expect(findings(node) == [.committedDiffers(own: position(3, 1), leaders: position(3, 2))])
     }
 
-    @Test func `a heartbeat that counts on an entry which this node acknowledged and lost`() {
+    @Test func `a follower reports a heartbeat that relies on an entry it acknowledged and lost`() {
         var node = CoreDriver(terms: [1, 1], term: 2, commit: 2)
         node.receive(.heartbeat(Heartbeat(commit: LogIndex(7), round: 1)), term: 2)
         #expect(findings(node) == [.acknowledgedIsMissing(LogIndex(7))])
         #expect(node.sent.isEmpty)
-        // An empty directory is not an older one: its rules are those of lost disks.
+        // An empty data directory is not a rollback. The rules for lost disks apply to it instead.
         var empty = CoreDriver()
         empty.receive(.heartbeat(Heartbeat(commit: LogIndex(7), round: 1)), term: 2)
         #expect(empty.contradictions.isEmpty)
     }
 
-    @Test func `a leader that changes within its term`() {
+    @Test func `a follower reports a leader whose log changes within its term`() {
         var node = CoreDriver()
         node.append(after: (0, 0), terms: [1, 2, 2], term: 3)
         node.append(after: (1, 1), terms: [3], term: 3)
@@ -46,7 +46,7 @@ import Testing
         #expect(node.terms == [1, 2, 2])
     }
 
-    @Test func `two entries for one place and term`() {
+    @Test func `a follower reports two different entries with the same index and term`() {
         var node = CoreDriver()
         func append(_ nonce: UInt64) {
             let entry = Entry(
@@ -61,7 +61,7 @@ import Testing
         #expect(findings(node) == [.entryDiffers(position(1, 1))])
     }
 
-    @Test func `a snapshot that has another entry where one is committed here`() {
+    @Test func `a follower reports a snapshot that differs from a committed entry`() {
         var node = CoreDriver(terms: [1, 1, 1], commit: 3)
         func chunk(_ index: UInt64, _ term: UInt64) {
             let position = position(index, term)
@@ -80,7 +80,7 @@ import Testing
 
     // MARK: Leaders
 
-    @Test func `a follower that has committed more than its leader has`() {
+    @Test func `a leader reports a follower that has committed beyond the leader's log`() {
         var node = CoreDriver(terms: [1, 1])
         node.lead()
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(9)))), from: 3, term: node.core.term.rawValue)
@@ -88,15 +88,15 @@ import Testing
         #expect(node.core.commit == .zero)
     }
 
-    // MARK: No false alarm
+    // MARK: No false positives
 
-    @Test func `late, doubled and overtaken messages of correct leaders prove nothing`() {
+    @Test func `late, duplicated and reordered messages from correct leaders are not reported`() {
         var node = CoreDriver()
         node.append(after: (0, 0), terms: [1, 1, 1], commit: 1, term: 1)
-        // A later leader cuts what was not committed.
+        // A later leader truncates the uncommitted entries.
         node.append(after: (1, 1), terms: [2, 2], from: 3, term: 2)
         for _ in 0..<2 {
-            // The first leader is still about, and the second repeats itself out of order.
+            // The first leader is still sending, and the second one's messages are repeated out of order.
             node.append(after: (0, 0), terms: [1, 1, 1, 1], commit: 2, term: 1)
             node.receive(.heartbeat(Heartbeat(commit: LogIndex(3), round: 4)), term: 1)
             node.append(after: (0, 0), terms: [1], from: 3, term: 2)
@@ -107,7 +107,7 @@ import Testing
         #expect(node.terms == [1, 2, 2] && node.core.commit == LogIndex(3))
     }
 
-    /// See `issueApply`: a state machine must not be ahead of the terms that the disk knows.
+    /// The state machine must not get ahead of the term that is stored on disk. See `issueApply`.
     @Test func `nothing is applied before the term that committed it is durable`() {
         var node = CoreDriver(terms: [1, 1])
         node.diskIsFast = false

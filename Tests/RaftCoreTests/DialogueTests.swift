@@ -3,10 +3,11 @@ import Testing
 
 @testable import RaftCore
 
-/// Plays every dialogue in `Dialogues/`: situations of the literature and of the bug catalogue, message by message.
+/// Runs every script in `Dialogues/`. The scripts replay scenarios from the literature and the bug catalogue, message
+/// by message.
 ///
-/// With `MNEME_REWRITE_DIALOGUES=1` in the environment the files are rewritten with what is printed now; the difference
-/// is then read, line by line, in the version control.
+/// Set `MNEME_REWRITE_DIALOGUES=1` in the environment to overwrite the expected output with the actual output, then
+/// review the diff.
 @Suite struct DialogueTests {
     private static let directory = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
         .appendingPathComponent("Dialogues")
@@ -20,13 +21,13 @@ import Testing
     }()
 
     @Test(arguments: names)
-    func `a dialogue goes as it is written`(_ name: String) throws {
+    func `a dialogue produces its expected output`(_ name: String) throws {
         let file = Self.directory.appendingPathComponent(name)
         var script = try DialogueScript(try String(contentsOf: file, encoding: .utf8))
         #expect(!script.blocks.isEmpty)
         let outputs = try Dialogue.play(script)
         if ProcessInfo.processInfo.environment["MNEME_REWRITE_DIALOGUES"] == "1" {
-            for (place, output) in outputs.enumerated() { script.blocks[place].expected = output }
+            for (index, output) in outputs.enumerated() { script.blocks[index].expected = output }
             try script.text.write(to: file, atomically: true, encoding: .utf8)
             return
         }
@@ -37,9 +38,9 @@ import Testing
         #expect(!outputs.joined().contains { $0.hasPrefix("BROKEN") })
     }
 
-    @Test func `the dialogues are found`() { #expect(Self.names.count >= 12, "\(Self.names)") }
+    @Test func `the dialogue files are found`() { #expect(Self.names.count >= 12, "\(Self.names)") }
 
-    @Test func `a dialogue that goes otherwise says where`() {
+    @Test func `the diff of a mismatch marks the differing lines`() {
         let lines = DialogueScript.difference(["a", "b", "c"], ["a", "x", "c", "d"])
         #expect(lines == ["  a", "- b", "+ x", "  c", "+ d"])
     }

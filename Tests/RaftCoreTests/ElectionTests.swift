@@ -2,13 +2,14 @@ import Testing
 
 @testable import RaftCore
 
-/// Terms, votes, PreVote, stickiness, check-quorum; catalogue bugs 1 to 8, 34, 35, 37, 38, 41, 44.
+/// Tests terms, votes, PreVote, leader stickiness and check-quorum. Covers catalogue bugs 1 to 8, 34, 35, 37, 38, 41
+/// and 44.
 @Suite struct ElectionTests {
     private let options = CoreOptions(heartbeatTicks: 2, electionTimeoutTicks: 10)
 
     // MARK: Terms and votes
 
-    @Test func `bug 1: a new term and the vote in it are one durable write`() {
+    @Test func `bug 1: a new term and its vote are persisted in one write`() {
         var node = CoreDriver(terms: [1])
         node.diskIsFast = false
         node.receive(.voteRequest(VoteRequest(last: position(1, 1))), from: 3, term: 4)
@@ -26,13 +27,13 @@ import Testing
         #expect(node.sent.voteReplies == [false])
     }
 
-    @Test func `bug 3: a node whose term is below its log does not start`() async {
+    @Test func `bug 3: a node whose term is lower than the term of its last entry does not start`() async {
         await #expect(processExitsWith: .failure) {
             _ = CoreDriver(terms: [1, 7], term: 3)
         }
     }
 
-    @Test func `bug 4: a vote without entries is written, and told only when durable`() {
+    @Test func `bug 4: a vote without entries is persisted, and the reply is sent only once it is durable`() {
         var node = CoreDriver(terms: [1], term: 4)
         node.diskIsFast = false
         node.receive(.voteRequest(VoteRequest(last: position(1, 1))), from: 3, term: 4)
@@ -42,7 +43,7 @@ import Testing
         #expect(node.sent.voteReplies == [true])
     }
 
-    @Test func `a term raised by any message is durable before this node says it`() {
+    @Test func `a term raised by any message is durable before the node sends it`() {
         var node = CoreDriver()
         node.diskIsFast = false
         node.append(after: (0, 0), terms: [], term: 3)
@@ -52,7 +53,7 @@ import Testing
         #expect(node.sent.map(\.term) == [Term(3), Term(3)])
     }
 
-    @Test func `messages held for an older term are dropped with it`() {
+    @Test func `messages held back in an older term are dropped when the term advances`() {
         var node = CoreDriver()
         node.diskIsFast = false
         node.receive(.voteRequest(VoteRequest(last: .zero)), from: 2, term: 3)
@@ -63,7 +64,7 @@ import Testing
         #expect(node.sent.map(\.to) == [CoreDriver.three])
     }
 
-    @Test func `bugs 5 and 6: a proposal handled with a higher term's heartbeat is never stamped with that term`() {
+    @Test func `bugs 5 and 6: a proposal batched with a higher-term heartbeat is not appended in that term`() {
         var node = CoreDriver()
         node.lead()
         let heartbeat = Message(
@@ -77,7 +78,7 @@ import Testing
     }
 
     @Test(
-        "bug 7: up to date means last term first, then index",
+        "bug 7: the up-to-date check compares the last term first, then the index",
         arguments: [
             (position(1, 3), position(9, 2), true), (position(9, 2), position(1, 3), false),
             (position(5, 2), position(5, 2), true), (position(4, 2), position(5, 2), false),
@@ -87,7 +88,7 @@ import Testing
         #expect(candidate.isAtLeastAsUpToDate(as: voter) == expected)
     }
 
-    @Test func `bug 8: a repeated request of the same candidate is granted again, and written once`() {
+    @Test func `bug 8: a repeated request from the same candidate is granted again but persisted once`() {
         var node = CoreDriver(terms: [1])
         for _ in 0..<3 { node.receive(.voteRequest(VoteRequest(last: position(1, 1))), from: 3, term: 4) }
         #expect(node.sent.voteReplies == [true, true, true])
@@ -108,7 +109,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `the own vote counts only when durable, and the requests leave only then`() {
+    @Test func `a candidate sends vote requests only after its own vote is durable`() {
         var node = CoreDriver()
         node.diskIsFast = false
         node.runOutOfPatience()
@@ -120,7 +121,7 @@ import Testing
         #expect(node.takeSent().voteRequests.count == 2)
     }
 
-    @Test func `a grant that comes before the own vote is durable does not make a leader yet`() {
+    @Test func `a candidate with a majority becomes leader only after its own vote is durable`() {
         var node = CoreDriver()
         node.diskIsFast = false
         node.runOutOfPatience()
@@ -131,7 +132,7 @@ import Testing
         #expect(node.core.role == .leader)
     }
 
-    @Test func `invariant 1: a leader that hears an append of its own term says that its node must stop`() {
+    @Test func `invariant 1: a leader that receives an append of its own term reports a second leader`() {
         var node = CoreDriver()
         node.lead()
         node.append(after: (0, 0), terms: [1], from: 3, term: 1)
@@ -139,7 +140,7 @@ import Testing
         #expect(node.core.role == .leader && node.terms == [1])
     }
 
-    @Test func `invariant 1: a follower never takes a second leader for a term`() {
+    @Test func `invariant 1: a follower never accepts a second leader in a term`() {
         var node = CoreDriver()
         node.append(after: (0, 0), terms: [1], from: 2, term: 1)
         node.append(after: (1, 1), terms: [1], from: 3, term: 1)
@@ -150,7 +151,7 @@ import Testing
 
     // MARK: PreVote and stickiness
 
-    @Test func `PreVote: an isolated node does not raise its term, so its return disturbs nobody`() {
+    @Test func `PreVote: an isolated node does not raise its term, so it rejoins without disruption`() {
         var cluster = TestCluster(nodes: 3, options: options)
         cluster.elect(0)
         let term = cluster.nodes[0].core.term
@@ -164,7 +165,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `a pre-vote changes nobody's term or vote and is granted to several`() {
+    @Test func `a pre-vote changes neither term nor vote and can be granted to several candidates`() {
         var node = CoreDriver(terms: [1])
         node.receive(.preVoteRequest(VoteRequest(last: position(1, 1))), from: 2, term: 9)
         node.receive(.preVoteRequest(VoteRequest(last: position(1, 1))), from: 3, term: 9)
@@ -174,13 +175,13 @@ import Testing
         #expect(node.core.term == Term(1))
     }
 
-    @Test func `a pre-vote is refused to a shorter log`() {
+    @Test func `a pre-vote is refused to a candidate with a shorter log`() {
         var node = CoreDriver(terms: [1, 1])
         node.receive(.preVoteRequest(VoteRequest(last: position(1, 1))), term: 9)
         #expect(node.sent.preVoteReplies == [false])
     }
 
-    @Test func `bug 34: who hears a leader grants neither vote nor pre-vote and keeps its term`() {
+    @Test func `bug 34: a follower with a live leader grants neither vote nor pre-vote and keeps its term`() {
         var node = CoreDriver(terms: [1])
         node.receive(.heartbeat(Heartbeat(commit: .zero, round: 0)), term: 1)
         node.sent.removeAll()
@@ -193,7 +194,7 @@ import Testing
         #expect(node.sent.voteReplies == [true])
     }
 
-    @Test func `bug 35: a node that is no voter does not stand, and a node of no cluster neither`() {
+    @Test func `bug 35: a non-voter and a node without a configuration never campaign`() {
         for voters: [UInt64] in [[2, 3], []] {
             var outsider = CoreDriver(voters: voters)
             outsider.tick(100)
@@ -202,11 +203,11 @@ import Testing
         }
     }
 
-    @Test func `bug 37: a longer log in an old term and a higher term without it still elect a leader`() {
+    @Test func `bug 37: a leader is elected when one node has the longer log and another the higher term`() {
         let disks = [
             disk(terms: [1, 1, 1], term: 1), disk(terms: [1], term: 6), disk(terms: [1], term: 1),
         ]
-        // Two of three are up: one has the log, the other the term.
+        // Two of three nodes are up: one has the longer log, the other the higher term.
         var cluster = TestCluster(nodes: 3, options: options, disks: disks)
         cluster.crash(2)
         cluster.tickAll(times: 100)
@@ -215,7 +216,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `bug 37: a leader of an old term learns of the new one from whom it writes to`() {
+    @Test func `bug 37: replies to a sender with a stale term carry the current term`() {
         var node = CoreDriver(terms: [1], term: 6)
         node.append(after: (1, 1), terms: [2], term: 2)
         node.receive(.heartbeat(Heartbeat(commit: .zero, round: 1)), term: 2)
@@ -225,7 +226,7 @@ import Testing
 
     // MARK: Liveness
 
-    @Test func `check-quorum: a leader that hears no quorum for an election timeout steps down`() {
+    @Test func `check-quorum: a leader without responses from a quorum for an election timeout steps down`() {
         var cluster = TestCluster(nodes: 5, options: options)
         cluster.elect(0)
         cluster.isolate(0)
@@ -236,7 +237,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `check-quorum: a leader that hears others but is not heard steps down`() {
+    @Test func `check-quorum: a leader that can receive but not send steps down`() {
         var cluster = TestCluster(nodes: 3, options: options)
         cluster.elect(0)
         cluster.crash(1)
@@ -246,7 +247,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `bug 38: a leader whose disk hangs steps down and does not stand again until it works`() {
+    @Test func `bug 38: a leader whose disk hangs steps down and does not campaign until the disk recovers`() {
         var node = CoreDriver(options: options)
         node.lead()
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(1)))), term: 1)
@@ -278,28 +279,28 @@ import Testing
         #expect(node.sent.heartbeats(to: CoreDriver.two).count == 2)
     }
 
-    @Test func `bug 41: after any restart, of one or of all, there is a leader within a few time-outs`() {
+    @Test func `bug 41: a leader is elected within a few timeouts after one node or all nodes restart`() {
         for down in [[0], [1], [2], [0, 1, 2]] {
             var cluster = TestCluster(nodes: 3, seed: 5, options: options)
             cluster.elect(0)
             cluster.propose(0)
             cluster.settle()
-            for place in down { cluster.crash(place) }
-            for place in down { cluster.restart(place) }
+            for nodeIndex in down { cluster.crash(nodeIndex) }
+            for nodeIndex in down { cluster.restart(nodeIndex) }
             cluster.tickAll(times: 5 * options.electionTimeoutTicks)
             #expect(cluster.leaderPlace != nil)
             cluster.expectNoProblems()
         }
     }
 
-    @Test func `a single voter leads at the first tick`() {
+    @Test func `a single voter becomes leader at the first tick`() {
         var node = CoreDriver(voters: [1])
         node.tick()
         #expect(node.core.role == .leader)
         #expect(node.core.commit == LogIndex(1))
     }
 
-    @Test func `election time-outs are spread over [T, 2T) and differ between nodes and tries`() {
+    @Test func `election timeouts are spread over [T, 2T) and differ between nodes and attempts`() {
         var node = CoreDriver(options: CoreOptions(heartbeatTicks: 1, electionTimeoutTicks: 50))
         var seen: Set<Int> = []
         for _ in 0..<400 {

@@ -2,7 +2,7 @@ import Testing
 
 @testable import RaftCore
 
-/// The rules of figure 2 of the Raft paper, one by one.
+/// Tests each rule in figure 2 of the Raft paper.
 @Suite struct FigureTwoTests {
     // MARK: AppendEntries, receiver
 
@@ -17,7 +17,7 @@ import Testing
         }
     }
 
-    @Test func `AppendEntries 2: refused if there is no entry at previous with its term`() {
+    @Test func `AppendEntries 2: refused if the log has no entry with the previous index and term`() {
         var node = CoreDriver(terms: [1, 1, 2], term: 3)
         node.append(after: (3, 3), terms: [3], term: 3)
         node.append(after: (7, 3), terms: [3], term: 3)
@@ -75,7 +75,7 @@ import Testing
 
     // MARK: All servers
 
-    @Test func `All servers 1: what is committed is applied, in order and once`() {
+    @Test func `All servers 1: committed entries are applied once, in order`() {
         var node = CoreDriver()
         node.append(after: (0, 0), terms: [1, 1, 1], commit: 2, term: 1)
         node.append(after: (3, 1), terms: [], commit: 3, term: 1)
@@ -84,7 +84,7 @@ import Testing
     }
 
     @Test(
-        "All servers 2: a higher term in any message makes a follower of everyone",
+        "All servers 2: a higher term in any message makes the receiver a follower",
         arguments: [
             MessageBody.appendReply(AppendReply(result: .matched(.zero))), .heartbeatReply(HeartbeatReply(round: 0)),
             .voteReply(VoteReply(granted: false)), .heartbeat(Heartbeat(commit: .zero, round: 0)),
@@ -101,7 +101,7 @@ import Testing
 
     // MARK: Followers and candidates
 
-    @Test func `Followers 2: without a leader for an election timeout, a follower stands`() {
+    @Test func `Followers 2: a follower campaigns after an election timeout without a leader`() {
         var node = CoreDriver()
         node.tick(node.core.options.electionTimeoutTicks - 1)
         #expect(node.core.role == .follower)
@@ -109,7 +109,7 @@ import Testing
         #expect(node.core.role == .preCandidate)
     }
 
-    @Test func `Followers 2: a heartbeat or a granted vote starts the wait anew`() {
+    @Test func `Followers 2: a heartbeat or a granted vote resets the election timer`() {
         var node = CoreDriver(terms: [1])
         for _ in 0..<20 {
             node.tick(node.core.options.electionTimeoutTicks - 1)
@@ -123,7 +123,7 @@ import Testing
         #expect(node.core.role == .follower)
     }
 
-    @Test func `Candidates 1: on standing, the term grows, the own vote is cast, all others are asked`() {
+    @Test func `Candidates 1: a candidate increments its term, votes for itself and requests all votes`() {
         var node = CoreDriver(terms: [1, 1], term: 4)
         node.runOutOfPatience()
         #expect(node.core.term == Term(4))
@@ -134,7 +134,7 @@ import Testing
         #expect(node.sent.voteRequests == [VoteRequest(last: position(2, 1)), VoteRequest(last: position(2, 1))])
     }
 
-    @Test func `Candidates 2 and 3: a majority makes a leader, an append of the term a follower`() {
+    @Test func `Candidates 2 and 3: a majority elects a candidate, and an append of its term demotes it`() {
         var winner = CoreDriver()
         winner.lead()
         #expect(winner.core.role == .leader)
@@ -147,7 +147,7 @@ import Testing
         #expect(loser.core.leader == CoreDriver.three)
     }
 
-    @Test func `Candidates 4: with no majority in time, the election starts over`() {
+    @Test func `Candidates 4: a new election starts if no majority is reached in time`() {
         var node = CoreDriver()
         node.runOutOfPatience()
         node.receive(.preVoteReply(VoteReply(granted: true)), term: 1)
@@ -163,7 +163,7 @@ import Testing
 
     // MARK: Leaders
 
-    @Test func `Leaders 1: heartbeats go out at once on election and then regularly`() {
+    @Test func `Leaders 1: heartbeats are sent immediately after the election and then periodically`() {
         var node = CoreDriver(options: CoreOptions(heartbeatTicks: 2, electionTimeoutTicks: 10))
         node.runOutOfPatience()
         node.receive(.preVoteReply(VoteReply(granted: true)), term: 1)
@@ -174,7 +174,7 @@ import Testing
         #expect(node.sent.heartbeats(to: CoreDriver.two).count == 3)
     }
 
-    @Test func `Leaders 2: a command is appended, and answered by apply once committed`() {
+    @Test func `Leaders 2: a command is appended, and applied once it is committed`() {
         var node = CoreDriver()
         node.lead()
         node.propose(1)
@@ -184,11 +184,11 @@ import Testing
         #expect(node.applied.map(\.proposal.nonce) == [0, 1])
     }
 
-    @Test func `Leaders 3: a follower is sent what it lacks; success moves match and next, conflict moves next back`() {
+    @Test func `Leaders 3: missing entries are sent; success advances match and next, conflict lowers next`() {
         var node = CoreDriver(terms: [1, 1, 1, 1], term: 1)
         node.lead()
-        let place = node.core.placeOfPeer(CoreDriver.two) ?? 0
-        #expect(node.core.peers[place].next == LogIndex(5))
+        let index = node.core.placeOfPeer(CoreDriver.two) ?? 0
+        #expect(node.core.peers[index].next == LogIndex(5))
         node.receive(
             .appendReply(
                 AppendReply(
@@ -197,11 +197,11 @@ import Testing
         #expect(resent.last?.previous == position(2, 1))
         #expect(resent.last?.entries.map(\.index.rawValue) == [3, 4, 5])
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(5)))), term: 2)
-        #expect(node.core.peers[place].match == LogIndex(5))
-        #expect(node.core.peers[place].next == LogIndex(6))
+        #expect(node.core.peers[index].match == LogIndex(5))
+        #expect(node.core.peers[index].next == LogIndex(6))
     }
 
-    @Test func `Leaders 4: a majority of matches commits an entry of the own term, and with it all before`() {
+    @Test func `Leaders 4: a majority commits an entry of the current term and all earlier entries`() {
         var node = CoreDriver(terms: [1, 1], term: 1)
         node.lead()
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(2)))), term: 2)

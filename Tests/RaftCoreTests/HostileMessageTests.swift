@@ -2,7 +2,7 @@ import Testing
 
 @testable import RaftCore
 
-/// Nothing a network can deliver stops the process: random and extreme messages against every role.
+/// Sends random and extreme messages to every role. No message from the network may crash the process.
 @Suite struct HostileMessageTests {
     private func number(_ random: inout SplitMix64) -> UInt64 {
         switch random.next(below: 8) {
@@ -19,7 +19,7 @@ import Testing
     }
 
     private func body(_ random: inout SplitMix64, isLeader: Bool) -> MessageBody {
-        // Proof of a second leader must stop a leader, so leaders are spared messages that only leaders send.
+        // Evidence of a second leader must stop a leader, so a leader gets no messages that only leaders send.
         switch random.next(below: isLeader ? 10 : 14) {
         case 0: .preVoteRequest(VoteRequest(last: position(&random)))
         case 1: .preVoteReply(VoteReply(granted: random.next(below: 2) == 0))
@@ -60,7 +60,7 @@ import Testing
         return AppendRequest(previous: previous, entries: entries, commit: LogIndex(number(&random)))
     }
 
-    @Test func `random messages stop nobody and break no invariant of a single core`() {
+    @Test func `random messages neither crash a core nor break its invariants`() {
         for seed: UInt64 in 1...150 {
             var random = SplitMix64(seed: seed)
             var node = CoreDriver(terms: [1, 1, 2], term: 2, commit: 1, options: TestCluster.smallOptions)

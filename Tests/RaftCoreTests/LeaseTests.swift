@@ -2,16 +2,16 @@ import Testing
 
 @testable import RaftCore
 
-/// Reads under a lease; catalogue bugs 47 and 48. Time comes from the clock given, in ticks of 10 ms.
+/// Tests leader lease reads with an injected clock and ticks of 10 ms. Covers catalogue bugs 47 and 48.
 @Suite struct LeaseTests {
     private static let tick: UInt64 = 10_000_000
     private let options = CoreOptions(
         heartbeatTicks: 1, electionTimeoutTicks: 10, leaseReads: true, clockDriftPerThousand: 100,
         tickNanoseconds: LeaseTests.tick, featureLevelMax: 0)
-    /// Ten ticks, shortened by a tenth.
+    /// The lease duration: ten ticks, minus 10 % for clock drift.
     private let length: UInt64 = 90_000_000
 
-    /// Leads t1 with its entry committed; the clock stands at `now`, just after a round was sent.
+    /// Returns the leader of term 1 with its first entry committed. It has just sent a heartbeat round at time `now`.
     private func leader(at now: UInt64, options: CoreOptions? = nil) -> CoreDriver {
         var node = CoreDriver(options: options ?? self.options)
         node.step(.clock(nanoseconds: 1))
@@ -32,31 +32,31 @@ import Testing
         return node.ready.count > before
     }
 
-    /// The answer of a follower that promises what the leader counts on.
+    /// Returns a follower's heartbeat reply. By default it promises not to vote for as long as the leader expects.
     private func answer(_ round: UInt64, promise: UInt64 = 100_000_000) -> MessageBody {
         .heartbeatReply(HeartbeatReply(round: round, promiseNanoseconds: promise))
     }
 
     private func lastRound(_ node: CoreDriver) -> UInt64 { node.sent.heartbeats(to: CoreDriver.two).last?.round ?? 0 }
 
-    @Test func `bug 48: the lease runs from the sending of the round, by the clock, less the drift`() {
+    @Test func `bug 48: the lease is timed by the clock from when the round was sent, minus the drift`() {
         let now: UInt64 = 2_000_000_000
         var node = leader(at: now)
         #expect(!isLeased(node, at: now))
         let round = lastRound(node)
-        // The answer comes late; ticks meanwhile count for nothing.
+        // The reply arrives late, which must not extend the lease.
         node.step(.clock(nanoseconds: now + 50_000_000))
         node.receive(answer(round), term: 1)
         #expect(isLeased(node, at: now + 50_000_000))
         #expect(isLeased(node, at: now + length - 1))
         #expect(!isLeased(node, at: now + length))
-        // A pause without a single tick ends it all the same.
+        // The lease also expires during a pause without any ticks.
         #expect(node.core.status.leaseIsValid)
         node.step(.clock(nanoseconds: now + 10 * length))
         #expect(!node.core.status.leaseIsValid)
     }
 
-    @Test func `without a lease the read asks, and a clock that goes back lengthens nothing`() {
+    @Test func `a read without a lease needs a round, and a clock that goes back does not extend the lease`() {
         var node = leader(at: 2_000_000_000)
         node.receive(answer(lastRound(node)), term: 1)
         node.step(.clock(nanoseconds: 3_000_000_000))
@@ -68,7 +68,7 @@ import Testing
         #expect(node.ready.map(\.reads) == [[ReadID(5)]])
     }
 
-    @Test func `with lease reads off, a lease read asks like any other`() {
+    @Test func `with leader lease reads disabled, a lease read needs a heartbeat round`() {
         var off = options
         off.leaseReads = false
         var node = leader(at: 2_000_000_000, options: off)
@@ -76,18 +76,19 @@ import Testing
         #expect(!isLeased(node, at: 2_000_000_000))
     }
 
-    @Test func `a follower that promises less than the leader counts on extends no lease, but confirms the round`() {
+    @Test func `a reply with too short a promise confirms the round but does not extend the lease`() {
         let now: UInt64 = 2_000_000_000
         for promise in [UInt64(0), 99_999_999] {
             var node = leader(at: now)
             node.step(.read(ReadID(7)))
             node.receive(answer(lastRound(node), promise: promise), term: 1)
-            #expect(node.ready.map(\.reads) == [[ReadID(7)]], "started with another timeout, or without leases")
+            #expect(
+                node.ready.map(\.reads) == [[ReadID(7)]], "the follower uses a shorter timeout or has leases disabled")
             #expect(!isLeased(node, at: now))
         }
     }
 
-    @Test func `bug 47: the lease ends with the beginning of a transfer and does not come back in the term`() {
+    @Test func `bug 47: the lease ends when a transfer starts and is not renewed in that term`() {
         let now: UInt64 = 2_000_000_000
         var node = leader(at: now)
         node.receive(answer(lastRound(node)), term: 1)
@@ -102,7 +103,7 @@ import Testing
         #expect(!isLeased(node, at: now + 20 * LeaseTests.tick))
     }
 
-    @Test func `another configuration needs another round`() {
+    @Test func `after a configuration change the lease needs a new round`() {
         let now: UInt64 = 2_000_000_000
         var node = leader(at: now)
         let round = lastRound(node)
@@ -116,15 +117,14 @@ import Testing
         #expect(isLeased(node, at: now + LeaseTests.tick))
     }
 
-    @Test func `a promise is kept by the clock, through terms, without a leader, and with ticks that come in a bunch`()
-    {
+    @Test func `a follower keeps its promise by the clock despite new terms, no leader and bursts of ticks`() {
         var node = CoreDriver(terms: [1], options: options)
         node.step(.clock(nanoseconds: 1))
         node.tick(options.electionTimeoutTicks)
         let heard: UInt64 = 1_000_000_000
         node.step(.clock(nanoseconds: heard))
         node.receive(.heartbeat(Heartbeat(commit: .zero, round: 1)), from: 2, term: 1)
-        // All the ticks of a whole time-out at once, and a later term from elsewhere.
+        // Deliver more than a whole timeout of ticks at once, then a higher term from another node.
         node.tick(2 * options.electionTimeoutTicks)
         node.receive(.appendReply(AppendReply(result: .matched(.zero))), from: 3, term: 3)
         #expect(node.core.term == Term(3) && node.core.leader == nil)
@@ -142,7 +142,7 @@ import Testing
         #expect(node.sent.voteReplies.last == true)
     }
 
-    @Test func `a node that has just started votes for nobody: it may have promised; but by transfer it does`() {
+    @Test func `a just-started node may have an active promise, so it votes only in a leadership transfer`() {
         var node = CoreDriver(terms: [1], options: options)
         node.step(.clock(nanoseconds: 5_000_000_000))
         node.receive(.voteRequest(VoteRequest(last: position(9, 1))), from: 3, term: 4)
@@ -156,7 +156,7 @@ import Testing
         #expect(node.sent.voteReplies == [true])
     }
 
-    @Test func `rounds without an answer are bounded, and followers ask the leader`() {
+    @Test func `unacknowledged rounds are bounded, and a follower sends lease reads to the leader`() {
         var node = leader(at: 2_000_000_000)
         for step in 0..<200 {
             node.step(.clock(nanoseconds: 2_000_000_000 + UInt64(step)), .read(ReadID(UInt64(step))))

@@ -2,9 +2,9 @@ import Testing
 
 @testable import RaftCore
 
-/// The in-memory log against a plain array that does the obvious thing.
+/// Compares the in-memory log with a plain array as the reference model.
 @Suite struct LogTailTests {
-    @Test func `random appends, cuts, evictions and compactions agree with a plain array`() {
+    @Test func `random appends, truncations, evictions and compactions agree with a plain array`() {
         for seed: UInt64 in 1...40 {
             var random = SplitMix64(seed: seed)
             var log = LogTail()
@@ -21,9 +21,9 @@ import Testing
                     log.append(entry)
                     model.append(entry)
                 case 4:
-                    let room = log.lastIndex.distance(from: log.firstInMemory.previous)
-                    guard room > 0 else { continue }
-                    let from = log.firstInMemory.advanced(by: random.next(below: room))
+                    let count = log.lastIndex.distance(from: log.firstInMemory.previous)
+                    guard count > 0 else { continue }
+                    let from = log.firstInMemory.advanced(by: random.next(below: count))
                     log.truncate(from: from)
                     model.removeAll { $0.index >= from }
                     term = max(term, (model.last?.term ?? base.term).rawValue)
@@ -68,7 +68,7 @@ import Testing
         #expect(log.lastPosition(notAbove: some.index, termAtMost: lower) == below)
     }
 
-    @Test func `applied but not durable entries, and durable but not applied ones, stay in memory`() {
+    @Test func `entries stay in memory until they are both durable and applied`() {
         var node = CoreDriver(options: CoreOptions(tailBytesMax: 0))
         node.diskIsFast = false
         node.append(after: (0, 0), terms: [1, 1, 1, 1], commit: 4, term: 1)
@@ -80,10 +80,10 @@ import Testing
     }
 
     @Test(
-        "a damaged recovered log stops the start",
+        "an inconsistent recovered log stops the node from starting",
         arguments: [0, 1, 2, 3])
     func damaged(kind: Int) async {
-        // The process under test is another one, so the damage is named by the status it must not reach.
+        // An exit test runs in another process and cannot use `kind`, so each case has its own closure.
         switch kind {
         case 0:
             await #expect(processExitsWith: .failure) {

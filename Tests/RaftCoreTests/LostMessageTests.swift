@@ -2,21 +2,22 @@ import Testing
 
 @testable import RaftCore
 
-/// The last message of a conversation is lost, and nothing follows that would show it; catalogue bug 39.
+/// Tests recovery when the last message of an exchange is lost and no later message reveals the gap. Covers catalogue
+/// bug 39.
 @Suite struct LostMessageTests {
-    @Test func `bug 39: the last append lost on the way is missed at the second heartbeat after it, and sent again`() {
+    @Test func `bug 39: a lost final append is detected at the second heartbeat after it and resent`() {
         var cluster = TestCluster(nodes: 3)
         cluster.elect(0)
         cluster.tickAll(times: 8)
         let id = cluster.propose(0)
-        // Everything that this step sent is lost, the second voter's copy too.
+        // Drop every message of this step, including the copy for the second follower.
         cluster.network.removeAll()
         cluster.tickAll(times: 2 * cluster.options.heartbeatTicks)
         #expect(cluster.nodes.allSatisfy { $0.appliedProposals.contains(id) }, "\(cluster.summary)")
         cluster.expectNoProblems()
     }
 
-    @Test func `bug 39: the last acknowledgement lost on the way is made good by the next heartbeat`() {
+    @Test func `bug 39: the next heartbeat makes up for a lost final acknowledgement`() {
         var cluster = TestCluster(nodes: 3)
         cluster.elect(0)
         cluster.tickAll(times: 8)

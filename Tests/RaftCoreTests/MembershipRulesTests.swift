@@ -2,8 +2,8 @@ import Testing
 
 @testable import RaftCore
 
-/// The rules of membership at one node: what is refused, what a truncation or a snapshot makes of the configuration,
-/// who is listened to. Catalogue bugs 9, 24 to 36.
+/// Tests the membership rules on a single node: which changes are refused, how a truncation or a snapshot affects the
+/// configuration, and which messages are accepted. Covers catalogue bugs 9 and 24 to 36.
 @Suite struct MembershipRulesTests {
     private let options = CoreOptions(featureLevelMax: 0)
 
@@ -21,7 +21,7 @@ import Testing
         return node.proposalsRefused.count > before ? node.proposalsRefused.last?.reason : nil
     }
 
-    @Test func `bug 24: refused until an entry of the own term is committed`() {
+    @Test func `bug 24: a change is refused until an entry of the leader's term is committed`() {
         var node = leader(acknowledged: false)
         let change = MembershipChange(add: [Member(id: NodeID(4))])
         #expect(propose(change, to: &node) == .changeUnderWay)
@@ -30,45 +30,45 @@ import Testing
         #expect(node.core.configuration.learners == [NodeID(4)])
     }
 
-    @Test func `invariant 11: one change at a time, and none while joint`() {
+    @Test func `invariant 11: only one change runs at a time, and none starts during joint consensus`() {
         var node = leader()
         #expect(propose(MembershipChange(remove: [NodeID(3)]), to: &node) == nil)
         #expect(node.core.configuration.isJoint)
         #expect(propose(MembershipChange(add: [Member(id: NodeID(4))]), to: &node, nonce: 2) == .changeUnderWay)
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(2)))), term: 1)
-        // Joint is left by itself; until that is committed nothing else begins.
+        // The leader leaves joint consensus automatically. No other change can start until that entry is committed.
         #expect(node.core.configuration == voters(1, 2).usedThrough(3))
         #expect(propose(MembershipChange(add: [Member(id: NodeID(4))]), to: &node, nonce: 3) == .changeUnderWay)
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(3)))), term: 1)
         #expect(propose(MembershipChange(add: [Member(id: NodeID(4))]), to: &node, nonce: 4) == nil)
     }
 
-    @Test func `bug 25: a configuration counts from its entry on, before it is committed`() {
+    @Test func `bug 25: a configuration takes effect when it is appended, before it is committed`() {
         var node = leader()
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(1)))), from: 3, term: 1)
         #expect(propose(MembershipChange(remove: [NodeID(2)]), to: &node) == nil)
         #expect(node.core.configuration.voters == [NodeID(1), NodeID(3)])
-        // A majority of the old three, but not of the new two.
+        // Nodes 1 and 2 are a majority of the three old voters, but not of the two new ones.
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(2)))), from: 2, term: 1)
         #expect(node.core.commit == LogIndex(1))
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(2)))), from: 3, term: 1)
         #expect(node.core.commit == LogIndex(2))
     }
 
-    @Test func `bug 26: a leader that took over an uncommitted joint configuration does not leave it too early`() {
+    @Test func `bug 26: a new leader stays in an inherited joint configuration until it commits in its term`() {
         var found = disk(terms: [1])
         found.entries.append(entry(2, 1, voters(1, 2, outgoing: [1, 2, 3])))
         var node = CoreDriver(recovering: found, founding: voters(1, 2, 3), options: options)
         node.lead()
         #expect(node.core.role == .leader && node.core.log.lastIndex == LogIndex(3))
-        // Node 2 has the joint entry, but not yet one of this term.
+        // Node 2 has the joint entry, but no entry of the current term yet.
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(2)))), term: 2)
         #expect(node.core.configuration.isJoint && node.core.log.lastIndex == LogIndex(3))
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(3)))), term: 2)
         #expect(!node.core.configuration.isJoint && node.core.log.lastIndex == LogIndex(4))
     }
 
-    @Test func `bug 28: a change whose voters cannot be reached is not begun`() {
+    @Test func `bug 28: a change is refused if a quorum of the new voters is unreachable`() {
         var node = leader()
         for _ in 0..<options.electionTimeoutTicks {
             node.receive(.heartbeatReply(HeartbeatReply(round: 0)), term: 1)
@@ -79,14 +79,14 @@ import Testing
         #expect(propose(MembershipChange(remove: [NodeID(3)]), to: &node, nonce: 2) == nil)
     }
 
-    @Test func `bug 28: a voter that never answered this leader does not count as reachable`() {
+    @Test func `bug 28: a voter that has never responded to this leader does not count as reachable`() {
         var node = leader()
         #expect(propose(MembershipChange(remove: [NodeID(2)]), to: &node) == .quorumUnreachable)
         node.receive(.heartbeatReply(HeartbeatReply(round: 0)), from: 3, term: 1)
         #expect(propose(MembershipChange(remove: [NodeID(2)]), to: &node, nonce: 2) == nil)
     }
 
-    @Test func `bug 36: a learner that is behind or silent is not promoted`() {
+    @Test func `bug 36: a lagging or unresponsive learner is not promoted`() {
         var node = leader()
         #expect(propose(MembershipChange(add: [Member(id: NodeID(4))]), to: &node) == nil)
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(2)))), term: 1)
@@ -105,7 +105,7 @@ import Testing
         #expect(node.core.configuration.voters.count == 4)
     }
 
-    @Test func `bug 36: a round that takes longer than an election time-out does not count as caught up`() {
+    @Test func `bug 36: a learner is not caught up if its round took longer than an election timeout`() {
         var rounds = CatchUp(target: LogIndex(100), startedTicks: 0)
         func observe(_ match: UInt64, _ last: UInt64, _ now: UInt64, silent: Bool = false) -> Bool {
             rounds.observe(
@@ -122,7 +122,7 @@ import Testing
         #expect(!observe(330, 330, 49, silent: true))
     }
 
-    @Test func `what cannot be read or makes no sense is refused`() {
+    @Test func `an undecodable or invalid change is refused`() {
         var node = leader()
         #expect(propose(MembershipChange(remove: [NodeID(9)]), to: &node) == .invalidChange)
         let id = ProposalID(origin: CoreDriver.one, nonce: 2)
@@ -131,7 +131,7 @@ import Testing
         #expect(node.core.log.lastIndex == LogIndex(1))
     }
 
-    @Test("bugs 29, 31 and 32: a truncation goes back by as many configurations as it removes", arguments: [0, 1, 2])
+    @Test("bugs 29, 31 and 32: a truncation reverts every configuration that it removes", arguments: [0, 1, 2])
     func truncation(cut: Int) {
         let joint = voters(1, 2, outgoing: [1, 2, 3])
         var node = CoreDriver(options: options)
@@ -148,7 +148,7 @@ import Testing
         #expect(node.configurations.last == node.core.configuration)
     }
 
-    @Test func `bug 29: a snapshot's configuration counts, and none that stood in the log it replaced`() {
+    @Test func `bug 29: a snapshot's configuration replaces those in the log that the snapshot discards`() {
         let stale = voters(1, 2, outgoing: [1, 2, 3])
         var node = CoreDriver(options: options)
         let entries = [Entry(index: LogIndex(1), term: Term(1), kind: .command), entry(2, 1, stale)]
@@ -158,17 +158,17 @@ import Testing
         replaced.step(.snapshotInstalled(position: position(5, 2), configuration: inside))
         #expect(replaced.core.configuration == inside.configuration)
         #expect(replaced.core.history.items == [inside])
-        // No configuration entry is among what the snapshot covers: the founding one is back.
+        // The snapshot covers no configuration entry, so the bootstrap configuration applies again.
         var founding = node
         founding.step(.snapshotInstalled(position: position(5, 2), configuration: nil))
         #expect(founding.core.configuration == voters(1, 2, 3))
-        // The log goes on where the snapshot ends: what it holds after that survives.
+        // The snapshot matches the log, so the entries after it are retained.
         var survivor = node
         survivor.step(.snapshotInstalled(position: position(1, 1), configuration: nil))
         #expect(survivor.core.configuration == stale)
     }
 
-    @Test func `bug 27: after a restart the configurations of the log are in force again`() {
+    @Test func `bug 27: the configurations in the log take effect again after a restart`() {
         var found = disk(terms: [1, 1])
         found.entries.append(entry(3, 1, voters(1, 2, outgoing: [1, 2, 3])))
         let node = CoreDriver(
@@ -178,14 +178,14 @@ import Testing
         #expect(node.core.history.items.map(\.index) == [LogIndex(1), LogIndex(3)])
     }
 
-    @Test func `an append with a configuration that cannot be read is not taken in`() {
+    @Test func `an append with an undecodable configuration is ignored`() {
         var node = CoreDriver(options: options)
         let broken = Entry(index: LogIndex(1), term: Term(1), kind: .configuration, payload: [1, 2, 3])
         node.receive(.append(AppendRequest(previous: .zero, entries: [broken], commit: .zero)), term: 1)
         #expect(node.core.log.lastIndex == .zero && node.core.ignoredMessages == 1)
     }
 
-    @Test func `the configuration is told with the first step and with every change, and only then`() {
+    @Test func `the configuration is reported only at the first step and when it changes`() {
         var node = leader()
         #expect(node.configurations == [voters(1, 2, 3)])
         #expect(propose(MembershipChange(add: [Member(id: NodeID(4))]), to: &node) == nil)

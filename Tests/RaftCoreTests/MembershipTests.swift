@@ -2,7 +2,8 @@ import Testing
 
 @testable import RaftCore
 
-/// Changes of membership in whole clusters: adding, removing, replacing, and leaders that fail on the way.
+/// Tests membership changes in whole clusters: adding, removing and replacing members, and leader failures during a
+/// change.
 @Suite struct MembershipTests {
     private func started(_ count: Int = 3, joiners: Int = 0, options: CoreOptions = CoreOptions()) -> TestCluster {
         var cluster = TestCluster(nodes: count, options: options)
@@ -13,17 +14,17 @@ import Testing
         return cluster
     }
 
-    @Test func `a joining learner catches up and becomes a voter by itself`() {
+    @Test func `a joining learner catches up and is promoted automatically`() {
         var cluster = started(joiners: 1)
         let id = cluster.change(1, MembershipChange(add: [cluster.joiner(4)]))
         cluster.tickAll(times: 10)
-        for place in 0..<4 { #expect(cluster.members(place) == [[1, 2, 3, 4], [], []]) }
+        for nodeIndex in 0..<4 { #expect(cluster.members(nodeIndex) == [[1, 2, 3, 4], [], []]) }
         #expect(cluster.nodes[3].digests == cluster.nodes[0].digests)
         #expect(cluster.nodes[3].appliedProposals.contains(id))
         cluster.expectNoProblems()
     }
 
-    @Test func `bug 9: the entry that makes a voter names its directory`() throws {
+    @Test func `bug 9: the entry that promotes a learner records its incarnation`() throws {
         var cluster = TestCluster(nodes: 3)
         cluster.nameDirectories()
         cluster.elect(0)
@@ -46,7 +47,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `bugs 15 and 35: a learner receives everything, counts nowhere and never stands`() {
+    @Test func `bugs 15 and 35: a learner receives all entries but never counts in a quorum or campaigns`() {
         var cluster = started(joiners: 1)
         cluster.change(0, MembershipChange(add: [cluster.joiner(4, isJoining: false)]))
         cluster.tickAll(times: 10)
@@ -64,7 +65,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `a removed voter is told, is let go, and the others go on`() {
+    @Test func `a removed voter is notified and dropped, and the other nodes continue`() {
         var cluster = started()
         cluster.change(0, MembershipChange(remove: [NodeID(3)]))
         cluster.settle()
@@ -79,7 +80,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `a removed node that does not answer is let go after ten election time-outs`() {
+    @Test func `an unresponsive removed node is dropped after ten election timeouts`() {
         var cluster = started()
         cluster.crash(2)
         cluster.change(0, MembershipChange(remove: [NodeID(3)]))
@@ -90,7 +91,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `several at once: two join for two that leave, in one joint step`() {
+    @Test func `two new members replace two voters in one joint step`() {
         var cluster = started(joiners: 2)
         cluster.change(0, MembershipChange(add: [cluster.joiner(4, replaces: 2), cluster.joiner(5, replaces: 3)]))
         cluster.tickAll(times: 12)
@@ -102,21 +103,21 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `a leader that removes itself commits that without counting itself, hands over and steps down`() {
+    @Test func `a self-removing leader commits without counting itself, transfers leadership and steps down`() {
         var cluster = started()
         let id = cluster.change(0, MembershipChange(remove: [NodeID(1)]))
         cluster.settle()
         #expect(cluster.members(1) == [[2, 3], [], []])
         #expect(cluster.nodes[1].appliedProposals.contains(id))
         #expect(cluster.nodes[0].core.role == .follower && cluster.nodes[0].wasToldOfRemoval)
-        // Handed over at once: nobody had to wait for a time-out.
+        // Leadership was transferred immediately, without waiting for an election timeout.
         #expect(cluster.leaderPlace == 1 && cluster.nodes[1].core.term == Term(2))
         cluster.tickAll(times: 100)
         #expect(cluster.nodes[1].core.term == Term(2))
         cluster.expectNoProblems()
     }
 
-    @Test func `the last voter hands over to the one that replaces it`() {
+    @Test func `the last voter transfers leadership to its replacement`() {
         var cluster = started(1, joiners: 1)
         cluster.change(0, MembershipChange(add: [cluster.joiner(2, replaces: 1)]))
         cluster.tickAll(times: 15)
@@ -126,10 +127,10 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `bug 26: a leader change in the middle of joint: the next leader finishes the change`() {
+    @Test func `bug 26: a leader elected during joint consensus finishes the change`() {
         var cluster = started(5)
         cluster.change(0, MembershipChange(remove: [NodeID(1), NodeID(5)]))
-        // The joint entry reaches node 2 only; then the leader is gone.
+        // The joint entry reaches only node 2 before the leader crashes.
         cluster.exchange { $0.to == NodeID(2) && $0.from == NodeID(1) }
         #expect(cluster.nodes[1].core.configuration.isJoint)
         cluster.crash(0)
@@ -143,7 +144,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `bug 32: a leader without the joint entry wins; it is cut away and the old configuration is back`() {
+    @Test func `bug 32: a new leader without the joint entry truncates it, restoring the old configuration`() {
         var cluster = started()
         cluster.isolate(0)
         cluster.change(0, MembershipChange(remove: [NodeID(2)]))
@@ -153,30 +154,30 @@ import Testing
         cluster.heal()
         cluster.tickAll(times: 20)
         #expect(cluster.leaderPlace != 0)
-        for place in 0..<3 { #expect(cluster.members(place) == [[1, 2, 3], [], []]) }
+        for nodeIndex in 0..<3 { #expect(cluster.members(nodeIndex) == [[1, 2, 3], [], []]) }
         cluster.expectNoProblems()
     }
 
-    @Test func `bug 27: all nodes restart in the middle of joint and the change is finished`() {
+    @Test func `bug 27: a change finishes after all nodes restart during joint consensus`() {
         var cluster = started(4)
         cluster.change(0, MembershipChange(remove: [NodeID(3), NodeID(4)]))
         cluster.exchange { $0.from == NodeID(1) && $0.to.rawValue <= 3 }
-        for place in 0..<4 { cluster.crash(place) }
-        for place in 0..<4 { cluster.restart(place) }
-        for place in 0..<3 { #expect(cluster.nodes[place].core.configuration.isJoint) }
+        for nodeIndex in 0..<4 { cluster.crash(nodeIndex) }
+        for nodeIndex in 0..<4 { cluster.restart(nodeIndex) }
+        for nodeIndex in 0..<3 { #expect(cluster.nodes[nodeIndex].core.configuration.isJoint) }
         #expect(!cluster.nodes[3].core.configuration.isJoint)
         cluster.tickAll(times: 60)
         #expect(cluster.members(0) == [[1, 2], [], []])
         cluster.expectNoProblems()
     }
 
-    @Test func `a final configuration on the removed leader's disk alone does not stop the cluster`() {
+    @Test func `a final configuration stored only on the removed leader does not stall the cluster`() {
         // Node 1 has the final entry, node 2 only the joint one.
         let joint = voters(2, outgoing: [1])
-        let disks = [disk(terms: [1]), disk(terms: [1])].enumerated().map { place, found in
+        let disks = [disk(terms: [1]), disk(terms: [1])].enumerated().map { nodeIndex, found in
             var found = found
             found.entries.append(entry(2, 1, joint))
-            if place == 0 { found.entries.append(entry(3, 1, joint.leavingJoint())) }
+            if nodeIndex == 0 { found.entries.append(entry(3, 1, joint.leavingJoint())) }
             return found
         }
         var cluster = TestCluster(nodes: 2, disks: disks)
@@ -188,7 +189,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `a sole voter whose leader was removed and is gone stands for itself`() {
+    @Test func `a sole voter campaigns once its removed leader stops sending`() {
         var node = CoreDriver(recovering: disk(terms: [1]), founding: voters(1))
         node.append(after: (1, 1), terms: [], from: 2, term: 1)
         #expect(node.core.leader == CoreDriver.two)
@@ -198,15 +199,15 @@ import Testing
         #expect(node.core.role == .leader)
     }
 
-    @Test func `bug 24: no change before the leader committed in its own term, four nodes, two removals`() {
+    @Test func `bug 24: of two competing removals in four nodes, the second waits for a commit in its term`() {
         var cluster = TestCluster(nodes: 4, options: CoreOptions(featureLevelMax: 0))
         cluster.elect(0)
         cluster.isolate(0)
         let first = cluster.change(0, MembershipChange(remove: [NodeID(1)]))
         cluster.write(0)
         #expect(cluster.nodes[0].core.configuration.isJoint)
-        // Node 2 wins, but its own entry reaches nobody yet: it may not change anything either.
-        for place in 1...3 { cluster.nodes[place].core.electionElapsedTicks = 30 }
+        // Node 2 wins, but its first entry is not replicated yet, so it must not start a change.
+        for nodeIndex in 1...3 { cluster.nodes[nodeIndex].core.electionElapsedTicks = 30 }
         for _ in 0..<60 where cluster.nodes[1].core.role != .leader {
             cluster.tick(1)
             cluster.exchange { if case .append = $0.body { false } else { true } }
@@ -214,7 +215,7 @@ import Testing
         #expect(cluster.nodes[1].core.role == .leader && !cluster.nodes[1].core.ownTermIsCommitted)
         let early = cluster.change(1, MembershipChange(remove: [NodeID(3)]))
         #expect(cluster.nodes[1].proposalsRefused[early] == .changeUnderWay)
-        // Once it has committed, it may; node 1, whose log ends in an older term, never wins with its own change.
+        // After committing that entry it may. Node 1's log ends in an older term, so it cannot win with its own change.
         cluster.tickAll(times: 2)
         let second = cluster.change(1, MembershipChange(remove: [NodeID(3)]))
         #expect(cluster.nodes[1].proposalsRefused[second] == nil)
@@ -225,7 +226,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `bug 33: the configuration travels with a snapshot under its own index`() {
+    @Test func `bug 33: a snapshot carries the configuration with the index of its entry`() {
         var cluster = started(joiners: 1, options: TestCluster.smallOptions)
         cluster.change(0, MembershipChange(remove: [NodeID(3)]))
         cluster.tickAll(times: 4)
@@ -238,7 +239,7 @@ import Testing
         cluster.change(0, MembershipChange(add: [cluster.joiner(4)]))
         cluster.tickAll(times: 30)
         #expect(cluster.coverage.snapshots > 0)
-        for place in [0, 1, 3] { #expect(cluster.members(place) == [[1, 2, 4], [], []]) }
+        for nodeIndex in [0, 1, 3] { #expect(cluster.members(nodeIndex) == [[1, 2, 4], [], []]) }
         cluster.crash(3)
         cluster.restart(3)
         #expect(cluster.members(3) == [[1, 2, 4], [], []])

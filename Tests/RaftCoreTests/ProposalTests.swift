@@ -2,7 +2,7 @@ import Testing
 
 @testable import RaftCore
 
-/// Proposals on leaders and followers, their limits; catalogue bugs 70 and 71.
+/// Tests proposals on leaders and followers, and their limits. Covers catalogue bugs 70 and 71.
 @Suite struct ProposalTests {
     private func forwards(_ messages: [Message]) -> [[UInt64]] {
         messages.compactMap {
@@ -32,7 +32,7 @@ import Testing
         #expect(node.terms.isEmpty)
     }
 
-    @Test func `bug 70: a forwarded proposal is never proposed again, whatever time passes and whoever leads`() {
+    @Test func `bug 70: a forwarded proposal is never resent, even after timeouts or a leader change`() {
         var node = following()
         node.propose(1)
         node.sent.removeAll()
@@ -45,7 +45,7 @@ import Testing
         #expect(forwards(node.sent).isEmpty)
     }
 
-    @Test func `bug 70: a forward delivered twice is appended once`() {
+    @Test func `bug 70: a forwarded proposal that is delivered twice is appended once`() {
         var node = CoreDriver()
         node.lead()
         let proposal = Proposal(id: ProposalID(origin: CoreDriver.two, nonce: 1 << 32 | 5), payload: [1])
@@ -53,7 +53,7 @@ import Testing
         #expect(node.terms == [1, 1])
     }
 
-    @Test func `bug 70: a forward of an older term is not appended in a newer one`() {
+    @Test func `bug 70: a proposal forwarded in an older term is not appended in a newer one`() {
         var node = CoreDriver(terms: [1], term: 1)
         node.lead()
         let proposal = Proposal(id: ProposalID(origin: CoreDriver.two, nonce: 5), payload: [1])
@@ -62,7 +62,7 @@ import Testing
         #expect(node.sent.isEmpty)
     }
 
-    @Test func `a refusal from the leader reaches the clients of this node, and no others`() {
+    @Test func `a refusal from the leader is reported only for this node's own proposals`() {
         var node = following()
         let mine = ProposalID(origin: CoreDriver.one, nonce: 1)
         let other = ProposalID(origin: CoreDriver.three, nonce: 1)
@@ -70,7 +70,7 @@ import Testing
         #expect(node.proposalsRefused.map(\.proposals) == [[mine]])
     }
 
-    @Test func `an entry above the limit is refused by name, at the leader and before forwarding`() {
+    @Test func `an oversized entry is refused as too large, by the leader and before forwarding`() {
         var node = CoreDriver(options: CoreOptions(entryBytesMax: 100))
         node.lead()
         node.propose(1, 2, bytes: 80)
@@ -96,7 +96,7 @@ import Testing
         #expect(node.proposalsRefused.count == 41)
     }
 
-    @Test func `bug 71: a new leader counts what its predecessors left uncommitted`() {
+    @Test func `bug 71: uncommitted entries from earlier terms count towards a new leader's limit`() {
         let inherited = [UInt64](repeating: 1, count: 30)
         var node = CoreDriver(terms: inherited, options: CoreOptions(uncommittedBytesMax: 1000))
         node.lead()
@@ -104,7 +104,7 @@ import Testing
         #expect(node.proposalsRefused.map(\.reason) == [.overloaded])
     }
 
-    @Test func `a leader whose own apply is behind refuses proposals instead of piling up commits`() {
+    @Test func `a leader that is behind in applying refuses proposals instead of growing the backlog`() {
         var node = CoreDriver(voters: [1], options: CoreOptions(unappliedBytesMax: 500))
         node.tick()
         for nonce: UInt64 in 1...50 { node.propose(nonce, bytes: 52) }
@@ -115,7 +115,7 @@ import Testing
         #expect(node.proposalsRefused.last?.proposals.map(\.nonce) == [50])
     }
 
-    @Test func `proposals through every node are applied on all nodes once`() {
+    @Test func `proposals submitted through any node are applied once on every node`() {
         var cluster = TestCluster(nodes: 3)
         cluster.elect(1)
         var ids: [ProposalID] = []

@@ -2,7 +2,7 @@ import Testing
 
 @testable import RaftCore
 
-/// Majorities, joint majorities and the bytes of a configuration.
+/// Tests majorities, joint majorities and the encoding of configurations.
 @Suite struct QuorumTests {
     private func ids(_ count: Int, from first: UInt64 = 1) -> [NodeID] {
         (0..<count).map { NodeID(first + UInt64($0)) }
@@ -32,7 +32,7 @@ import Testing
     }
 
     @Test func `a joint quorum needs a majority of both halves`() {
-        // Five nodes, every pair of incoming and outgoing sets of them, every subset.
+        // Try every pair of incoming and outgoing voter sets among five nodes, with every subset of the nodes.
         for incoming in 1..<32 {
             for outgoing in 1..<32 {
                 let configuration = Configuration(
@@ -66,7 +66,7 @@ import Testing
         }
     }
 
-    @Test func `bug 15: nodes that do not vote never move the commit index`() {
+    @Test func `bug 15: non-voters never advance the commit index`() {
         let configuration = Configuration(voters: ids(3))
         var asked: [NodeID] = []
         let index = configuration.quorumIndex { node in
@@ -77,7 +77,7 @@ import Testing
         #expect(asked.sorted() == ids(3))
     }
 
-    @Test func `an election is lost only when no quorum is left`() {
+    @Test func `an election is lost only when a quorum is no longer possible`() {
         let configuration = Configuration(voters: ids(5))
         func tally(_ granted: [UInt64], _ refused: [UInt64]) -> VoteOutcome {
             configuration.tally(
@@ -88,7 +88,7 @@ import Testing
         #expect(tally([1, 2], [3, 4, 5]) == .lost)
     }
 
-    @Test func `a configuration survives encoding, and damage is refused`() throws {
+    @Test func `a configuration round-trips through its encoding, and corrupt bytes are rejected`() throws {
         let configuration = Configuration(voters: ids(3), outgoing: ids(2, from: 3))
         let bytes = configuration.encode()
         #expect(try Configuration.decode(bytes) == configuration)
@@ -100,7 +100,7 @@ import Testing
         #expect(throws: ConfigurationDecodingError.self) { try Configuration.decode([1, 0xff, 0xff]) }
     }
 
-    @Test func `voters are kept ascending and once`() {
+    @Test func `voters are sorted and deduplicated`() {
         let configuration = Configuration(voters: [NodeID(3), NodeID(1), NodeID(3)], outgoing: [NodeID(2)])
         #expect(configuration.voters == [NodeID(1), NodeID(3)])
         #expect(configuration.memberIDs == [NodeID(1), NodeID(2), NodeID(3)])

@@ -2,7 +2,7 @@ import Testing
 
 @testable import RaftCore
 
-/// Linearizable reads on leaders and followers; catalogue bugs 45, 46, 49, 50.
+/// Tests linearizable reads on leaders and followers. Covers catalogue bugs 45, 46, 49 and 50.
 @Suite struct ReadTests {
     private func leaderWithCommit() -> CoreDriver {
         var node = CoreDriver()
@@ -25,7 +25,7 @@ import Testing
         #expect(node.ready.map(\.index) == [LogIndex(3)])
     }
 
-    @Test func `bug 46: a restarted single voter reads at what it had acknowledged, not at the stored hint`() {
+    @Test func `bug 46: a restarted single voter reads at its last entry, not at the stored commit hint`() {
         var node = CoreDriver(voters: [1], terms: [1, 1, 1], commit: 1, applied: 1)
         node.step(.read(ReadID(1)))
         #expect(node.readsRefused.map(\.reason) == [.noLeader])
@@ -34,7 +34,7 @@ import Testing
         #expect(node.ready.map(\.index) == [LogIndex(4)])
     }
 
-    @Test func `bug 46: with a slow disk the read of a single voter waits for the own-term commit`() {
+    @Test func `bug 46: a read on a single voter with a slow disk waits for a commit in the current term`() {
         var node = CoreDriver(voters: [1], terms: [1, 1, 1], commit: 1, applied: 1)
         node.diskIsFast = false
         node.tick()
@@ -46,7 +46,7 @@ import Testing
         #expect(node.ready.map(\.index) == [LogIndex(4)])
     }
 
-    @Test func `bug 49: a leader answers only after a quorum confirmed it`() {
+    @Test func `bug 49: a leader serves a read only after a quorum has confirmed its leadership`() {
         var node = leaderWithCommit()
         node.step(.read(ReadID(1)))
         #expect(node.ready.isEmpty)
@@ -54,14 +54,14 @@ import Testing
         #expect(node.ready.first?.reads == [ReadID(1)])
     }
 
-    @Test func `invariant 10: a confirmation that began before the read does not serve it`() {
+    @Test func `invariant 10: a round that started before a read arrived does not confirm that read`() {
         var node = leaderWithCommit()
         node.step(.read(ReadID(1)))
         node.step(.read(ReadID(2)), .read(ReadID(3)))
         #expect(node.sent.heartbeats(to: CoreDriver.two).map(\.round) == [1])
         node.receive(.heartbeatReply(HeartbeatReply(round: 1)), term: 1)
         #expect(node.ready.map(\.reads) == [[ReadID(1)]])
-        // The next round began with the end of the first, for both that came meanwhile.
+        // The second round started when the first ended, and covers both reads that arrived in between.
         #expect(node.sent.heartbeats(to: CoreDriver.two).map(\.round) == [1, 2])
         node.receive(.heartbeatReply(HeartbeatReply(round: 1)), from: 3, term: 1)
         #expect(node.ready.count == 1)
@@ -77,7 +77,7 @@ import Testing
         #expect(node.sent.heartbeats(to: CoreDriver.two).map(\.round) == [1])
     }
 
-    @Test func `bug 50: reads that a leader had not confirmed are refused when it loses leadership`() {
+    @Test func `bug 50: unconfirmed reads are refused when the leader steps down`() {
         var node = leaderWithCommit()
         node.step(.read(ReadID(1)))
         node.step(.read(ReadID(2)))
@@ -92,18 +92,18 @@ import Testing
         node.sent.compactMap { if case .readReply(let reply) = $0.body { reply } else { nil } }
     }
 
-    @Test func `among three voters a follower's question is answered without a round, and serves no other read`() {
+    @Test func `with three voters a follower's read request needs no round and confirms no other read`() {
         var node = leaderWithCommit()
         node.step(.read(ReadID(1)))
         node.sent.removeAll()
         node.receive(.readRequest(ReadRequest(context: 77)), term: 1)
         #expect(answers(node) == [ReadReply(context: 77, index: LogIndex(1))])
         #expect(node.sent.heartbeats().isEmpty)
-        // The question may have been sent before the leader's own read came.
+        // The follower may have sent its request before the leader's own read arrived.
         #expect(node.ready.isEmpty)
     }
 
-    @Test func `among five voters a follower's question waits for a round`() {
+    @Test func `with five voters a follower's read request waits for a heartbeat round`() {
         var node = CoreDriver(voters: [1, 2, 3, 4, 5])
         node.runOutOfPatience()
         for peer: UInt64 in [2, 3] { node.receive(.preVoteReply(VoteReply(granted: true)), from: peer, term: 1) }
@@ -118,7 +118,7 @@ import Testing
         #expect(answers(node) == [ReadReply(context: 77, index: LogIndex(1))])
     }
 
-    @Test func `bug 45: a follower's question waits until the leader has committed in its own term`() {
+    @Test func `bug 45: a follower's read request waits until the leader has committed in its own term`() {
         var node = CoreDriver(terms: [1, 1], commit: 1, applied: 1)
         node.lead()
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(2)))), term: 2)
@@ -130,7 +130,7 @@ import Testing
         messages.compactMap { if case .readRequest(let request) = $0.body { request.context } else { nil } }
     }
 
-    @Test func `a follower asks once for all its waiting reads, and again only when answered`() {
+    @Test func `a follower sends one request for all waiting reads, and the next only after the reply`() {
         var node = CoreDriver()
         node.receive(.heartbeat(Heartbeat(commit: .zero, round: 0)), term: 1)
         node.sent.removeAll()
@@ -145,9 +145,8 @@ import Testing
         #expect(second.count == 1 && second != first)
     }
 
-    /// Else no read would ever succeed through a follower whose answers take longer than it waits before it asks again.
-    @Test func `a question is asked again under a new name, and any of its answers serves the reads it was asked for`()
-    {
+    /// Otherwise no read would ever succeed on a follower whose replies take longer than its retry interval.
+    @Test func `a retried read request gets a new context, and each reply serves the reads of its request`() {
         var node = CoreDriver()
         node.receive(.heartbeat(Heartbeat(commit: .zero, round: 0)), term: 1)
         node.step(.read(ReadID(1)))
@@ -158,9 +157,9 @@ import Testing
         let second = contexts(node.takeSent())
         #expect(second.count == 1 && second != first)
         node.receive(.readReply(ReadReply(context: first[0], index: nil)), term: 1)
-        #expect(node.readsRefused.isEmpty, "it was asked again since")
+        #expect(node.readsRefused.isEmpty, "the request has been retried since")
         node.receive(.readReply(ReadReply(context: first[0], index: LogIndex(1))), term: 1)
-        // The later read was not there yet when that was asked.
+        // The second read arrived after the first request was sent.
         #expect(node.ready.map(\.reads) == [[ReadID(1)]])
         node.receive(.readReply(ReadReply(context: first[0], index: LogIndex(1))), term: 1)
         #expect(node.ready.count == 1 && contexts(node.takeSent()).isEmpty)
@@ -169,7 +168,7 @@ import Testing
         #expect(node.ready.map(\.index) == [LogIndex(1), LogIndex(2)])
     }
 
-    @Test func `two starts of a node never name their questions alike`() {
+    @Test func `two runs of a node never use the same read context`() {
         var names: Set<UInt64> = []
         for seed: UInt64 in 0..<50 {
             var node = CoreDriver(seed: seed)
@@ -180,7 +179,7 @@ import Testing
         #expect(names.count == 50)
     }
 
-    @Test func `a change of leader asks the new one; no leader refuses`() {
+    @Test func `a follower resends its read request to a new leader, and refuses the read without a leader`() {
         var node = CoreDriver()
         node.receive(.heartbeat(Heartbeat(commit: .zero, round: 0)), from: 2, term: 1)
         node.step(.read(ReadID(1)))
@@ -199,7 +198,7 @@ import Testing
         #expect(node.readsRefused.map(\.reason) == [.overloaded, .overloaded])
     }
 
-    @Test func `reads through every node see every write acknowledged before`() {
+    @Test func `a read through any node sees every write that was acknowledged before it`() {
         var cluster = TestCluster(nodes: 3)
         cluster.elect(0)
         for round in 0..<10 {
@@ -207,7 +206,7 @@ import Testing
             cluster.settle()
             let reads = (0..<3).map { cluster.read($0) }
             cluster.settle()
-            for place in 0..<3 { #expect(cluster.nodes[place].ready[reads[place]] != nil) }
+            for nodeIndex in 0..<3 { #expect(cluster.nodes[nodeIndex].ready[reads[nodeIndex]] != nil) }
         }
         #expect(cluster.invariants.committedThrough == LogIndex(11))
         cluster.expectNoProblems()

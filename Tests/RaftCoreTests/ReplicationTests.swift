@@ -2,19 +2,19 @@ import Testing
 
 @testable import RaftCore
 
-/// Log and commit; catalogue bugs 10 to 23, 39 and 72.
+/// Tests log replication and commitment. Covers catalogue bugs 10 to 23, 39 and 72.
 @Suite struct ReplicationTests {
     // MARK: Commit
 
-    @Test func `bug 10: figure 8 of the paper, from (b) over (c) to (d)`() {
-        // (b): S1 led term 2, its entry reached S2; S5 led term 3 and wrote an entry for itself alone.
+    @Test func `bug 10: figure 8 of the Raft paper, steps (b) to (d)`() {
+        // (b): S1 led term 2 and replicated its entry to S2. S5 led term 3 and wrote an entry only to its own log.
         let disks = [
             disk(terms: [1, 2], term: 3), disk(terms: [1, 2], term: 3), disk(terms: [1], term: 3),
             disk(terms: [1], term: 3), disk(terms: [1, 3], term: 3),
         ]
         var cluster = TestCluster(nodes: 5, options: CoreOptions(appendBytesMax: 1), disks: disks)
         cluster.crash(4)
-        // (c): S1 leads again; its old entry, and only that, reaches S3 and S4: now four of five hold it.
+        // (c): S1 leads again and replicates only its old entry to S3 and S4, so four of five nodes have it.
         cluster.isolate(1)
         for _ in 0..<60 where cluster.nodes[0].core.role != .leader {
             cluster.tick(0)
@@ -27,25 +27,25 @@ import Testing
             cluster.exchange { message in
                 guard case .append(let request) = message.body else { return true }
                 if request.entries.allSatisfy({ $0.term == Term(2) }) { return true }
-                // The first attempt carries the new term's entry and is refused; every later one of them is lost.
+                // The first append carries the new term's entry and is rejected. Drop all later appends of that entry.
                 if probed.contains(message.to) { return false }
                 probed.append(message.to)
                 return true
             }
         }
-        for place in [2, 3] { #expect(cluster.nodes[place].core.log.last == position(2, 2)) }
+        for nodeIndex in [2, 3] { #expect(cluster.nodes[nodeIndex].core.log.last == position(2, 2)) }
         #expect(cluster.nodes[0].core.commit < LogIndex(2))
-        // (d): S1 is gone; S5, whose last term is higher, may win with S3 and S4 and replace the entry.
+        // (d): S1 crashes. S5 has a higher last term, so it can win with S3 and S4 and overwrite the entry.
         cluster.crash(0)
         cluster.restart(4)
         cluster.elect(4)
         cluster.tickAll(times: 20)
-        for place in 2...4 { #expect(cluster.nodes[place].core.log.term(at: LogIndex(2)) == Term(3)) }
+        for nodeIndex in 2...4 { #expect(cluster.nodes[nodeIndex].core.log.term(at: LogIndex(2)) == Term(3)) }
         #expect(cluster.nodes[4].core.commit > LogIndex(2))
         cluster.expectNoProblems()
     }
 
-    @Test func `bug 10: a majority holds the old entry, its commit waits for one of the own term`() {
+    @Test func `bug 10: an old-term entry on a majority commits only with an entry of the current term`() {
         var node = CoreDriver(voters: [1, 2, 3, 4, 5], terms: [1, 2], term: 3)
         node.runOutOfPatience()
         for peer: UInt64 in [2, 3] { node.receive(.preVoteReply(VoteReply(granted: true)), from: peer, term: 4) }
@@ -61,7 +61,7 @@ import Testing
         #expect(node.core.commit == LogIndex(3))
     }
 
-    @Test func `bug 16: a single voter commits, and answers, only what its disk has`() {
+    @Test func `bug 16: a single voter commits and applies only durable entries`() {
         var node = CoreDriver(voters: [1])
         node.tick()
         node.diskIsFast = false
@@ -73,7 +73,7 @@ import Testing
         #expect(node.applied.count == 2)
     }
 
-    @Test func `invariant 9: of three voters, the leader's own part counts only when durable`() {
+    @Test func `invariant 9: the leader counts towards a majority only once its own copy is durable`() {
         var node = CoreDriver(voters: [1, 2, 3, 4, 5])
         node.runOutOfPatience()
         for peer: UInt64 in [2, 3] { node.receive(.preVoteReply(VoteReply(granted: true)), from: peer, term: 1) }
@@ -88,7 +88,7 @@ import Testing
         #expect(node.core.commit == LogIndex(1))
     }
 
-    @Test func `bug 17: completion of an old write proves nothing about entries that replaced it`() {
+    @Test func `bug 17: completing an old write does not make the entries that replaced it durable`() {
         var node = CoreDriver()
         node.diskIsFast = false
         node.append(after: (0, 0), terms: [1, 1], from: 2, term: 1)
@@ -102,7 +102,7 @@ import Testing
         #expect(node.sent.appendReplies == [.matched(LogIndex(2))])
     }
 
-    @Test func `bug 17: the same indexes rewritten twice (A, B, A) count only with the last write`() {
+    @Test func `bug 17: indexes that are overwritten twice (A, B, A) are durable only after the last write`() {
         var node = CoreDriver()
         node.diskIsFast = false
         node.append(after: (0, 0), terms: [1], from: 2, term: 1)
@@ -115,7 +115,7 @@ import Testing
         #expect(node.core.durableIndex == LogIndex(1))
     }
 
-    @Test func `bug 18: a restarted node applies only up to what it knows to be committed`() {
+    @Test func `bug 18: a restarted node applies only the entries it knows to be committed`() {
         var node = CoreDriver(terms: [1, 1, 1, 1], commit: 2, applied: 1)
         node.tick()
         #expect(node.applied.map(\.index.rawValue) == [2])
@@ -123,7 +123,7 @@ import Testing
         #expect(node.applied.map(\.index.rawValue) == [2, 3])
     }
 
-    @Test func `bug 19: an acknowledgement of an older term does not count`() {
+    @Test func `bug 19: an acknowledgement from an older term does not count`() {
         var node = CoreDriver(terms: [1, 1], term: 1)
         node.lead()
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(3)))), from: 2, term: 1)
@@ -131,7 +131,7 @@ import Testing
         #expect(node.core.peers[0].match == .zero)
     }
 
-    @Test func `bug 20: no change of role touches the log`() {
+    @Test func `bug 20: a role change does not modify the log`() {
         var node = CoreDriver(terms: [1, 1], term: 1)
         node.lead()
         let terms = node.terms
@@ -143,16 +143,16 @@ import Testing
         #expect(node.terms == terms)
     }
 
-    @Test func `bug 21: what was acknowledged survives the loss of everything not written`() {
+    @Test func `bug 21: acknowledged entries survive the loss of all unwritten data`() {
         var cluster = TestCluster(nodes: 3)
         cluster.elect(0)
         let id = cluster.propose(0)
         cluster.settle()
-        // A second proposal reaches every memory and no disk.
+        // A second proposal reaches the memory of every node, but no disk.
         cluster.propose(0)
         while !cluster.network.isEmpty { cluster.deliver(0) }
-        for place in 0..<3 { cluster.crash(place) }
-        for place in 0..<3 { cluster.restart(place) }
+        for nodeIndex in 0..<3 { cluster.crash(nodeIndex) }
+        for nodeIndex in 0..<3 { cluster.restart(nodeIndex) }
         cluster.tickAll(times: 60)
         #expect(cluster.nodes.allSatisfy { $0.appliedProposals.contains(id) })
         cluster.expectNoProblems()
@@ -170,7 +170,7 @@ import Testing
         #expect(node.persists.allSatisfy { $0.truncateFrom == nil })
     }
 
-    // MARK: The shape of appends
+    // MARK: Append validation and size
 
     @Test func `bug 11: a late, shorter append removes nothing`() {
         var node = CoreDriver()
@@ -181,7 +181,7 @@ import Testing
         #expect(node.persists.allSatisfy { $0.truncateFrom == nil })
     }
 
-    @Test func `bug 11 and invariant 7: nothing at or below the commit index is ever cut`() {
+    @Test func `bug 11 and invariant 7: entries at or below the commit index are never truncated`() {
         var node = CoreDriver()
         node.append(after: (0, 0), terms: [1, 1, 1], commit: 3, term: 1)
         node.append(after: (1, 1), terms: [2, 2], from: 3, term: 2)
@@ -190,7 +190,7 @@ import Testing
     }
 
     @Test(
-        "bugs 12 and 13: an append that does not follow its previous position is dropped whole",
+        "bugs 12 and 13: an append whose entries do not follow its previous position is dropped entirely",
         arguments: [
             [(7, 1)], [(2, 1), (4, 1)], [(2, 1), (2, 1)], [(2, 1), (3, 0)], [(2, 9)], [(1, 1)],
         ] as [[(UInt64, UInt64)]])
@@ -205,7 +205,7 @@ import Testing
         #expect(node.core.status.ignoredMessages == 1)
     }
 
-    @Test func `bug 13: appends cut by size carry every entry once, in order, within the limit`() {
+    @Test func `bug 13: appends split by size carry every entry once, in order and within the limit`() {
         var random = SplitMix64(seed: 11)
         for _ in 0..<60 {
             let limit = 60 + random.next(below: 400)
@@ -235,7 +235,7 @@ import Testing
 
     // MARK: Divergence
 
-    /// Round trips until the follower (node 2) has what the leader (node 1) has.
+    /// Returns the number of round trips until the follower (node 2) has the same log as the leader (node 1).
     private func roundTrips(leader: [UInt64], follower: [UInt64]) -> Int {
         let term = max(leader.last ?? 0, follower.last ?? 0)
         let disks = [leader, follower, leader].map { disk(terms: $0, term: term) }
@@ -252,9 +252,9 @@ import Testing
                 if message.to == NodeID(2), !cluster.isCut(message), case .append = message.body { probes += 1 }
                 cluster.deliver(0)
             }
-            for place in 0..<3 {
-                cluster.write(place)
-                cluster.load(place)
+            for nodeIndex in 0..<3 {
+                cluster.write(nodeIndex)
+                cluster.load(nodeIndex)
             }
         }
         #expect(cluster.nodes[1].core.log.last == cluster.nodes[0].core.log.last)
@@ -262,7 +262,7 @@ import Testing
         return probes
     }
 
-    @Test func `bug 23: a stale tail of 100 000 entries is found out in a few round trips, not one per entry`() {
+    @Test func `bug 23: a stale tail of 100 000 entries is detected in a few round trips, not one per entry`() {
         let stale = [1, 1, 1] + [UInt64](repeating: 2, count: 100_000)
         #expect(roundTrips(leader: [1, 1, 1, 3, 3], follower: stale) <= 4)
     }
@@ -273,9 +273,9 @@ import Testing
         #expect(roundTrips(leader: leader, follower: follower) <= 24)
     }
 
-    // MARK: Flow
+    // MARK: Flow control
 
-    @Test func `bug 39: a follower whose disk stalled is written to again when it works`() {
+    @Test func `bug 39: replication to a follower resumes after its disk has stalled`() {
         let options = CoreOptions(heartbeatTicks: 2, electionTimeoutTicks: 10)
         var node = CoreDriver(options: options)
         node.lead()
@@ -293,7 +293,7 @@ import Testing
         #expect(node.core.commit == LogIndex(2))
     }
 
-    @Test func `the in-flight window bounds what is sent ahead, in bytes and in messages`() {
+    @Test func `the in-flight window bounds unacknowledged appends in bytes and in messages`() {
         var node = CoreDriver(options: CoreOptions(inflightBytesMax: 500, inflightMessagesMax: 3))
         node.lead()
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(1)))), term: 1)
@@ -304,7 +304,7 @@ import Testing
         #expect(node.core.peers[0].inflight.count == 1)
     }
 
-    @Test func `a commit is told at once to followers that have nothing else to be sent`() {
+    @Test func `a new commit index is sent immediately to followers with no pending entries`() {
         var node = CoreDriver()
         node.lead()
         for peer: UInt64 in [2, 3] {
@@ -317,7 +317,7 @@ import Testing
         #expect(node.sent.appends().allSatisfy { $0.entries.isEmpty })
     }
 
-    @Test func `many appends in one step make one write and one acknowledgement`() {
+    @Test func `many appends in one step produce one write and one acknowledgement`() {
         var node = CoreDriver()
         node.diskIsFast = false
         let inputs = (0..<5).map { count in
@@ -334,13 +334,14 @@ import Testing
         #expect(node.sent.appendReplies == [.matched(LogIndex(5))])
     }
 
-    @Test func `bug 72: a follower whose apply is behind takes less, says so, and asks when it has caught up`() {
+    @Test func `bug 72: a follower behind in applying accepts fewer entries and requests the rest later`() {
         var node = CoreDriver(options: CoreOptions(unappliedBytesMax: 200))
         node.append(after: (0, 0), terms: Array(repeating: 1, count: 10), commit: 10, term: 1)
         #expect(node.takeSent().appendReplies == [.matched(LogIndex(5))])
         for _ in 0..<10 {
             node.append(after: (5, 1), terms: [1, 1, 1], commit: 10, term: 1)
-            // The pipeline behind the refused entries is no conflict: saying so would bring it all again at once.
+            // Appends pipelined behind the rejected entries get no conflict reply, which would trigger an immediate
+            // resend.
             node.append(after: (8, 1), terms: [1], commit: 10, term: 1)
         }
         #expect(node.core.log.lastIndex == LogIndex(5))
@@ -354,7 +355,7 @@ import Testing
         #expect(node.takeSent().appendReplies == [.matched(LogIndex(8))])
     }
 
-    @Test func `bug 72: a cluster with a slow applier keeps going and the slow one catches up`() {
+    @Test func `bug 72: a cluster with a slow applier makes progress, and the slow node catches up`() {
         var options = TestCluster.smallOptions
         options.unappliedBytesMax = 400
         var cluster = TestCluster(nodes: 3, options: options)
@@ -362,8 +363,8 @@ import Testing
         for _ in 0..<100 {
             cluster.propose(0, bytes: 20)
             while !cluster.network.isEmpty { cluster.deliver(0) }
-            for place in 0..<3 { cluster.write(place) }
-            for place in 0..<2 { cluster.apply(place) }
+            for nodeIndex in 0..<3 { cluster.write(nodeIndex) }
+            for nodeIndex in 0..<2 { cluster.apply(nodeIndex) }
             cluster.tick(0)
         }
         let behind = cluster.nodes[2].core.status

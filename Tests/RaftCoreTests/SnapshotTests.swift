@@ -2,7 +2,7 @@ import Testing
 
 @testable import RaftCore
 
-/// Catching up from the disk and by snapshot, compaction, restart; catalogue bugs 30, 55, 56.
+/// Tests catching up from disk and by snapshot, compaction and restart. Covers catalogue bugs 30, 55 and 56.
 @Suite struct SnapshotTests {
     private func lagging(options: CoreOptions, compacted: Bool) -> TestCluster {
         var cluster = TestCluster(nodes: 3, options: options)
@@ -16,7 +16,7 @@ import Testing
         return cluster
     }
 
-    @Test func `a follower behind the in-memory tail is fed from the disk`() {
+    @Test func `a follower behind the in-memory tail is sent entries from disk`() {
         var cluster = lagging(options: TestCluster.smallOptions, compacted: false)
         #expect(cluster.nodes[0].core.log.firstInMemory > LogIndex(20))
         cluster.heal()
@@ -26,7 +26,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `a follower behind the log gets a snapshot, and goes on with appends`() {
+    @Test func `a follower behind the start of the log gets a snapshot and then appends`() {
         var cluster = lagging(options: TestCluster.smallOptions, compacted: true)
         cluster.heal()
         cluster.tickAll(times: 20)
@@ -38,7 +38,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `a failed snapshot is tried again, not at once but soon`() {
+    @Test func `a failed snapshot transfer is retried after a short delay`() {
         var cluster = lagging(options: TestCluster.smallOptions, compacted: true)
         cluster.heal()
         for _ in 0..<4 where cluster.nodes[0].snapshotsOwed.isEmpty {
@@ -53,7 +53,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `no appends while a snapshot is under way`() {
+    @Test func `no appends are sent to a follower during its snapshot transfer`() {
         var cluster = lagging(options: TestCluster.smallOptions, compacted: true)
         cluster.heal()
         for _ in 0..<4 where cluster.nodes[0].snapshotsOwed.isEmpty {
@@ -65,7 +65,7 @@ import Testing
         #expect(!cluster.network.appends(to: NodeID(2)).isEmpty)
     }
 
-    @Test func `bugs 55 and 56: a snapshot at or below what is applied changes nothing`() {
+    @Test func `bugs 55 and 56: a snapshot at or below the applied index changes nothing`() {
         var node = CoreDriver()
         node.append(after: (0, 0), terms: [1, 1, 1, 1], commit: 3, term: 1)
         node.step(.applied(LogIndex(3)))
@@ -98,7 +98,7 @@ import Testing
         #expect(node.applied.map(\.index.rawValue) == [4])
     }
 
-    @Test func `a crash between a snapshot's install and the write of its term leaves a node that starts`() {
+    @Test func `a node starts after a crash between installing a snapshot and persisting its term`() {
         var lost = SimulatedDisk()
         lost.hardState = HardState(term: Term(1), vote: NodeID(3), commit: .zero)
         var core = RaftCore(
@@ -120,7 +120,7 @@ import Testing
         #expect(node.core.role == .follower)
     }
 
-    @Test func `loaded entries that do not fit the log of now are not sent`() {
+    @Test func `loaded entries that no longer match the log are not sent`() {
         var cluster = lagging(options: TestCluster.smallOptions, compacted: false)
         cluster.heal()
         for _ in 0..<10 where cluster.nodes[0].loads.isEmpty {
@@ -142,7 +142,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `entries that are gone by the time they are read turn into a snapshot`() {
+    @Test func `a snapshot is sent if the entries are compacted before they are loaded`() {
         var cluster = lagging(options: TestCluster.smallOptions, compacted: false)
         cluster.heal()
         for _ in 0..<10 where cluster.nodes[0].loads.isEmpty {

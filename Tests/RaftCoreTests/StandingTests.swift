@@ -2,12 +2,12 @@ import Testing
 
 @testable import RaftCore
 
-/// Who is listened to, who may stand, who may vote: removed nodes, lost directories, nodes without a cluster; catalogue
-/// bugs 9, 34 and 35.
+/// Tests which nodes may send, campaign and vote: removed nodes, nodes that lost their data directory and nodes without
+/// a configuration. Covers catalogue bugs 9, 34 and 35.
 @Suite struct StandingTests {
     private let options = CoreOptions(heartbeatTicks: 2, electionTimeoutTicks: 10)
 
-    @Test func `bug 34: a removed node that was never told does not disturb the others`() {
+    @Test func `bug 34: a removed node that was never notified does not disrupt the cluster`() {
         for preVote in [true, false] {
             var options = options
             options.preVote = preVote
@@ -25,14 +25,14 @@ import Testing
         }
     }
 
-    @Test func `bug 34: a removed node's requests are refused in the own term, everything else is dropped`() {
+    @Test func `bug 34: a removed node is refused votes in the current term; its other messages are dropped`() {
         var node = CoreDriver(options: options)
         let joint = voters(1, 2, outgoing: [1, 2, 3])
         let entries = [entry(1, 1, joint), entry(2, 1, joint.leavingJoint())]
         node.receive(.append(AppendRequest(previous: .zero, entries: entries, commit: LogIndex(1))), term: 1)
         node.sent.removeAll()
         node.tick(5)
-        // Not committed yet: heard like anyone.
+        // Until the removal is committed, node 3's messages are handled normally.
         var before = node
         before.receive(.heartbeatReply(HeartbeatReply(round: 0)), from: 3, term: 7)
         #expect(before.core.term == Term(7))
@@ -50,7 +50,7 @@ import Testing
         #expect(node.core.status.ignoredMessages == 0)
     }
 
-    @Test func `a node that knows of its removal neither votes nor stands, and says so once`() {
+    @Test func `a node that knows it was removed neither votes nor campaigns, and reports the removal once`() {
         var node = CoreDriver(options: options)
         let joint = voters(2, 3, outgoing: [1, 2, 3])
         let entries = [entry(1, 1, joint), entry(2, 1, joint.leavingJoint())]
@@ -66,7 +66,7 @@ import Testing
         #expect(node.sent.voteReplies == [false])
     }
 
-    @Test func `bug 34: a removed node that missed its farewell is told when it asks for votes, and stands no more`() {
+    @Test func `bug 34: a node that missed its removal learns of it by requesting votes, and then stops`() {
         for preVote in [true, false] {
             var options = options
             options.preVote = preVote
@@ -87,7 +87,7 @@ import Testing
         }
     }
 
-    @Test func `only who stands is told of its removal`() {
+    @Test func `a removal notice in a vote reply is accepted only while campaigning`() {
         var node = CoreDriver(options: options)
         node.receive(.voteReply(VoteReply(granted: false, isRemoved: true)), term: 9)
         #expect(node.core.term == .zero && node.removals == 0)
@@ -100,13 +100,13 @@ import Testing
         #expect(node.sent.isEmpty)
     }
 
-    @Test func `a node that knows no cluster listens, and follows whoever leads`() {
+    @Test func `a node without a configuration follows any leader`() {
         var node = CoreDriver(voters: [], options: options)
         node.append(after: (0, 0), terms: [2], commit: 1, from: 7, term: 2)
         #expect(node.core.leader == NodeID(7) && node.core.commit == LogIndex(1))
     }
 
-    @Test func `who does not stand forgets a silent leader, so that its clients are told`() {
+    @Test func `a non-voter clears an unresponsive leader, so that its waiting reads are refused`() {
         var node = CoreDriver(voters: [2, 3], options: options)
         node.receive(.heartbeat(Heartbeat(commit: .zero, round: 0)), term: 1)
         node.step(.read(ReadID(1)))
@@ -115,7 +115,7 @@ import Testing
         #expect(node.core.role == .follower)
     }
 
-    // MARK: Directories
+    // MARK: Incarnations
 
     private func named(_ count: Int) -> TestCluster {
         var cluster = TestCluster(nodes: count, options: options)
@@ -125,7 +125,7 @@ import Testing
         return cluster
     }
 
-    @Test func `the leader writes down which directory speaks for whom, and what level all can follow`() {
+    @Test func `the leader records each member's incarnation and the feature level that all support`() {
         let cluster = named(3)
         for node in cluster.nodes {
             #expect(node.core.configuration.members.map(\.incarnation) == [1001, 2001, 3001])
@@ -135,7 +135,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `the feature level waits until every member announced it, learners too`() {
+    @Test func `the feature level rises only when every member has announced support for it`() {
         var cluster = TestCluster(nodes: 3, options: options)
         cluster.nodes[2].options.featureLevelMax = 0
         cluster.nodes[2].isRunning = false
@@ -151,15 +151,15 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `bug 9: a node that lost its directory is a stranger and cannot make up a quorum`() {
+    @Test func `bug 9: a node that lost its data directory is ignored and cannot complete a quorum`() {
         var cluster = named(3)
-        // Committed by 1 and 3; node 2 lags.
+        // Nodes 1 and 3 commit the entry while node 2 lags.
         cluster.isolate(1)
         let id = cluster.propose(0)
         cluster.settle()
         #expect(cluster.nodes[0].appliedProposals.contains(id))
-        // Node 3 comes back with an empty disk under its old id; the leader is gone. What 1 and 3 held must not be
-        // voted away by 2 and the new 3, neither of which has it.
+        // Node 3 returns with an empty disk and its old id, and the leader crashes. Neither node 2 nor the new node 3
+        // has the committed entry, so they must not elect a leader.
         cluster.crash(2)
         cluster.nodes[2].disk = SimulatedDisk()
         cluster.nodes[2].digests = []
@@ -174,7 +174,7 @@ import Testing
         cluster.tickAll(times: 200)
         #expect(cluster.leaderPlace == nil)
         #expect(cluster.nodes[1].core.status.ignoredMessages > 0)
-        // With the old leader there is a quorum again; the stranger's acknowledgements count for nothing.
+        // The old leader restores the quorum. Acknowledgements from the new node 3 do not count.
         cluster.restart(0)
         cluster.tickAll(times: 100)
         let leader = cluster.leaderPlace ?? 2
@@ -187,7 +187,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `bug 9: before it is written down, the first directory heard in a term keeps its place`() {
+    @Test func `bug 9: until an incarnation is recorded, only the first one seen in a term is accepted`() {
         var node = CoreDriver(options: CoreOptions(featureLevelMax: 0))
         node.lead()
         func reply(_ incarnation: UInt64, _ index: UInt64) -> Message {
@@ -204,7 +204,7 @@ import Testing
         #expect(node.core.configuration.member(CoreDriver.two)?.incarnation == 5)
     }
 
-    @Test func `a node whose own directory is not the one written down neither votes nor stands`() {
+    @Test func `a node whose incarnation differs from the recorded one neither votes nor campaigns`() {
         let bound = voters(1, 2, 3).refining(incarnations: [(CoreDriver.one, 77)], featureLevel: 0)
         var own = options
         own.incarnation = 78
@@ -216,7 +216,7 @@ import Testing
         #expect(node.sent.allSatisfy { $0.incarnation == 78 })
     }
 
-    @Test func `bug 9: a new cluster begins with all its founders, later a majority is enough`() {
+    @Test func `bug 9: the first election needs all initial members, and later ones need only a majority`() {
         var options = options
         options.foundsUnanimously = true
         var cluster = TestCluster(nodes: 3, options: options)
@@ -231,38 +231,39 @@ import Testing
         cluster.isolate(first ?? 0)
         cluster.tickAll(times: 300)
         let terms = cluster.nodes.map(\.core.term)
-        #expect(terms.contains { $0 > terms[first ?? 0] }, "two of three elect, once they have entries")
+        #expect(
+            terms.contains { $0 > terms[first ?? 0] }, "two of three nodes can elect a leader once they have entries")
         cluster.expectNoProblems()
     }
 
-    @Test func `bug 9: two lost directories do not make a cluster of their own beside the third node`() {
+    @Test func `bug 9: two nodes that lost their directories do not form a new cluster without the third`() {
         var options = options
         options.foundsUnanimously = true
         var cluster = TestCluster(nodes: 3, options: options)
-        // The one that still has the cluster's log grants nothing to an empty one.
-        var keeper = CoreDriver(voters: [1, 2, 3], options: options)
-        keeper.receive(
+        // The node that still has the cluster's log grants no vote to a candidate with an empty log.
+        var survivor = CoreDriver(voters: [1, 2, 3], options: options)
+        survivor.receive(
             .append(AppendRequest(previous: .zero, entries: [entry(1, 1, voters(1, 2, 3))], commit: .zero)), from: 2,
             term: 1)
-        keeper.sent.removeAll()
-        keeper.tick(3 * options.electionTimeoutTicks)
-        keeper.sent.removeAll()
-        keeper.receive(.preVoteRequest(VoteRequest(last: .zero)), from: 2, term: 50)
-        keeper.receive(.voteRequest(VoteRequest(last: .zero)), from: 2, term: 50)
-        #expect(!keeper.sent.preVoteReplies.contains(true) && !keeper.sent.voteReplies.contains(true))
-        // The other two, with nothing but the founding list, would need it.
+        survivor.sent.removeAll()
+        survivor.tick(3 * options.electionTimeoutTicks)
+        survivor.sent.removeAll()
+        survivor.receive(.preVoteRequest(VoteRequest(last: .zero)), from: 2, term: 50)
+        survivor.receive(.voteRequest(VoteRequest(last: .zero)), from: 2, term: 50)
+        #expect(!survivor.sent.preVoteReplies.contains(true) && !survivor.sent.voteReplies.contains(true))
+        // The other two have only the initial member list, so they would need that vote.
         cluster.isolate(2)
         cluster.tickAll(times: 300)
         #expect(cluster.leaderPlace == nil)
     }
 
-    @Test func `bug 9: a directory that knows nobody gives no vote, whatever the candidate believes`() {
+    @Test func `bug 9: a node without a configuration grants no vote to any candidate`() {
         var node = CoreDriver(voters: [], options: options)
         node.receive(.preVoteRequest(VoteRequest(last: position(27, 2))), from: 5, term: 5)
         node.receive(.voteRequest(VoteRequest(last: position(27, 2))), from: 5, term: 5)
         #expect(node.sent.preVoteReplies == [false] && node.sent.voteReplies == [false])
         #expect(node.core.term == Term(5))
-        // Once a leader has told it of its cluster it votes like anyone.
+        // Once a leader has sent it a configuration, it votes normally.
         let entries = [entry(1, 5, voters(1, 5))]
         node.receive(.append(AppendRequest(previous: .zero, entries: entries, commit: .zero)), from: 5, term: 5)
         node.tick(3 * options.electionTimeoutTicks)
@@ -272,21 +273,21 @@ import Testing
         #expect(node.sent.voteReplies == [false, true])
     }
 
-    @Test func `bug 9: an empty directory with the founding list helps founders, and nobody who has entries`() {
+    @Test func `bug 9: an empty initial member grants its first vote only to a candidate with an empty log`() {
         var options = options
         options.foundsUnanimously = true
         var lost = CoreDriver(voters: [1, 2, 3], options: options)
         lost.receive(.preVoteRequest(VoteRequest(last: position(9, 2))), from: 2, term: 5)
         lost.receive(.voteRequest(VoteRequest(last: position(9, 2))), from: 2, term: 5)
         #expect(lost.sent.preVoteReplies == [false] && lost.sent.voteReplies == [false])
-        // A founder votes for a founder, and from then on, though nothing reached it yet, for whoever has entries.
-        var founder = CoreDriver(voters: [1, 2, 3], options: options)
-        founder.receive(.voteRequest(VoteRequest(last: .zero)), from: 2, term: 1)
-        founder.receive(.voteRequest(VoteRequest(last: position(1, 1))), from: 3, term: 2)
-        #expect(founder.sent.voteReplies == [true, true])
+        // After voting in the bootstrap election, it also votes for candidates with entries, although it has none yet.
+        var initialMember = CoreDriver(voters: [1, 2, 3], options: options)
+        initialMember.receive(.voteRequest(VoteRequest(last: .zero)), from: 2, term: 1)
+        initialMember.receive(.voteRequest(VoteRequest(last: position(1, 1))), from: 3, term: 2)
+        #expect(initialMember.sent.voteReplies == [true, true])
     }
 
-    @Test func `bug 9: the vote of a directory that the log does not name makes no leader but with all others`() {
+    @Test func `bug 9: a vote from an unrecorded incarnation counts only in a unanimous election`() {
         var options = options
         options.foundsUnanimously = true
         options.incarnation = 11
@@ -306,7 +307,11 @@ import Testing
                         from: NodeID(3), to: NodeID(1), term: Term(term), incarnation: incarnations[2], body: grant)))
             return node
         }
-        #expect(candidate([11, 12, 13]).core.role == .candidate, "known, so two of three are enough")
-        #expect(candidate([11, 12, 0]).core.role == .preCandidate, "unknown: the third is needed as well")
+        #expect(
+            candidate([11, 12, 13]).core.role == .candidate,
+            "the incarnation is recorded, so two of three votes are enough")
+        #expect(
+            candidate([11, 12, 0]).core.role == .preCandidate,
+            "the incarnation is not recorded, so all three votes are needed")
     }
 }

@@ -2,7 +2,7 @@ import Testing
 
 @testable import RaftCore
 
-/// Disks that are nearly full: no commands, but a leader can always be elected, read from and given other members.
+/// With nearly full disks, commands are refused, but elections, reads and membership changes still work.
 @Suite struct StorageRoomTests {
     private let options = CoreOptions(heartbeatTicks: 2, electionTimeoutTicks: 10, featureLevelMax: 0)
 
@@ -14,7 +14,7 @@ import Testing
         var cluster = TestCluster(nodes: 4, options: options)
         cluster.elect(0)
         cluster.propose(0)
-        for place in 0..<4 { cluster.step(place, .storageLow(true)) }
+        for nodeIndex in 0..<4 { cluster.step(nodeIndex, .storageLow(true)) }
         cluster.tickAll(times: 4)
         cluster.crash(0)
         cluster.elect(1)
@@ -23,7 +23,7 @@ import Testing
         let read = cluster.read(1)
         cluster.settle()
         #expect(cluster.nodes[1].ready[read] != nil)
-        // The attempt to hand over, made before the others said that they are no better off, has ended.
+        // Wait out the leadership transfer that started before the other nodes reported low disk space too.
         cluster.tickAll(times: 3 * options.electionTimeoutTicks)
         cluster.change(1, MembershipChange(remove: [NodeID(1)]))
         cluster.tickAll(times: 150)
@@ -32,7 +32,7 @@ import Testing
         )
         let refused = cluster.propose(1)
         #expect(cluster.nodes[1].proposalsRefused[refused] == .diskFull)
-        for place in 1..<4 { cluster.step(place, .storageLow(false)) }
+        for nodeIndex in 1..<4 { cluster.step(nodeIndex, .storageLow(false)) }
         cluster.tickAll(times: 4)
         let taken = cluster.propose(1)
         cluster.tickAll(times: 4)
@@ -40,11 +40,11 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `a follower without room takes what an earlier leader left uncommitted, and no command of this term`() {
+    @Test func `a follower low on space accepts uncommitted entries of earlier terms, but no new commands`() {
         var node = CoreDriver(options: options)
         node.step(.storageLow(true))
         node.append(after: (0, 0), terms: [1, 1, 2, 2], commit: 1, term: 2)
-        // 1 is committed and can wait; nothing after it can be taken without it.
+        // Entry 1 is already committed, so it can wait, and no later entry can be accepted without it.
         #expect(node.core.log.lastIndex == .zero)
         node.append(after: (0, 0), terms: [1, 1, 2, 2], commit: 0, term: 2)
         #expect(node.terms == [1, 1])
@@ -54,7 +54,7 @@ import Testing
         #expect(node.terms == [1, 1, 2, 2])
     }
 
-    @Test func `commands are refused while the disks of a quorum are nearly full, and taken again after`() {
+    @Test func `commands are refused while no quorum has disk space, and accepted again afterwards`() {
         var node = CoreDriver(voters: [1, 2, 3, 4, 5], options: options)
         node.runOutOfPatience()
         for peer: UInt64 in [2, 3] { node.receive(.preVoteReply(VoteReply(granted: true)), from: peer, term: 1) }
@@ -70,7 +70,7 @@ import Testing
         #expect(node.proposalsRefused.count == 1)
     }
 
-    @Test func `a peer without room is sent nothing that it would only refuse`() {
+    @Test func `a peer that is rejecting entries for lack of disk space is sent none`() {
         var node = CoreDriver(options: options)
         node.lead()
         for peer: UInt64 in [2, 3] {
@@ -85,7 +85,7 @@ import Testing
         #expect(node.sent.appends(to: CoreDriver.two).map(\.entries.count) == [1])
     }
 
-    @Test func `leadership is not handed to a voter whose disk is nearly full`() {
+    @Test func `leadership is not transferred to a voter whose disk is nearly full`() {
         var node = CoreDriver(options: options)
         node.lead()
         for peer: UInt64 in [2, 3] {
@@ -96,7 +96,7 @@ import Testing
         #expect(node.core.transfer?.target == CoreDriver.three)
     }
 
-    @Test func `a follower that has just become low takes a few small entries, and then no more`() {
+    @Test func `a follower that has just run low on space accepts only a few more small entries`() {
         var options = options
         options.graceEntriesMax = 2
         var cluster = TestCluster(nodes: 3, options: options)

@@ -2,7 +2,8 @@ import Testing
 
 @testable import RaftCore
 
-/// Handing over leadership: on request, by priority, because a node is unfit; catalogue bugs 40 and 47.
+/// Tests leadership transfer: on request, by priority and away from an unhealthy leader.
+/// Covers catalogue bugs 40 and 47.
 @Suite struct TransferTests {
     private let options = CoreOptions(heartbeatTicks: 2, electionTimeoutTicks: 10, featureLevelMax: 0)
 
@@ -20,7 +21,7 @@ import Testing
         node.sent.compactMap { if case .timeoutNow = $0.body { $0.to } else { nil } }
     }
 
-    @Test func `the target leads without waiting for a time-out, and nothing is lost`() {
+    @Test func `the target becomes leader without waiting for a timeout, and no entry is lost`() {
         var cluster = TestCluster(nodes: 3, options: options)
         cluster.elect(0)
         let id = cluster.propose(0)
@@ -32,7 +33,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `a follower passes the wish on; without a leader it comes to nothing`() {
+    @Test func `a follower forwards a transfer request to the leader, or drops it if there is none`() {
         var cluster = TestCluster(nodes: 3, options: options)
         cluster.step(1, .transferLeadership(target: NodeID(2)))
         #expect(cluster.network.isEmpty)
@@ -46,7 +47,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `the target is told only when it has the whole log; proposals are refused until then`() {
+    @Test func `TimeoutNow is sent only once the target has the whole log, and proposals are refused`() {
         var node = leader()
         node.propose(1)
         node.step(.transferLeadership(target: CoreDriver.two))
@@ -64,7 +65,7 @@ import Testing
         #expect(told(node) == [CoreDriver.two])
     }
 
-    @Test func `bug 40: a transfer that does not come about ends after one election time-out`() {
+    @Test func `bug 40: an unfinished transfer is aborted after one election timeout`() {
         var node = leader()
         node.step(.transferLeadership(target: CoreDriver.two))
         for _ in 0..<options.electionTimeoutTicks {
@@ -77,7 +78,7 @@ import Testing
         #expect(node.proposalsRefused.isEmpty && node.core.log.lastIndex == LogIndex(2))
     }
 
-    @Test func `not to itself, to a learner, to a stranger, and not as follower or candidate`() {
+    @Test func `a transfer to self or a non-member, and TimeoutNow from a non-leader, are ignored`() {
         var node = leader()
         for target in [CoreDriver.one, NodeID(9)] {
             node.step(.transferLeadership(target: target))
@@ -94,7 +95,7 @@ import Testing
         #expect(follower.core.role == .candidate && follower.sent.voteRequests.allSatisfy(\.isTransfer))
     }
 
-    @Test func `an election by transfer passes the protection of the leader; any other does not`() {
+    @Test func `only a vote request for a transfer bypasses leader stickiness`() {
         var node = CoreDriver(options: options)
         node.receive(.heartbeat(Heartbeat(commit: .zero, round: 0)), from: 2, term: 1)
         node.receive(.voteRequest(VoteRequest(last: .zero)), from: 3, term: 2)
@@ -103,7 +104,7 @@ import Testing
         #expect(node.sent.voteReplies == [true])
     }
 
-    @Test func `without a target the voter with the longest log is chosen, then priority, then the lowest id`() {
+    @Test func `the default target is chosen by longest log, then highest priority, then lowest id`() {
         func chosen(_ matches: [UInt64], _ priorities: [UInt8] = [100, 100, 100]) -> NodeID? {
             var founding = voters(1, 2, 3)
             founding = Configuration(
@@ -114,9 +115,9 @@ import Testing
             node.receive(.preVoteReply(VoteReply(granted: true)), term: 1)
             node.receive(.voteReply(VoteReply(granted: true)), term: 1)
             node.propose(1)
-            for (place, match) in matches.enumerated() {
+            for (offset, match) in matches.enumerated() {
                 let reply = AppendReply(result: .matched(LogIndex(match)))
-                node.receive(.appendReply(reply), from: UInt64(place) + 2, term: 1)
+                node.receive(.appendReply(reply), from: UInt64(offset) + 2, term: 1)
             }
             node.step(.transferLeadership(target: nil))
             return node.core.transfer?.target
@@ -126,7 +127,7 @@ import Testing
         #expect(chosen([2, 2], [100, 90, 95]) == CoreDriver.three)
     }
 
-    // MARK: By itself
+    // MARK: Automatic transfers
 
     private func prioritised(_ priorities: [UInt8], options: CoreOptions) -> TestCluster {
         var cluster = TestCluster(nodes: priorities.count, options: options)
@@ -138,7 +139,7 @@ import Testing
         return cluster
     }
 
-    @Test func `the voter of the highest priority leads, after it was level for an election time-out`() {
+    @Test func `the highest-priority voter becomes leader once it has kept up for an election timeout`() {
         var cluster = prioritised([90, 100, 110], options: options)
         cluster.tickAll(times: options.electionTimeoutTicks / 2)
         #expect(cluster.leaderPlace == 0)
@@ -156,7 +157,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `lower priority waits an election time-out longer before it stands`() {
+    @Test func `a lower-priority voter waits one more election timeout before it campaigns`() {
         var cluster = prioritised([110, 100, 100], options: options)
         for _ in 0..<50 {
             cluster.nodes[0].core.drawElectionDeadline()
@@ -166,7 +167,7 @@ import Testing
         }
     }
 
-    @Test func `a leader short of disk space refuses proposals, changes members all the same, and hands over`() {
+    @Test func `a leader low on disk space refuses commands, accepts membership changes and hands over`() {
         var node = leader()
         node.step(.storageLow(true))
         node.propose(1)
@@ -182,7 +183,7 @@ import Testing
         #expect(cluster.leaderPlace == 1)
         cluster.propose(1)
         cluster.tickAll(times: 2)
-        // It takes no entries, but hears and votes; and has them as soon as there is room.
+        // The old leader accepts no entries but still follows and votes. It catches up once it has disk space.
         #expect(cluster.nodes[0].applied < cluster.nodes[1].applied && cluster.nodes[0].core.leader == NodeID(2))
         cluster.step(0, .storageLow(false))
         cluster.tickAll(times: 2)
@@ -190,7 +191,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `a voter that did not take over is asked last the next time`() {
+    @Test func `a voter that failed to take over is the last choice for the next transfer`() {
         var node = leader()
         node.step(.transferLeadership(target: CoreDriver.two))
         for _ in 0...options.electionTimeoutTicks {
@@ -202,10 +203,10 @@ import Testing
         #expect(node.core.transfer?.target == CoreDriver.three)
     }
 
-    @Test func `when every disk is nearly full leadership does not wander about`() {
+    @Test func `leadership stays in place when every disk is nearly full`() {
         var cluster = TestCluster(nodes: 3, options: options)
         cluster.elect(0)
-        for place in 0..<3 { cluster.step(place, .storageLow(true)) }
+        for nodeIndex in 0..<3 { cluster.step(nodeIndex, .storageLow(true)) }
         cluster.tickAll(times: 100 * options.electionTimeoutTicks)
         #expect(cluster.leaderPlace == 0 && cluster.nodes[0].core.term == Term(1))
         let tries = cluster.coverage.transfers
@@ -213,7 +214,7 @@ import Testing
         cluster.expectNoProblems()
     }
 
-    @Test func `a leader that applies nothing for four election time-outs hands over`() {
+    @Test func `a leader that applies nothing for four election timeouts transfers leadership`() {
         var node = leader()
         node.propose(1)
         for tick in 0..<(4 * options.electionTimeoutTicks) {

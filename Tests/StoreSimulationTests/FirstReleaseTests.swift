@@ -6,7 +6,8 @@ import Testing
 
 @testable import Raft
 
-/// What the first release wrote opens, answers and replays as it did there. `Fixtures/keep-release` made the data.
+/// Data written by release 0.1.0 (feature level 2) must open, respond to queries and replay as it did in that release.
+/// `Fixtures/keep-release` generated the data.
 @Suite final class FirstReleaseTests {
     private let path: String
     private let answers: JSONValue
@@ -21,18 +22,18 @@ import Testing
     }
 
     deinit {
-        // A temporary directory that stays behind harms no test.
+        // A leftover temporary directory affects no test.
         try? FileManager.default.removeItem(atPath: path)
     }
 
-    private func saved(_ question: String, _ field: String) throws -> [JSONValue] {
-        let values = try #require(answers.objectValue?[question]?.objectValue?[field]?.arrayValue)
+    private func saved(_ query: String, _ field: String) throws -> [JSONValue] {
+        let values = try #require(answers.objectValue?[query]?.objectValue?[field]?.arrayValue)
         try #require(!values.isEmpty)
         return values
     }
 
-    private func saved(_ question: String, _ field: String, each key: String) throws -> [String] {
-        try saved(question, field).map { try #require($0.objectValue?[key]?.stringValue) }
+    private func saved(_ query: String, _ field: String, each key: String) throws -> [String] {
+        try saved(query, field).map { try #require($0.objectValue?[key]?.stringValue) }
     }
 
     private func hex(_ bytes: [UInt8]) -> String { bytes.map { String(format: "%02x", $0) }.joined() }
@@ -49,7 +50,7 @@ import Testing
     }
 
     private func expectSavedAnswers(of store: MemoryStore) throws {
-        // The questions are asked as of then, because some of the memories have expired since.
+        // Query at the time of the export, because some memories have expired since.
         let now = try #require(answers.objectValue?["export"]?.objectValue?["exported_at"]?.stringValue)
         let found = try store.read { reader throws(StoreError) in
             (
@@ -75,7 +76,7 @@ import Testing
         #expect(try saved("digests", "tables", each: "digest") == digests)
     }
 
-    @Test func `its store opens and gives the saved answers, also after the level is raised`() throws {
+    @Test func `the store gives the saved responses before and after a feature level raise`() throws {
         let store = try MemoryStore.open(directory: path + "/node/store", options: StoreOptions())
         defer { store.close() }
         try expectSavedTables(of: store)
@@ -86,7 +87,7 @@ import Testing
         try expectSavedAnswers(of: store)
     }
 
-    @Test func `its log replayed from index 1 gives the saved digest after every entry`() throws {
+    @Test func `replaying the log from index 1 gives the saved digest after every entry`() throws {
         let store = try MemoryStore.open(directory: path + "/replayed", options: StoreOptions())
         defer { store.close() }
         _ = try MemoryMachine(store: store).apply(try log())
@@ -96,7 +97,7 @@ import Testing
         try expectSavedAnswers(of: store)
     }
 
-    @Test func `its commands of versions 1 to 3 are encoded to the same bytes`() throws {
+    @Test func `commands of versions 1 to 3 re-encode to the same bytes`() throws {
         let commands = try log().filter { $0.kind == .command }.map(\.command)
         #expect(Set(commands.compactMap(\.first)) == [1, 2, 3])
         for bytes in commands { #expect(CommandCodec.encode(try CommandCodec.decode(bytes)) == bytes) }

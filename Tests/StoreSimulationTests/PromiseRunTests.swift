@@ -2,15 +2,15 @@ import StateMachine
 import StoreSimulation
 import Testing
 
-/// What people were promised, under clocks that are wrong by minutes to years.
+/// Checks the guarantees given to users, under clocks that are wrong by minutes to years.
 @Suite struct PromiseRunTests {
     @Test(arguments: 1...25 as ClosedRange<UInt64>)
-    func `every promise is kept`(_ seed: UInt64) throws {
+    func `every guarantee holds`(_ seed: UInt64) throws {
         var run = try PromiseRun(seed: seed)
         #expect(try run.perform() == [:], "seed \(seed)")
     }
 
-    @Test func `the rules of the first release break every one of them, and the judge says so`() throws {
+    @Test func `the checker finds that the rules of feature level 2 violate every guarantee`() throws {
         var seeds: [Promise: Int] = [:]
         for seed in 1...10 as ClosedRange<UInt64> {
             var run = try PromiseRun(seed: seed, level: 2)

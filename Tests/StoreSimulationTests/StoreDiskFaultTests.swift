@@ -5,10 +5,11 @@ import StateMachine
 import StoreSimulation
 import Testing
 
-/// Disks that fail without dying: errors at every operation, syncs that lose what they should have saved, and full disks,
-/// over the real SQLite store.
+/// Tests the real SQLite store on disks that fail but keep running: errors at every operation, syncs that lose data,
+/// and full disks.
 @Suite struct StoreDiskFaultTests {
-    /// Runs the script on a disk with one fault. An error must reach the caller, unless it met work that may fail.
+    /// Runs the script on a disk with one fault. The error must reach the caller, unless it hit work that is allowed to
+    /// fail.
     private static func run(_ history: StoreHistory, on disk: MemoryDisk) -> (script: StoreScript, failure: String?) {
         var script = StoreScript(history)
         do {
@@ -21,20 +22,20 @@ import Testing
     }
 
     @Test(arguments: [DiskError.Operation.write, .sync, .truncate, .open, .rename, .remove, .createDirectory, .read])
-    func `an I/O error at any operation loses nothing that was promised, whether the machine lives or dies`(
+    func `an I/O error at any operation loses no durable data, after either a kill or a power cut`(
         _ operation: DiskError.Operation
     ) throws {
         let history = try StoreHistory.make(seed: 12, count: 18)
         var failures = 0
         var reached = 0
         for count in 0... {
-            // Reads are many and alike.
+            // Sample the reads, because there are many similar ones.
             let after = operation == .read ? count * 7 : count
             let disk = MemoryDisk()
             disk.inject(DiskFault(.error(DiskFault.inputOutputError), on: operation, after: after))
             let (script, failure) = Self.run(history, on: disk)
             if failure != nil { failures += 1 }
-            // The run was over before the fault came.
+            // The run finished before the fault was triggered.
             if disk.faultCount > 0 { break }
             reached += 1
             disk.clearFaults()
@@ -42,12 +43,12 @@ import Testing
             if isPowerCut { disk.powerLoss(.torn(seed: UInt64(count))) } else { disk.processKill() }
             try script.verify(
                 disk, seed: UInt64(count), isProcessOnly: !isPowerCut,
-                "\(operation.rawValue) \(after) fails: \(failure ?? "unheard")")
+                "\(operation.rawValue) \(after) fails: \(failure ?? "no error reported")")
         }
         #expect(failures > 0 && reached >= failures)
     }
 
-    @Test func `a disk that fills up at any byte refuses whole batches and loses nothing`() throws {
+    @Test func `a disk that fills up at any point rejects whole batches and loses nothing`() throws {
         let history = try StoreHistory.make(seed: 13, count: 18)
         var refusals = 0
         for kilobytes in stride(from: 40, to: 1_000, by: 17) {
@@ -64,7 +65,7 @@ import Testing
         #expect(refusals > 5)
     }
 
-    @Test func `the same seed does the same to the disk, operation by operation`() throws {
+    @Test func `the same seed produces the same disk operations and contents`() throws {
         let history = try StoreHistory.make(seed: 14, count: 18)
         var traces: [[String]] = []
         for _ in 0..<2 {
@@ -81,7 +82,7 @@ import Testing
                     trace.append("\(name) \(disk.content(of: "\(directory)/\(name)")?.count ?? -1)")
                 }
             }
-            // The database file, unlike the journals, holds nothing drawn by chance.
+            // Unlike the journals, the database file contains no random bytes.
             trace.append("\(disk.content(of: "store/generation-2/state.db") ?? [])")
             traces.append(trace)
         }

@@ -5,18 +5,15 @@ import StateMachine
 import StoreSimulation
 import Testing
 
-/// What a store must hold after each entry of a log, computed on a disk without faults, and a script of everything a node
-/// does to its store, to be cut short anywhere.
-///
-/// A log and the state after each of its entries.
+/// A log and the expected store state after each of its entries, computed on a disk without faults.
 struct StoreHistory {
     struct Mark: Hashable {
         var digest: [UInt8]
         var content: [UInt8]
     }
-    /// Log of this many entries; 1 is the first.
+    /// The log. The first element has index 1.
     let entries: [CommittedCommand]
-    /// By index; the first is the empty store.
+    /// The expected digests by log index. Element 0 is the empty store.
     let marks: [Mark]
     /// A snapshot of the whole log.
     let snapshot: [UInt8]
@@ -26,7 +23,7 @@ struct StoreHistory {
     static func make(seed: UInt64, count: Int) throws -> StoreHistory {
         var workload = StoreWorkload(seed: seed)
         let entries = (1...UInt64(count)).map { index in
-            // A no-op among them, as every new leader writes one.
+            // Include some no-ops, because every new leader writes one.
             index % 9 == 4
                 ? CommittedCommand(position: position(index), kind: .noop, command: [])
                 : CommittedCommand(position: position(index), kind: .command, command: workload.nextBytes())
@@ -53,22 +50,22 @@ struct StoreHistory {
     }
 }
 
-/// One life of a store, step by step, and what it has been promised so far.
+/// Runs every operation that a node performs on its store, and tracks what must survive if it is interrupted.
 struct StoreScript {
     let history: StoreHistory
-    /// Highest index handed to `apply`, whether or not it came back.
+    /// The highest index passed to `apply`, whether or not the call returned.
     var attempted: UInt64 = 0
-    /// Highest index that `apply` (or an install) came back with.
+    /// The highest index for which `apply` or an install succeeded.
     var applied: UInt64 = 0
-    /// Highest index that a checkpoint or an install came back with: it must survive anything.
+    /// The highest index for which a checkpoint or an install succeeded. It must survive any failure.
     var durable: UInt64 = 0
-    /// Index of the snapshot that an install was tried with.
+    /// The index of the snapshot whose install was attempted.
     var installing: UInt64?
 
     init(_ history: StoreHistory) { self.history = history }
 
-    /// Everything a node does: batches, checkpoints, reads, a snapshot beside later batches, and at the end a snapshot
-    /// from elsewhere that replaces it all. `isUndisturbed` runs leave nothing out.
+    /// Runs batches, checkpoints, reads and a snapshot that overlaps later batches. If `installs` is set, it then
+    /// installs a received snapshot that replaces the store.
     mutating func run(on machine: MemoryMachine, installs: Bool = true) throws {
         let last = UInt64(history.entries.count) / 3 * 2
         try checkpointBehindReader(machine)
@@ -81,7 +78,7 @@ struct StoreScript {
             if applied % 7 == 0 {
                 let copy = try machine.prepareSnapshot()
                 try apply(on: machine, through: min(last, applied + 1))
-                // The pinned reader is in the way of this one.
+                // The snapshot's pinned reader obstructs this checkpoint.
                 try checkpoint(machine)
                 let file = try copy().get()
                 #expect(file.position.index.rawValue < applied || applied == last)
@@ -104,7 +101,7 @@ struct StoreScript {
         durable = covered
     }
 
-    /// A reader that began before there was a write-ahead file to speak of: SQLite then moves and syncs nothing.
+    /// Checkpoints while a reader that started on an empty WAL is open. SQLite then copies and syncs nothing.
     private mutating func checkpointBehindReader(_ machine: MemoryMachine) throws {
         let copy = try machine.prepareSnapshot()
         try apply(on: machine, through: applied + 2)
@@ -123,8 +120,8 @@ struct StoreScript {
         durable = index
     }
 
-    /// Takes the snapshot in, from where an earlier transfer got to.
-    /// - Returns: where that was.
+    /// Receives the snapshot, resuming an earlier transfer if there was one.
+    /// - Returns: The offset at which the transfer started.
     @discardableResult
     func receive(on machine: MemoryMachine) throws -> Int {
         let begun = try machine.beginIncoming(
@@ -133,15 +130,15 @@ struct StoreScript {
                 position: StoreHistory.position(UInt64(history.entries.count)),
                 totalBytes: UInt64(history.snapshot.count), digest: history.snapshotDigest))
         for start in stride(from: Int(begun), to: history.snapshot.count, by: 20_000) {
-            let piece = Array(history.snapshot[start..<min(start + 20_000, history.snapshot.count)])
-            try machine.writeIncoming(identifier: 7, atBytes: UInt64(start), bytes: piece)
+            let chunk = Array(history.snapshot[start..<min(start + 20_000, history.snapshot.count)])
+            try machine.writeIncoming(identifier: 7, atBytes: UInt64(start), bytes: chunk)
         }
         return Int(begun)
     }
 
-    /// Opens the store again and holds it to what it promised. Then the rest of the log, or the snapshot once more, must
-    /// lead where they lead.
-    /// - Parameter isProcessOnly: the machine stayed up, so everything that was applied must be there.
+    /// Reopens the store and checks that all durable data is present. Then checks that the rest of the log, or the
+    /// snapshot, produces the expected final state.
+    /// - Parameter isProcessOnly: Only the process died, so every applied entry must be present.
     func verify(_ disk: MemoryDisk, seed: UInt64, isProcessOnly: Bool, _ context: String) throws {
         let machine = try MemoryStoreHome(disk: disk, seed: seed).openStore()
         let found = machine.appliedPosition()

@@ -5,14 +5,14 @@ import StateMachine
 import StoreSimulation
 import Testing
 
-/// Power cuts, kills and failures at every single operation of the disk, over the real SQLite store: catalogue bugs 51
-/// to 54, and the classes of rqlite #2759 and #2747.
+/// Tests the real SQLite store with a power cut or kill at every disk operation. Covers catalogue bugs 51 to 54, and
+/// the bug classes of rqlite #2759 and #2747.
 @Suite struct StorePowerLossTests {
     enum End: String, CaseIterable {
         case lost, torn, kept, kill
     }
 
-    /// How often the script changes the disk when nothing goes wrong.
+    /// Returns the number of disk operations after opening and after the whole script, without faults.
     private static func operationCount(_ history: StoreHistory) throws -> (opened: Int, all: Int) {
         let disk = MemoryDisk()
         let machine = try MemoryStoreHome(disk: disk, seed: 1).openStore()
@@ -24,7 +24,7 @@ import Testing
     }
 
     @Test(arguments: End.allCases)
-    func `bugs 51 to 54: a cut at every disk operation leaves a state of the log, no older than the checkpoint`(
+    func `bugs 51 to 54: a crash at any disk operation leaves a valid state no older than the checkpoint`(
         _ end: End
     ) throws {
         let history = try StoreHistory.make(seed: 11, count: 24)
@@ -38,7 +38,7 @@ import Testing
             do {
                 let machine = try MemoryStoreHome(disk: disk, seed: 1).openStore()
                 try script.run(on: machine)
-                // Nobody hears of an error while connections are closed.
+                // Errors while closing the connections are not reported.
                 machine.store.close()
             } catch {
                 #expect(disk.isPowerLost, "\(error)")

@@ -2,10 +2,10 @@ import Raft
 import StoreSimulation
 import Testing
 
-/// Whole clusters over the real SQLite store on simulated disks.
+/// Tests whole clusters with the real SQLite store on simulated disks.
 @Suite struct StoreRunTests {
     @Test(arguments: 1...6 as ClosedRange<UInt64>)
-    func `bugs 51 to 54: after crashes, power cuts and disk errors every store is sound and equal`(
+    func `bugs 51 to 54: all stores are intact and equal after crashes, power cuts and disk errors`(
         _ seed: UInt64
     ) throws {
         let outcome = try StoreRun(seed: seed).perform()
@@ -13,7 +13,7 @@ import Testing
         #expect(outcome.lastIndex > 50 && outcome.counts[.acknowledged, default: 0] > 30, "\(outcome.counts)")
     }
 
-    @Test func `on small and crowded disks work waits for room, no node ends, and all become equal`() throws {
+    @Test func `on small disks work waits for space, no node stops and all stores converge`() throws {
         var waited: Set<StorageProblems.Kind> = []
         for seed in 1...6 as ClosedRange<UInt64> {
             let outcome = try StoreRun(seed: seed, hasSmallDisks: true).perform()
@@ -23,25 +23,23 @@ import Testing
         #expect(waited.contains(.apply) && !waited.isDisjoint(with: [.snapshotIn, .snapshotOut]), "\(waited)")
     }
 
-    @Test func `seed 44: a failed sync of the write-ahead file is not followed by another when the store is closed`()
-        throws
-    {
-        // Found by this seed: closing the last connection copied pages out of a file that a failed sync had lost, and
-        // the power went in the middle.
+    @Test func `seed 44: closing the store does not checkpoint after a failed sync of the WAL`() throws {
+        // In this seed, closing the last connection would copy pages from a WAL whose sync had failed, and the power
+        // fails during the copy.
         #expect(try StoreRun(seed: 44).perform().findings == [])
     }
 
-    @Test func `a seed of the storage profile is one run, and the seeds together meet everything`() throws {
+    @Test func `storage seeds are deterministic, and together they cover the counted events`() throws {
         let first = try StoreRun(seed: 20).perform()
         let second = try StoreRun(seed: 20).perform()
         #expect(first.eventHash == second.eventHash && first.content == second.content)
         #expect(first.counts == second.counts && first.findings == [])
         var sum: [StoreLedger.Count: Int] = [:]
         for seed in 34...39 as ClosedRange<UInt64> {
-            for (what, count) in try StoreRun(seed: seed).perform().counts { sum[what, default: 0] += count }
+            for (kind, count) in try StoreRun(seed: seed).perform().counts { sum[kind, default: 0] += count }
         }
-        for what in StoreLedger.Count.allCases where what != .installsFailed && what != .commitsWithoutRoom {
-            #expect(sum[what, default: 0] > 0, "no \(what.rawValue) in six seeds: \(sum)")
+        for kind in StoreLedger.Count.allCases where kind != .installsFailed && kind != .commitsWithoutRoom {
+            #expect(sum[kind, default: 0] > 0, "no \(kind.rawValue) in six seeds: \(sum)")
         }
     }
 }

@@ -5,12 +5,12 @@ import StateMachine
 import StoreSimulation
 import Testing
 
-/// A snapshot on its way into the real store, with the power cut at every disk operation of the transfer and the install:
-/// the next process goes on with what is durable, and ends with the whole state.
+/// Cuts the power at every disk operation while the real store receives and installs a snapshot. The next process must
+/// resume from the durable data and end with the complete state.
 @Suite struct StoreTransferCrashTests {
     private static let pieceBytes = 12 << 10
 
-    /// A store that syncs what comes in after every other piece.
+    /// Opens a store that syncs the incoming snapshot after every second chunk.
     private func open(_ disk: MemoryDisk, seed: UInt64) throws -> MemoryMachine {
         var options = MemoryStoreHome.options
         options.incomingSyncBytes = UInt64(2 * Self.pieceBytes)
@@ -21,9 +21,9 @@ import Testing
             position: StoreHistory.position(UInt64(history.entries.count)), totalBytes: UInt64(history.snapshot.count),
             digest: history.snapshotDigest, format: history.snapshotFormat)
     }
-    /// What a receiver does from here to the end of the install.
-    /// - Parameter written: told how much has been handed over.
-    /// - Returns: where it went on.
+    /// Receives the rest of the snapshot and installs it.
+    /// - Parameter written: Called with the number of bytes passed to the store so far.
+    /// - Returns: The offset at which the transfer started.
     private func receive(
         _ machine: MemoryMachine, _ history: StoreHistory, identifier: UInt64, written: (Int) -> Void
     ) throws -> Int {
@@ -32,7 +32,7 @@ import Testing
         var offset = begin
         while offset < history.snapshot.count {
             let end = min(offset + Self.pieceBytes, history.snapshot.count)
-            // What a piece in flight leaves counts as handed over.
+            // Count the chunk before writing it, because an interrupted write may leave part of it.
             written(end)
             try machine.writeIncoming(
                 identifier: identifier, atBytes: UInt64(offset), bytes: Array(history.snapshot[offset..<end]))
@@ -44,13 +44,13 @@ import Testing
     }
 
     @Test(arguments: [UnsyncedFate.lost, .kept, .torn(seed: 3), .torn(seed: 4)])
-    func `a cut at any operation of receiving and installing costs at most what was not synced`(
+    func `a power cut while receiving or installing loses only unsynced chunks`(
         fate: UnsyncedFate
     ) throws {
         let history = try StoreHistory.make(seed: 21, count: 40)
         try #require(history.snapshot.count > 5 * Self.pieceBytes, "\(history.snapshot.count) bytes")
         let last = UInt64(history.entries.count)
-        var wentOn = 0
+        var resumed = 0
         var cuts = 0
         var operation = 0
         while true {
@@ -71,19 +71,21 @@ import Testing
             disk.powerLoss(fate)
             machine = try open(disk, seed: 2)
             let applied = machine.appliedPosition()
-            #expect([3, last].contains(applied.position.index.rawValue), "operation \(operation): old or new, whole")
+            #expect(
+                [3, last].contains(applied.position.index.rawValue),
+                "operation \(operation): the state must be entirely old or entirely new")
             #expect(
                 try StoreHistory.mark(machine) == history.marks[Int(applied.position.index.rawValue)],
                 "operation \(operation)")
             if applied.position.index.rawValue == 3 {
                 let begin = try receive(machine, history, identifier: 2) { _ in }
-                #expect(begin <= handed, "operation \(operation): nothing is called stored that never came")
-                // An install that was cut between moving the file and the switch has consumed it.
+                #expect(begin <= handed, "operation \(operation): the resume offset is beyond the bytes written")
+                // An install that was interrupted between moving the file and switching to it has consumed the file.
                 let isConsumed = handed == history.snapshot.count && begin == 0
                 #expect(
                     begin >= handed - 3 * Self.pieceBytes || isConsumed,
-                    "operation \(operation): went on at \(begin) of \(handed)")
-                if begin > 0 { wentOn += 1 }
+                    "operation \(operation): resumed at \(begin) of \(handed)")
+                if begin > 0 { resumed += 1 }
             } else {
                 #expect(applied.installed == applied.position)
             }
@@ -93,12 +95,10 @@ import Testing
             machine.store.close()
             operation += operation < 60 ? 1 : 3
         }
-        #expect(cuts > 30 && wentOn > 10, "\(cuts) cuts, \(wentOn) went on")
+        #expect(cuts > 30 && resumed > 10, "\(cuts) cuts, \(resumed) resumed")
     }
 
-    @Test func `damage that the transfer did not see is found before the install; the next try begins at zero`()
-        throws
-    {
+    @Test func `a corrupt snapshot is detected before the install, and the retry starts at zero`() throws {
         let history = try StoreHistory.make(seed: 22, count: 20)
         let disk = MemoryDisk()
         let machine = try open(disk, seed: 1)
@@ -114,7 +114,7 @@ import Testing
         } catch {
             #expect(!error.leavesStateInDoubt && error.description.contains("SHA-256"), "\(error)")
         }
-        // What the receiver does with a snapshot that was refused.
+        // Discard the rejected snapshot, as the receiver does.
         machine.discardIncoming(identifier: 1)
         #expect(try receive(machine, history, identifier: 2) { _ in } == 0)
         #expect(try StoreHistory.mark(machine) == history.marks[20])

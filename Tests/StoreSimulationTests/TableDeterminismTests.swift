@@ -5,11 +5,11 @@ import StateMachine
 import StoreSimulation
 import Testing
 
-/// Fifty thousand commands of every type give the same store, whatever happens on the way to it.
+/// Fifty thousand commands of every type produce the same store, regardless of batching, restarts and snapshots.
 @Suite struct TableDeterminismTests {
     private static let count = 50_000
 
-    /// The level rises at the third entry; before it there are only the commands of level 0.
+    /// Returns a log whose third entry raises the feature level. The entries before it use only level 0 commands.
     private static func log(seed: UInt64) -> [CommittedCommand] {
         var workload = StoreWorkload(seed: seed)
         workload.idCount = 40
@@ -35,26 +35,24 @@ import Testing
         return (home, try home.openStore())
     }
 
-    /// As a node receives it: piece by piece.
+    /// Transfers a snapshot chunk by chunk, as between nodes.
     private static func send(_ source: MemoryMachine, to target: MemoryMachine) throws {
         let file = try source.prepareSnapshot()().get()
         let content = IncomingSnapshot(
             position: file.position, totalBytes: file.sizeBytes, digest: file.digest, format: file.format)
         var offset = try target.beginIncoming(identifier: 9, content: content)
         while offset < file.sizeBytes {
-            let piece = try source.readSnapshot(
+            let chunk = try source.readSnapshot(
                 file, atBytes: offset, count: Int(min(256 << 10, file.sizeBytes - offset)))
-            try target.writeIncoming(identifier: 9, atBytes: offset, bytes: piece)
-            offset += UInt64(piece.count)
+            try target.writeIncoming(identifier: 9, atBytes: offset, bytes: chunk)
+            offset += UInt64(chunk.count)
         }
         try target.installIncoming(
             identifier: 9, totalBytes: file.sizeBytes, digest: file.digest, position: file.position)
         source.discardSnapshot(file)
     }
 
-    @Test func `every type of command, other batches, a restart and a snapshot in the middle: equal digests and rows`()
-        throws
-    {
+    @Test func `different batches, a restart and a snapshot all give equal digests and rows`() throws {
         let log = Self.log(seed: 20_261)
         let kinds = Set(
             try log.filter { $0.kind == .command }.map { entry in
@@ -74,7 +72,7 @@ import Testing
                 outcomes.insert(String("\(try OutcomeCodec.decode(bytes))".prefix { $0 != "(" }))
             }
             next = end
-            // The third store comes by a snapshot of the first.
+            // The third store is initialized from a snapshot of the first.
             if next == middle { try Self.send(reference, to: late) }
         }
         #expect(outcomes.count >= 20, "outcomes met: \(outcomes.sorted())")

@@ -3,13 +3,13 @@ import Testing
 
 @testable import TLS
 
-/// The files that people save, and what they are told when one is not right.
+/// Tests loading certificate, key and allowlist files, and the error messages for invalid ones.
 @Suite("TLS files")
 struct FilesTests {
     private static let digits = String(repeating: "0123456789abcdef", count: 4)
     private static let spaced = (0..<32).map { _ in "AB" }.joined(separator: ":")
 
-    @Test("an allowlist is read as v0.6.3 reads it, also with the line ends and marks of other systems")
+    @Test("an allowlist is parsed as in v0.6.3, including CRLF line endings")
     func allowlist() throws {
         let text = """
             \u{feff}# who may enter\r
@@ -28,7 +28,7 @@ struct FilesTests {
     }
 
     @Test(
-        "a bad line is named with its number",
+        "an invalid line is reported with its line number",
         arguments: [
             ("SHA256:" + digits, "unexpected character 'S'"), ("sha256: " + digits, "unexpected character ' '"),
             ("sha256 Fingerprint=" + digits, "unexpected character 's'"),
@@ -43,7 +43,7 @@ struct FilesTests {
         }
     }
 
-    @Test("a list that lists nobody, and one that is not there, keep the server from starting")
+    @Test("an empty or missing allowlist prevents the server from starting")
     func noList() async throws {
         let made = try await TestCertificates.made()
         let empty = try made.write("\u{feff}# nobody yet\r\n", to: "empty.list")
@@ -56,7 +56,7 @@ struct FilesTests {
         }
     }
 
-    @Test("a system without certificates of authorities is known by its places, and the places are named")
+    @Test("missing system CA certificates are detected, and the searched paths are reported")
     func systemAuthorities() async throws {
         let made = try await TestCertificates.made()
         let empty = try made.write("", to: "empty.pem")
@@ -65,11 +65,11 @@ struct FilesTests {
         #expect(SystemAuthorities(file: empty, directories: ["/none", "/nowhere"]).areMissing)
         #expect(!SystemAuthorities(file: made.authority, directories: ["/none"]).areMissing)
         #expect(!SystemAuthorities(file: "/none", directories: ["/nowhere", folder]).areMissing)
-        let words = TLSError.noAuthorities(file: "/none", directories: ["/nowhere"]).description
-        #expect(words.contains("neither in /none nor in /nowhere. Install ca-certificates"))
+        let message = TLSError.noAuthorities(file: "/none", directories: ["/nowhere"]).description
+        #expect(message.contains("no CA certificates in /none or /nowhere. Install ca-certificates"))
     }
 
-    @Test("certificates and keys work with a mark before them, other line ends, and text around")
+    @Test("certificates and keys load with a byte order mark, CRLF line endings and surrounding text")
     func savedElsewhere() async throws {
         let made = try await TestCertificates.made()
         func changed(_ file: String, _ name: String) throws -> String {
@@ -82,7 +82,7 @@ struct FilesTests {
         let key = try changed(made.server.key, "windows.key")
         _ = try TLSContext.server(certificateFile: certificate, keyFile: key, allowlist: nil)
         _ = try TLSContext.client(authorityFile: certificate, certificateFile: certificate, keyFile: key)
-        // Both in one file, and a key in the older form behind its parameters.
+        // One file with both the certificate and a traditional-format key that follows its EC parameters.
         let old = made.path("old.key")
         try await made.openssl(["ecparam", "-name", "prime256v1", "-genkey", "-out", old])
         try await made.openssl([
@@ -93,7 +93,7 @@ struct FilesTests {
         _ = try TLSContext.server(certificateFile: both, keyFile: both, allowlist: nil)
     }
 
-    @Test("what is wrong with a certificate or a key is said with the file's name")
+    @Test("an invalid certificate or key is reported with the file name and the cause")
     func wrongFiles() async throws {
         let made = try await TestCertificates.made()
         let (certificate, key) = (made.server.certificate, made.server.key)
@@ -106,14 +106,14 @@ struct FilesTests {
             ("/none.pem", key, "failed to read TLS cert from /none.pem: No such file or directory"),
             (certificate, "/none.key", "failed to read TLS key from /none.key: No such file or directory"),
             (made.directory, key, "failed to read TLS cert from \(made.directory): Is a directory"),
-            (key, key, "TLS cert \(key) holds no certificate in PEM form"),
-            (nothing, key, "TLS cert \(nothing) holds no certificate in PEM form"),
+            (key, key, "TLS cert \(key) contains no PEM certificate"),
+            (nothing, key, "TLS cert \(nothing) contains no PEM certificate"),
             (damaged, key, "TLS cert \(damaged) is damaged: "),
-            (certificate, certificate, "TLS key \(certificate) holds no private key in PEM form"),
+            (certificate, certificate, "TLS key \(certificate) contains no PEM private key"),
             (certificate, locked, "TLS key \(locked) is encrypted: store it without a passphrase"),
             (
                 certificate, made.client.key,
-                "TLS key \(made.client.key) does not go with TLS cert \(certificate): key values mismatch"
+                "TLS key \(made.client.key) does not match TLS cert \(certificate): key values mismatch"
             ),
         ]
         for (certificate, key, expected) in cases {
@@ -123,7 +123,7 @@ struct FilesTests {
             #expect(
                 error?.description.hasPrefix(expected) == true, "\(error?.description ?? "") instead of \(expected)")
         }
-        #expect(throws: TLSError.unusable("a client's certificate and its key are given together or not at all")) {
+        #expect(throws: TLSError.unusable("a client certificate and its key must be given together")) {
             try TLSContext.client(authorityFile: nil, certificateFile: certificate, keyFile: nil)
         }
     }

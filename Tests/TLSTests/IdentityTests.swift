@@ -5,7 +5,7 @@ import Testing
 
 @testable import TLS
 
-/// Whom a client believes, and whom a server lets in.
+/// Tests how a client verifies a server and how a server authenticates a client.
 @Suite("TLS identity")
 struct IdentityTests {
     private enum Outcome: Equatable {
@@ -17,9 +17,9 @@ struct IdentityTests {
         defer { pair.end() }
         try pair.carry()
         if let error = pair.atClient.tlsErrors.first {
-            // The server hears it too, because the alert is sent before the connection is closed.
+            // The server sees the error too, because the alert is sent before the connection is closed.
             guard case .refused? = pair.atServer.tlsErrors.first else {
-                Issue.record("the server was told nothing: \(pair.atServer.errors)")
+                Issue.record("the server received no alert: \(pair.atServer.errors)")
                 return .refused(error)
             }
             return .refused(error)
@@ -28,7 +28,7 @@ struct IdentityTests {
         return .trusted
     }
 
-    @Test("a name is found among the names, an address among the addresses, and nothing else will do")
+    @Test("a host name matches only DNS entries of the certificate, and an IP address only IP entries")
     func names() async throws {
         typealias Kind = KeyPath<TestCertificates, TestCertificates.Pair>
         let cases: [(Kind, trusted: [String], refused: [String])] = [
@@ -50,16 +50,16 @@ struct IdentityTests {
     }
 
     @Test(
-        "what is no host at all is refused before a byte is sent",
+        "an invalid host is rejected before any byte is sent",
         arguments: ["", ".", ".example.com", "localhost\0.example.org", "a b", "[localhost]", "büro.example"])
     func noHost(_ host: String) async throws {
         let pair = try await Pair.make(host: host)
         defer { pair.end() }
-        #expect(pair.atClient.tlsErrors == [.failed("'\(host)' is no host name")])
+        #expect(pair.atClient.tlsErrors == [.failed("'\(host)' is not a valid host name")])
         #expect(try pair.client.readOutbound(as: ByteBuffer.self) == nil)
     }
 
-    @Test("an address is not sent along as a server's name; a name is, also one that begins with a digit")
+    @Test("SNI is sent for a host name, even one that begins with a digit, but not for an IP address")
     func serverNames() async throws {
         for (host, isSent) in [
             ("3scale.net", true), ("1.example.com", true), ("8.8.8.8", false), ("[2606:4700::1]", false),
@@ -72,7 +72,7 @@ struct IdentityTests {
         }
     }
 
-    @Test("expired, signed by itself and signed by a stranger are three different answers")
+    @Test("an expired certificate, a self-signed one and an unknown CA give three different errors")
     func untrusted() async throws {
         #expect(try await Self.outcome(Pair.make(\.expired)) == .refused(.expired))
         #expect(try await Self.outcome(Pair.make(\.selfSigned)) == .refused(.selfSigned))
@@ -82,7 +82,7 @@ struct IdentityTests {
         let stranger = try Pair(
             server: server, client: .client(authorityFile: nil, certificateFile: nil, keyFile: nil))
         #expect(try Self.outcome(stranger) == .refused(.unknownAuthority))
-        // A certificate that is signed by itself is trusted by whoever names it.
+        // A self-signed certificate is trusted if the client configures it as its CA.
         let own = try Pair(
             server: .server(
                 certificateFile: made.selfSigned.certificate, keyFile: made.selfSigned.key, allowlist: nil),
@@ -90,18 +90,18 @@ struct IdentityTests {
         #expect(try Self.outcome(own) == .trusted)
     }
 
-    @Test("with an allowlist only those on it enter, and the others are told why", arguments: Pair.Version.allCases)
+    @Test("an allowlist admits only listed clients, and the others get an alert", arguments: Pair.Version.allCases)
     func allowlist(_ version: Pair.Version) async throws {
         let made = try await TestCertificates.made()
         let fingerprint = try await made.fingerprint(of: made.client)
         let server = try TLSContext.server(
             certificateFile: made.server.certificate, keyFile: made.server.key,
             allowlist: CertificateAllowlist(parsing: "sha256:\(fingerprint.lowercased())  # expired, and nobody minds"))
-        func pair(_ shown: TestCertificates.Pair?) throws -> Pair {
+        func pair(_ presented: TestCertificates.Pair?) throws -> Pair {
             try Pair(
                 server: server,
                 client: .client(
-                    authorityFile: made.authority, certificateFile: shown?.certificate, keyFile: shown?.key),
+                    authorityFile: made.authority, certificateFile: presented?.certificate, keyFile: presented?.key),
                 version: version)
         }
         let listed = try pair(made.client)
@@ -115,20 +115,20 @@ struct IdentityTests {
                 == fingerprint.lowercased())
 
         let start = try await made.fingerprint(of: made.stranger).lowercased().filter { $0 != ":" }.prefix(12)
-        for (shown, reason) in [
+        for (presented, reason) in [
             (made.stranger, TLSError.notListed(fingerprint: String(start))), (nil, .noClientCertificate),
         ] {
-            let refused = try pair(shown)
+            let refused = try pair(presented)
             defer { refused.end() }
             refused.client.writeAndFlush(ByteBuffer(string: "let me in"), promise: nil)
             try refused.carry()
             #expect(refused.atServer.tlsErrors == [reason])
             #expect(refused.atServer.received.readableBytes == 0 && refused.atServer.established == nil)
-            guard case .refused(let words)? = refused.atClient.tlsErrors.first else {
-                Issue.record("the client was told nothing: \(refused.atClient.errors)")
+            guard case .refused(let message)? = refused.atClient.tlsErrors.first else {
+                Issue.record("the client received no alert: \(refused.atClient.errors)")
                 continue
             }
-            #expect(words.contains("certificate"), "\(words)")
+            #expect(message.contains("certificate"), "\(message)")
         }
     }
 }

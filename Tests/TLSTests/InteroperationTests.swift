@@ -4,12 +4,12 @@ import Testing
 
 @testable import TLS
 
-/// curl, OpenSSL's own programs and Python on the other side, in both directions.
-@Suite("TLS with others")
+/// Tests interoperability with curl, the OpenSSL tools and Python, as both client and server.
+@Suite("TLS interoperability")
 struct InteroperationTests {
     private static let body = String(repeating: "0123456789", count: 100_000)
 
-    /// HTTP enough for curl; any other text is sent back.
+    /// Implements just enough HTTP for curl, and echoes any other text.
     @Sendable private static func answer(_ context: ChannelHandlerContext, _ text: String) {
         guard text.hasPrefix("GET ") else {
             return context.writeAndFlush(NIOAny(ByteBuffer(string: text)), promise: nil)
@@ -19,10 +19,10 @@ struct InteroperationTests {
         context.close(mode: .output, promise: nil)
     }
 
-    @Test("curl gets a whole answer that only the end of the connection ends", arguments: ["1.2", "1.3"])
+    @Test("curl receives a complete response that is delimited by closing the connection", arguments: ["1.2", "1.3"])
     func curl(_ version: String) async throws {
         let made = try await TestCertificates.made()
-        let heard = try await Sockets.serve(Sockets.server(), answer: Self.answer) { port in
+        let transcripts = try await Sockets.serve(Sockets.server(), answer: Self.answer) { port in
             let arguments = [
                 "-sS", "--cacert", made.authority, "--tlsv\(version)", "--tls-max", version, "--noproxy", "*",
             ]
@@ -36,32 +36,32 @@ struct InteroperationTests {
             let plain = try await Tool.run("curl", ["-sS", "--noproxy", "*", "http://127.0.0.1:\(port)/"])
             #expect(plain.status != 0)
         }
-        #expect(heard[0].version == "TLSv\(version)")
-        #expect(heard[3].errors == ["\(TLSError.plainHTTP)"])
+        #expect(transcripts[0].version == "TLSv\(version)")
+        #expect(transcripts[3].errors == ["\(TLSError.plainHTTP)"])
     }
 
-    @Test("s_client verifies this server and is echoed", arguments: ["1_2", "1_3"])
+    @Test("s_client verifies this server and receives its echo", arguments: ["1_2", "1_3"])
     func openSSLClient(_ version: String) async throws {
         let made = try await TestCertificates.made()
-        let heard = try await Sockets.serve(
+        let transcripts = try await Sockets.serve(
             Sockets.server(),
             answer: { context, text in
                 Self.answer(context, text)
                 if text.contains("bye") { context.close(promise: nil) }
             }
         ) { port in
-            let said = try await Tool.run(
+            let result = try await Tool.run(
                 "openssl",
                 [
                     "s_client", "-connect", "127.0.0.1:\(port)", "-CAfile", made.authority, "-verify_return_error",
                     "-verify_hostname", "localhost", "-tls\(version)", "-quiet",
                 ], input: "good bye\n")
-            #expect(said.output == "good bye\n", "\(said.errors)")
+            #expect(result.output == "good bye\n", "\(result.errors)")
         }
-        #expect(heard.map(\.text) == ["good bye\n"])
+        #expect(transcripts.map(\.text) == ["good bye\n"])
     }
 
-    @Test("Python sends, is echoed, and takes leave in order, with either version")
+    @Test("a Python client receives its echo and shuts down cleanly, with both TLS versions")
     func pythonClient() async throws {
         let made = try await TestCertificates.made()
         let script = try made.write(
@@ -79,16 +79,16 @@ struct InteroperationTests {
                     print(private.version(), got == sent)
                     private.unwrap()
             """, to: "client.py")
-        let heard = try await Sockets.serve(Sockets.server(), answer: Self.answer) { port in
+        let transcripts = try await Sockets.serve(Sockets.server(), answer: Self.answer) { port in
             for version in ["TLSv1_2", "TLSv1_3"] {
-                let said = try await Tool.run("python3", [script, "\(port)", made.authority, version])
-                #expect(said.output == "\(version.replacing("_", with: ".")) True\n", "\(said.errors)")
+                let result = try await Tool.run("python3", [script, "\(port)", made.authority, version])
+                #expect(result.output == "\(version.replacing("_", with: ".")) True\n", "\(result.errors)")
             }
         }
-        #expect(heard.map(\.errors) == [[], []])
+        #expect(transcripts.map(\.errors) == [[], []])
     }
 
-    @Test("a client that brings an old session is looked at anew, so that nobody slips past the allowlist")
+    @Test("sessions are never resumed, so a client cannot bypass the allowlist")
     func noResumption() async throws {
         let made = try await TestCertificates.made()
         let script = try made.write(
@@ -111,15 +111,15 @@ struct InteroperationTests {
             certificateFile: made.server.certificate, keyFile: made.server.key, allowlist: list)
         _ = try await Sockets.serve(tls, answer: Self.answer) { port in
             for version in ["TLSv1_2", "TLSv1_3"] {
-                let said = try await Tool.run(
+                let result = try await Tool.run(
                     "python3",
                     [script, "\(port)", made.authority, made.client.certificate, made.client.key, version])
-                #expect(said.output == "b'x' False\nb'x' False\n", "\(version) \(said.errors)")
+                #expect(result.output == "b'x' False\nb'x' False\n", "\(version) \(result.errors)")
             }
         }
     }
 
-    @Test("s_server is verified, and its page comes whole", arguments: ["1_2", "1_3"])
+    @Test("s_server is verified, and its whole page is received", arguments: ["1_2", "1_3"])
     func openSSLServer(_ version: String) async throws {
         let made = try await TestCertificates.made()
         let server = try RunningTool(
@@ -129,14 +129,16 @@ struct InteroperationTests {
                 "-tls\(version)",
             ])
         let port = try await server.port(after: "ACCEPT")
-        let heard = try await Sockets.call(port: port, Sockets.client(), saying: "GET / HTTP/1.0\r\n\r\n")
-        #expect(heard.version == "TLSv\(version.replacing("_", with: "."))")
-        #expect(heard.text.contains("</HTML>") || heard.text.contains("</html>"), "\(heard.text.suffix(200))")
+        let transcript = try await Sockets.call(port: port, Sockets.client(), saying: "GET / HTTP/1.0\r\n\r\n")
+        #expect(transcript.version == "TLSv\(version.replacing("_", with: "."))")
+        #expect(
+            transcript.text.contains("</HTML>") || transcript.text.contains("</html>"), "\(transcript.text.suffix(200))"
+        )
         let wrong = try await Sockets.call(port: port, Sockets.client(), host: "other.test")
         #expect(wrong.errors == ["\(TLSError.wrongHost("other.test"))"])
     }
 
-    @Test("Python's server: a whole answer, a cut one, a client without its certificate, and one with it")
+    @Test("a Python server gives a full response, a truncated one, or requires a client certificate")
     func pythonServer() async throws {
         let made = try await TestCertificates.made()
         let script = try made.write(
@@ -167,10 +169,10 @@ struct InteroperationTests {
                     "python3",
                     [script, made.server.certificate, made.server.key, made.stranger.certificate, version, way])
                 let port = try await server.port(after: "port")
-                let heard = try await Sockets.call(
+                let transcript = try await Sockets.call(
                     port: port, Sockets.client(showing: way == "judge" ? \.stranger : nil), saying: "GET /")
-                #expect(heard.text.hasSuffix("all of it"), "\(version) \(way) \(heard.errors)")
-                #expect(heard.errors == (way == "cut" ? ["\(TLSError.truncated)"] : []), "\(version) \(way)")
+                #expect(transcript.text.hasSuffix("all of it"), "\(version) \(way) \(transcript.errors)")
+                #expect(transcript.errors == (way == "cut" ? ["\(TLSError.truncated)"] : []), "\(version) \(way)")
                 guard way == "judge" else { continue }
                 let refused = try await Sockets.call(port: port, Sockets.client(), saying: "GET /")
                 #expect(refused.text.isEmpty && refused.errors.first?.contains("refused") == true, "\(refused)")

@@ -1,4 +1,5 @@
-// A client and a server without sockets: the test carries the bytes, as many at a time as it likes, and may change them.
+// A client and a server without sockets. The test moves the bytes between them in chunks of any size, and may modify
+// them.
 
 import COpenSSL
 import NIOCore
@@ -8,7 +9,7 @@ import Testing
 
 @testable import TLS
 
-/// Remembers what came up the pipeline.
+/// Records everything that comes up the pipeline.
 final class Listener: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     var received = ByteBuffer()
@@ -16,7 +17,7 @@ final class Listener: ChannelInboundHandler {
     var established: TLSEstablished?
     var inputEnded = false
     var isInactive = false
-    /// What happened, in order; consecutive reads count as one.
+    /// The events in order. Consecutive reads count as one.
     var story: [String] = []
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -81,21 +82,21 @@ final class Pair {
             version: version)
     }
 
-    /// What became of writes, in order.
+    /// The results of writes, in order.
     final class Fates {
         var told: [String] = []
     }
 
-    /// Writes and flushes, and keeps what the promise says.
+    /// Writes `text`, flushes it unless `flush` is false, and records the result of the write.
     func write(
-        _ text: String, on channel: EmbeddedChannel, into fates: Fates = Fates(), flush: Bool = true,
+        _ text: String, on channel: EmbeddedChannel, into results: Fates = Fates(), flush: Bool = true,
         then next: @escaping () -> Void = {}
     ) {
         let promise = channel.eventLoop.makePromise(of: Void.self)
         promise.futureResult.assumeIsolated().whenComplete { result in
             switch result {
-            case .success: fates.told.append("written")
-            case .failure(let error): fates.told.append("\(error)")
+            case .success: results.told.append("written")
+            case .failure(let error): results.told.append("\(error)")
             }
             next()
         }
@@ -103,8 +104,8 @@ final class Pair {
         if flush { channel.flush() }
     }
 
-    /// Carries bytes until both sides are silent.
-    /// - Parameter step: how many go at a time.
+    /// Moves bytes in both directions until neither side has any to send.
+    /// - Parameter step: The maximum number of bytes per read.
     func carry(step: Int = .max, change: (inout ByteBuffer) -> Void = { _ in }) throws {
         var isSilent = false
         while !isSilent {
@@ -113,10 +114,10 @@ final class Pair {
             for (from, to) in [(client, server), (server, client)] {
                 while var bytes = try from.readOutbound(as: ByteBuffer.self) {
                     change(&bytes)
-                    while let piece = bytes.readSlice(length: min(step, bytes.readableBytes)), piece.readableBytes > 0 {
+                    while let chunk = bytes.readSlice(length: min(step, bytes.readableBytes)), chunk.readableBytes > 0 {
                         isSilent = false
-                        // A channel that has closed throws; what it heard before is what the tests look at.
-                        if to.isActive { to.pipeline.fireChannelRead(piece); to.pipeline.fireChannelReadComplete() }
+                        // Skip a closed channel, which would throw. The tests check only the data it received earlier.
+                        if to.isActive { to.pipeline.fireChannelRead(chunk); to.pipeline.fireChannelReadComplete() }
                     }
                 }
             }

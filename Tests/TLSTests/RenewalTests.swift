@@ -6,7 +6,8 @@ import Testing
 
 @testable import TLS
 
-/// Certificates of a cluster's own authority: which files a node takes, at its start and later, and whom they let in.
+/// Tests certificates issued by a cluster's own CA: which files a node accepts at startup and on reload, and which
+/// clients they admit.
 @Suite struct RenewalTests {
     private static let now = Int64(Date().timeIntervalSince1970)
     private static let valid = (now - 1_000)...(now + 100_000)
@@ -59,7 +60,7 @@ import Testing
         return pair
     }
 
-    @Test func `a higher lowest version of the system stays`() {
+    @Test func `a higher minimum TLS version configured by the system is kept`() {
         let context = SSL_CTX_new(TLS_method())
         defer { SSL_CTX_free(context) }
         SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, Int(TLS1_3_VERSION), nil)
@@ -67,7 +68,7 @@ import Testing
         #expect(SSL_CTX_ctrl(context, SSL_CTRL_GET_MIN_PROTO_VERSION, 0, nil) == Int(TLS1_3_VERSION))
     }
 
-    @Test func `bad files are named with their fault, and the node keeps what it had until good ones come`() throws {
+    @Test func `invalid files are reported, and the old certificate is used until valid ones appear`() throws {
         let good = try authority.issue("n", to: Self.node, valid: Self.valid)
         let files = try save(good)
         let watched = try WatchedContext(files: files.all) { () throws(TLSError) in
@@ -76,18 +77,18 @@ import Testing
         let cases: [String: CertificateAuthority.Issued] = try [
             "expired at": authority.issue("n", to: Self.node, valid: Self.past),
             "is not valid before": authority.issue("n", to: Self.node, valid: Self.future),
-            "signed by another authority": foreign.issue("n", to: Self.node, valid: Self.valid),
+            "signed by a different CA": foreign.issue("n", to: Self.node, valid: Self.valid),
             "it names urn:mneme:node:2": authority.issue("n", to: .node(numbers: [2], hosts: []), valid: Self.valid),
             "it names no node": authority.issue("n", to: .client, valid: Self.valid),
-            "does not go with": .init(certificate: good.certificate, key: foreign.own().key),
+            "does not match": .init(certificate: good.certificate, key: foreign.own().key),
             "is damaged": .init(certificate: Array(good.certificate.prefix(300)), key: good.key),
-            "holds no certificate": .init(certificate: [], key: good.key),
+            "contains no PEM certificate": .init(certificate: [], key: good.key),
         ]
-        for (words, issued) in cases {
+        for (fragment, issued) in cases {
             try save(issued, over: files)
             #expect([watched.look(), watched.look()] == [false, false])
             let problem = watched.problem ?? ""
-            #expect(problem.contains(words) && problem.contains(files.certificate))
+            #expect(problem.contains(fragment) && problem.contains(files.certificate))
             #expect(watched.context.current === watched.context)
         }
         try save(authority.issue("again", to: Self.node, valid: Self.valid), over: files)
@@ -100,17 +101,19 @@ import Testing
         arguments: [
             ("1:my%20prod", "serverAuth,clientAuth", true, ""),
             ("1:test", "serverAuth,clientAuth", true, "not for node 1"),
-            ("1", "serverAuth", true, "needs both"), ("1", "serverAuth,clientAuth", false, "signed by itself"),
+            ("1", "serverAuth", true, "needs both"), ("1", "serverAuth,clientAuth", false, "self-signed"),
         ] as [(String, String, Bool, String)])
-    func `a certificate that openssl made needs the cluster, both purposes and the authority`(
+    func `a certificate made with openssl needs the cluster name, both key usages and the CA's signature`(
         node: String, purposes: String, isSigned: Bool, problem: String
     ) async throws {
         let (files, signer) = (try save(authority.own()), try save(authority.own()))
-        var words = "req -x509 -config request.cnf -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=n"
+        var arguments = "req -x509 -config request.cnf -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=n"
             .components(separatedBy: " ")
-        words += ["-addext", "subjectAltName=URI:urn:mneme:node:\(node)", "-addext", "extendedKeyUsage=\(purposes)"]
-        if isSigned { words += ["-CA", signer.certificate, "-CAkey", signer.key] }
-        try await made.openssl(words + ["-keyout", files.key, "-out", files.certificate])
+        arguments += [
+            "-addext", "subjectAltName=URI:urn:mneme:node:\(node)", "-addext", "extendedKeyUsage=\(purposes)",
+        ]
+        if isSigned { arguments += ["-CA", signer.certificate, "-CAkey", signer.key] }
+        try await made.openssl(arguments + ["-keyout", files.key, "-out", files.certificate])
         do throws(TLSError) {
             _ = try TLSContext.node(files, number: 1, cluster: "my prod")
             #expect(problem.isEmpty)
@@ -119,25 +122,26 @@ import Testing
         }
     }
 
-    @Test func `an authority that is too weak for a handshake is refused at once`() async throws {
+    @Test func `a CA that is too weak for a handshake is rejected at load time`() async throws {
         let (files, signer) = (try save(authority.own()), try save(authority.own()))
-        let words = "req -x509 -config request.cnf -newkey rsa:768 -nodes -subj /CN=old".components(separatedBy: " ")
+        let arguments = "req -x509 -config request.cnf -newkey rsa:768 -nodes -subj /CN=old".components(
+            separatedBy: " ")
         let added = ["-addext", "basicConstraints=critical,CA:TRUE", "-addext", "subjectKeyIdentifier=hash"]
-        try await made.openssl(words + added + ["-keyout", signer.key, "-out", files.authority])
+        try await made.openssl(arguments + added + ["-keyout", signer.key, "-out", files.authority])
         let old = try CertificateAuthority(certificateFile: files.authority, keyFile: signer.key)
         let issued = try old.issue("n", to: Self.node, valid: Self.valid)
         try write(issued.certificate, to: files.certificate)
         try write(issued.key, to: files.key)
         do throws(TLSError) {
             _ = try TLSContext.node(files, number: 1, cluster: "c")
-            Issue.record("the files were taken")
+            Issue.record("the files were accepted")
         } catch {
             #expect(error.description.contains("too weak"))
         }
     }
 
     @Test(arguments: Pair.Version.allCases)
-    func `a client is let in under its name only if the authority vouches for it now`(version: Pair.Version) throws {
+    func `a client needs a currently valid certificate from the CA`(version: Pair.Version) throws {
         let server = try serve(save(authority.issue("n", to: Self.node, valid: Self.valid)))
         let known = try connect(save(authority.issue("ai:x", to: .client, valid: Self.valid)), to: server, version)
         #expect(known.atServer.established?.vouched?.commonName == "ai:x")
@@ -145,17 +149,17 @@ import Testing
         let cases: [String: CertificateAuthority.Issued] = try [
             "expired at": authority.issue("ai:x", to: .client, valid: Self.past),
             "not valid before": authority.issue("ai:x", to: .client, valid: Self.future),
-            "another authority": foreign.issue("ai:x", to: .client, valid: Self.valid), "by itself": foreign.own(),
+            "a different CA": foreign.issue("ai:x", to: .client, valid: Self.valid), "self-signed": foreign.own(),
         ]
-        for (words, issued) in cases {
+        for (fragment, issued) in cases {
             let pair = try connect(save(issued), to: server, version)
-            #expect(pair.atServer.established == nil && "\(pair.atServer.tlsErrors)".contains(words))
+            #expect(pair.atServer.established == nil && "\(pair.atServer.tlsErrors)".contains(fragment))
             #expect(pair.atClient.tlsErrors.first?.refusesCertificate == true)
             pair.end()
         }
     }
 
-    @Test func `clients are told the authority, unless a list decides`() throws {
+    @Test func `the CA name is sent to clients, unless an allowlist is configured`() throws {
         let files = try save(authority.issue("n", to: Self.node, valid: Self.valid))
         let list = files.directory + "/list"
         try write(String(repeating: "0", count: 64).utf8, to: list)
@@ -164,7 +168,7 @@ import Testing
         #expect(counts == [1, 0])
     }
 
-    @Test func `new files end the connection of a client that left the list, and no other`() async throws {
+    @Test func `a reload disconnects only the clients that were removed from the allowlist`() async throws {
         let files = try save(authority.issue("n", to: Self.node, valid: Self.valid))
         let clients = try [authority, foreign].map { try save($0.issue("ai:x", to: .client, valid: Self.valid)) }
         let lines = try clients.map { client in

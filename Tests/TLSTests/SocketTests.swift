@@ -5,14 +5,14 @@ import Testing
 
 @testable import TLS
 
-/// What only real sockets show: resets, pauses, peers that hang up or fall silent.
+/// Tests behaviour that needs real sockets: resets, backpressure, and peers that disconnect or go silent.
 @Suite("TLS over sockets")
 struct SocketTests {
     @Test("a client that writes and closes without reading loses nothing, two hundred times")
     func writeAndClose() async throws {
         let text = String(repeating: "w", count: 4_096)
         let tls = try await Sockets.client()
-        let heard = try await Sockets.serve(Sockets.server()) { port in
+        let transcripts = try await Sockets.serve(Sockets.server()) { port in
             for _ in 0..<200 {
                 let channel = try await ClientBootstrap(group: Sockets.loops)
                     .channelOption(.autoRead, value: false)
@@ -25,10 +25,10 @@ struct SocketTests {
                 try await channel.close().get()
             }
         }
-        #expect(heard.count == 200 && heard.allSatisfy { $0.text == text && $0.endedWell })
+        #expect(transcripts.count == 200 && transcripts.allSatisfy { $0.text == text && $0.endedWell })
     }
 
-    @Test("a client that is refused while it sends a lot still reads why, every time")
+    @Test("a client that is refused during a large upload always receives the reason")
     func refusedInFullFlow() async throws {
         let made = try await TestCertificates.made()
         let list = try await CertificateAllowlist(parsing: made.fingerprint(of: made.client))
@@ -36,16 +36,16 @@ struct SocketTests {
             certificateFile: made.server.certificate, keyFile: made.server.key, allowlist: list)
         let client = try await Sockets.client()
         let text = String(repeating: "w", count: 4_000_000)
-        let heard = try await Sockets.serve(tls) { port in
+        let transcripts = try await Sockets.serve(tls) { port in
             for _ in 0..<20 {
                 let refused = try await Sockets.call(port: port, client, saying: text)
-                #expect(refused.errors.first == "\(TLSError.refused("it wants to see a certificate"))")
+                #expect(refused.errors.first == "\(TLSError.refused("it requires a client certificate"))")
             }
         }
-        #expect(heard.allSatisfy { $0.errors == ["\(TLSError.noClientCertificate)"] && $0.text.isEmpty })
+        #expect(transcripts.allSatisfy { $0.errors == ["\(TLSError.noClientCertificate)"] && $0.text.isEmpty })
     }
 
-    /// Answers when the other side has ended, and not before.
+    /// Responds only after the peer has closed its output.
     private final class Patient: ChannelInboundHandler {
         typealias InboundIn = ByteBuffer
         func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
@@ -55,7 +55,7 @@ struct SocketTests {
         }
     }
 
-    @Test("who has ended its half is still answered, and may write no more")
+    @Test("a half-closed client still receives the response, but cannot write")
     func halfEnd() async throws {
         let (serverTLS, tls) = try await (Sockets.server(), Sockets.client())
         let server = try await ServerBootstrap(group: Sockets.loops)
@@ -78,12 +78,12 @@ struct SocketTests {
         await #expect(throws: ChannelError.self) {
             try await channel.writeAndFlush(ByteBuffer(string: "more")).get()
         }
-        let heard = try await done.futureResult.get()
-        #expect(heard.text == "answer" && heard.errors.isEmpty, "\(heard)")
+        let transcript = try await done.futureResult.get()
+        #expect(transcript.text == "answer" && transcript.errors.isEmpty, "\(transcript)")
         try await server.close()
     }
 
-    /// Reads only when it is told to, which it does a moment after each portion.
+    /// Pauses reading briefly after each batch of reads.
     private final class Hesitant: ChannelDuplexHandler {
         typealias InboundIn = ByteBuffer
         typealias OutboundIn = ByteBuffer
@@ -102,11 +102,11 @@ struct SocketTests {
         }
     }
 
-    @Test("a reader that pauses after every portion gets all of a large answer")
+    @Test("a reader that pauses after every read receives all of a large response")
     func pauses() async throws {
         let text = String(repeating: "0123456789abcdef", count: 200_000)
         let tls = try await Sockets.client()
-        let heard = try await Sockets.serve(
+        let transcripts = try await Sockets.serve(
             Sockets.server(),
             answer: { context, _ in
                 context.writeAndFlush(NIOAny(ByteBuffer(string: text)), promise: nil)
@@ -127,10 +127,10 @@ struct SocketTests {
             let got = try await done.futureResult.get()
             #expect(got.text == text && got.errors.isEmpty, "\(got.text.utf8.count) bytes, \(got.errors)")
         }
-        #expect(heard.map(\.text) == ["all of it, please"])
+        #expect(transcripts.map(\.text) == ["all of it, please"])
     }
 
-    /// A connection without TLS.
+    /// Opens a connection without TLS and sends `bytes`.
     private func plain(_ port: Int, saying bytes: [UInt8]) async throws -> (any Channel, EventLoopFuture<Transcript>) {
         let loop = Sockets.loops.next()
         let done = loop.makePromise(of: Transcript.self)
@@ -143,41 +143,42 @@ struct SocketTests {
         return (channel, done.futureResult)
     }
 
-    @Test("silent, slow, babbling and vanishing clients are dropped, and somebody else is served meanwhile")
+    @Test("silent, stalled, non-TLS and disconnecting clients are dropped while another client is served")
     func badClients() async throws {
         let limit = TimeAmount.seconds(3)
-        let heard = try await Sockets.serve(
+        let transcripts = try await Sockets.serve(
             Sockets.server(), handshakeTimeout: limit,
             answer: { context, text in
                 context.writeAndFlush(NIOAny(ByteBuffer(string: text)), promise: nil)
                 context.close(mode: .output, promise: nil)
             }
         ) { port in
-            // The beginning of a greeting, and never its end.
-            let greeting: [UInt8] = [0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3]
+            // The start of a ClientHello that is never completed.
+            let partialHello: [UInt8] = [0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3]
             var ended: [EventLoopFuture<Transcript>] = []
-            for bytes in [[], greeting, Array("GET / HTTP/1.1\r\n\r\n".utf8), Array("SSH-2.0-x\r\n".utf8)] {
+            for bytes in [[], partialHello, Array("GET / HTTP/1.1\r\n\r\n".utf8), Array("SSH-2.0-x\r\n".utf8)] {
                 ended.append(try await plain(port, saying: bytes).1)
             }
-            try await plain(port, saying: greeting).0.close().get()
+            try await plain(port, saying: partialHello).0.close().get()
             let served = try await Sockets.call(port: port, Sockets.client(), saying: "me too")
             #expect(served.text == "me too" && served.errors.isEmpty)
             for each in ended { _ = try await each.get() }
         }
         let late = TLSError.handshakeTimeout(milliseconds: 3_000)
         let reasons: [TLSError] = [late, late, .plainHTTP, .notTLS, .closedInHandshake]
-        // Several loops accept, so the order is theirs.
-        #expect(heard.flatMap(\.errors).sorted() == reasons.map(\.description).sorted())
+        // Several event loops accept connections, so the order is not deterministic.
+        #expect(transcripts.flatMap(\.errors).sorted() == reasons.map(\.description).sorted())
     }
 
-    @Test("a server that speaks no TLS is called that")
+    @Test("a server that does not speak TLS is reported as such")
     func plainServer() async throws {
         let server = try await ServerBootstrap(group: Sockets.loops).childChannelInitializer { channel in
             channel.writeAndFlush(ByteBuffer(string: "220 mail.example.org ESMTP\r\n"), promise: nil)
             return channel.eventLoop.makeSucceededVoidFuture()
         }.bind(host: "127.0.0.1", port: 0).get()
-        let heard = try await Sockets.call(port: #require(server.localAddress?.port), Sockets.client(), saying: "x")
-        #expect(heard.errors == ["\(TLSError.notTLS)"])
+        let transcript = try await Sockets.call(
+            port: #require(server.localAddress?.port), Sockets.client(), saying: "x")
+        #expect(transcript.errors == ["\(TLSError.notTLS)"])
         try await server.close()
     }
 }

@@ -1,4 +1,4 @@
-// Our own two ends over real sockets, for programs of others to speak to.
+// A TLS client and server over real sockets, for testing against each other and against external programs.
 
 import NIOCore
 import NIOPosix
@@ -7,16 +7,16 @@ import Testing
 
 @testable import TLS
 
-/// What one connection heard until it was closed.
+/// The data and errors that one connection received before it closed.
 struct Transcript: Sendable {
     var text = ""
     var errors: [String] = []
     var version = ""
-    /// The peer said that it was done before the socket ended.
+    /// Whether the peer shut down TLS cleanly before the socket closed.
     var endedWell: Bool { errors.isEmpty }
 }
 
-/// Collects until the end, and may answer what it hears.
+/// Collects inbound data until the connection closes, and optionally responds to it.
 final class Collector: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     private let done: EventLoopPromise<Transcript>
@@ -37,7 +37,7 @@ final class Collector: ChannelInboundHandler {
     }
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if let event = event as? TLSEstablished { transcript.version = event.version }
-        // Whoever has heard all has nothing more to say either.
+        // Close this side too once the peer has closed its output.
         if case ChannelEvent.inputClosed = event { context.close(promise: nil) }
     }
     func errorCaught(context: ChannelHandlerContext, error: any Error) { transcript.errors.append("\(error)") }
@@ -50,7 +50,7 @@ final class Collector: ChannelInboundHandler {
 enum Sockets {
     static let loops = MultiThreadedEventLoopGroup.singleton
 
-    /// Speaks to a server until it ends the connection.
+    /// Connects to a server, sends `text` and reads until the server closes the connection.
     static func call(
         port: Int, _ tls: TLSContext, host: String = "localhost", saying text: String = "", seconds: Int64 = 30
     ) async throws -> Transcript {
@@ -68,7 +68,7 @@ enum Sockets {
         return transcript
     }
 
-    /// Runs `body` with the port of a server that answers with `answer`, and collects what its clients said.
+    /// Runs `body` with the port of a server that responds through `answer`. Returns one transcript per connection.
     static func serve(
         _ tls: TLSContext, handshakeTimeout: TimeAmount = .seconds(10), halfClosure: Bool = true,
         answer: @escaping @Sendable (ChannelHandlerContext, String) -> Void = { _, _ in },
@@ -108,7 +108,8 @@ enum Sockets {
     static func client(showing pair: KeyPath<TestCertificates, TestCertificates.Pair>? = nil) async throws -> TLSContext
     {
         let made = try await TestCertificates.made()
-        let shown = pair.map { made[keyPath: $0] }
-        return try .client(authorityFile: made.authority, certificateFile: shown?.certificate, keyFile: shown?.key)
+        let presented = pair.map { made[keyPath: $0] }
+        return try .client(
+            authorityFile: made.authority, certificateFile: presented?.certificate, keyFile: presented?.key)
     }
 }

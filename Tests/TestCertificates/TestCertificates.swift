@@ -1,6 +1,6 @@
 import Foundation
 
-/// Certificates of every kind a test needs, made by `openssl` when they are first asked for, in a directory of their own.
+/// Test certificates of every kind, generated with `openssl` on first use in a temporary directory.
 public struct TestCertificates: Sendable {
     public struct Pair: Sendable {
         public var certificate: String
@@ -8,18 +8,18 @@ public struct TestCertificates: Sendable {
     }
 
     public let directory: String
-    /// Signs the others.
+    /// The path of the CA certificate that signs the server certificates.
     public var authority: String { path("authority.pem") }
-    /// For localhost, *.example.com, 127.0.0.1 and ::1.
+    /// A certificate for localhost, *.example.com, 127.0.0.1 and ::1.
     public var server: Pair { pair("server") }
-    /// For localhost, and with 127.0.0.1 where only names belong.
+    /// A certificate for localhost that also lists 127.0.0.1 as a DNS name instead of an IP address.
     public var namesOnly: Pair { pair("names") }
-    /// For 127.0.0.1 alone.
+    /// A certificate for 127.0.0.1 only.
     public var addressOnly: Pair { pair("address") }
     public var expired: Pair { pair("expired") }
-    /// For localhost, by nobody else.
+    /// A self-signed certificate for localhost.
     public var selfSigned: Pair { pair("self") }
-    /// Signed by itself and expired: an allowlist does not mind.
+    /// A self-signed and expired certificate, which an allowlist still accepts.
     public var client: Pair { pair("client") }
     public var stranger: Pair { pair("stranger") }
 
@@ -31,10 +31,10 @@ public struct TestCertificates: Sendable {
 
     public func path(_ name: String) -> String { "\(directory)/\(name)" }
 
-    /// In the form of an allowlist.
+    /// Returns the certificate's SHA-256 fingerprint in allowlist format.
     public func fingerprint(of pair: Pair) async throws -> String {
-        let said = try await openssl(["x509", "-in", pair.certificate, "-noout", "-fingerprint", "-sha256"])
-        return String(said.split(separator: "=").last ?? "").trimmingCharacters(in: .whitespacesAndNewlines)
+        let output = try await openssl(["x509", "-in", pair.certificate, "-noout", "-fingerprint", "-sha256"])
+        return String(output.split(separator: "=").last ?? "").trimmingCharacters(in: .whitespacesAndNewlines)
     }
 
     public func write(_ text: String, to name: String) throws -> String {
@@ -56,9 +56,10 @@ public struct TestCertificates: Sendable {
     private init(making: Void) async throws {
         try FileManager.default.createDirectory(at: Self.folder, withIntermediateDirectories: true)
         directory = Self.folder.path
-        // All tests share them, so they go with the process; what cannot be removed is in the system's directory for it.
+        // All tests share the files, so they are removed at exit. A failure only leaves them in the temporary
+        // directory.
         atexit { try? FileManager.default.removeItem(at: TestCertificates.folder) }
-        // The system's own settings for requests differ from machine to machine.
+        // Use our own request configuration, because the system's differs between machines.
         _ = try write("[req]\ndistinguished_name = name\n[name]\n", to: "request.cnf")
         try await request("authority", "Test authority")
         try await sign("authority", "basicConstraints = critical, CA:TRUE", by: nil)

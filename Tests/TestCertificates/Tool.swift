@@ -1,4 +1,4 @@
-// Programs of other people, run with a deadline: what they think of us is what counts.
+// Runs external programs with a timeout, for interoperability tests.
 
 import Foundation
 
@@ -11,17 +11,17 @@ public struct Tool: Sendable {
     public var output: String
     public var errors: String
 
-    /// Runs a program to its end.
+    /// Runs a program to completion.
     /// - Parameters:
-    ///   - input: what it reads; then its standard input ends.
-    ///   - seconds: it is ended after this long, and the status is 124.
-    /// - Throws: `ToolProblem` when it is not installed.
+    ///   - input: The program's standard input, which is closed afterwards.
+    ///   - seconds: The timeout. When it expires, the program is terminated and the status is 124.
+    /// - Throws: `ToolProblem` if the program is not installed.
     public static func run(
         _ name: String, _ arguments: [String], input: String = "", seconds: Int = 30, in directory: String = "/tmp"
     ) async throws -> Tool {
         let folder = FileManager.default.temporaryDirectory.appending(path: "mneme-tool-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-        // What cannot be removed is in the system's directory for such things.
+        // A failed removal only leaves files in the system's temporary directory.
         defer { try? FileManager.default.removeItem(at: folder) }
         let files = ["in", "out", "err"].map { folder.appending(path: $0) }
         for (file, text) in zip(files, [input, "", ""]) { try Data(text.utf8).write(to: file) }
@@ -51,12 +51,12 @@ public struct Tool: Sendable {
     }
 }
 
-/// A program that serves until it is told to end.
+/// A program that runs in the background until this object is released.
 public final class RunningTool: Sendable {
     public let lines: AsyncStream<String>
     private let stopping: @Sendable () -> Void
 
-    /// - Parameter seconds: it is ended after this long, whatever happens to the test.
+    /// - Parameter seconds: The program is terminated after this time, regardless of the test's outcome.
     public init(_ name: String, _ arguments: [String], seconds: Int = 60, in directory: String = "/tmp") throws {
         let process = Tool.process(name, arguments, seconds, directory)
         let (pipe, input) = (Pipe(), Pipe())
@@ -82,14 +82,14 @@ public final class RunningTool: Sendable {
         reader.start()
         let identifier = process.processIdentifier
         stopping = {
-            // Its input ends too, which is what some of these programs wait for.
+            // Its standard input is closed too, which some of these programs wait for.
             withExtendedLifetime(input) { _ = kill(identifier, SIGTERM) }
         }
     }
 
     deinit { stopping() }
 
-    /// The number behind the last colon of the first line that has `mark`.
+    /// Returns the number after the last colon of the first output line that contains `mark`.
     public func port(after mark: String) async throws -> Int {
         for await line in lines {
             guard line.contains(mark), let text = line.split(separator: ":").last, let port = Int(text) else {
@@ -97,7 +97,7 @@ public final class RunningTool: Sendable {
             }
             return port
         }
-        throw ToolProblem(description: "it ended before it said '\(mark)'; is it installed?")
+        throw ToolProblem(description: "the program exited before printing '\(mark)'; is it installed?")
     }
 
     public func line(where holds: (String) -> Bool) async -> String? {

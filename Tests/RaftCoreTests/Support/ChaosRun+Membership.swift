@@ -1,26 +1,27 @@
 @testable import RaftCore
 
-/// The part of `ChaosRun` that changes who belongs to the cluster and who leads it, with clocks that differ.
+/// Adds membership changes, leadership transfers and clock skew to `ChaosRun`.
 extension ChaosRun {
     mutating func prepareMembers() {
         cluster.usesClocks = true
-        for place in cluster.nodes.indices {
-            cluster.nodes[place].clockOffset = UInt64(random.next(below: 1_000_000_000))
-            // Any two of them within the drift that leases allow for.
-            cluster.nodes[place].clockPermille = 990 + UInt64(random.next(below: 21))
+        for nodeIndex in cluster.nodes.indices {
+            cluster.nodes[nodeIndex].clockOffset = UInt64(random.next(below: 1_000_000_000))
+            // Any two clock rates differ by no more than the drift that leader leases tolerate.
+            cluster.nodes[nodeIndex].clockPermille = 990 + UInt64(random.next(below: 21))
         }
         cluster.nameDirectories()
     }
 
-    /// Time goes on; now and then something happens to the members. True when that was the event.
-    mutating func memberEvent(_ place: Int) -> Bool {
+    /// Advances time and occasionally injects a membership change, a transfer or a disk space change. Returns true if
+    /// it injected one.
+    mutating func memberEvent(_ nodeIndex: Int) -> Bool {
         let tick = cluster.options.tickNanoseconds
         cluster.realNanoseconds += UInt64(random.next(below: Int(tick) * 2 * tickPercent / 100))
         for node in cluster.nodes.indices where cluster.nodes[node].isActive && random.next(below: 10) > 0 {
             let due = cluster.clock(node) / tick - cluster.nodes[node].ticksGiven
             guard due > 0 else { continue }
             cluster.nodes[node].ticksGiven += due
-            // Late ticks come all at once.
+            // Overdue ticks are delivered in one batch.
             cluster.step(node, inputs: Array(repeating: .tick, count: Int(min(due, 40))))
         }
         for node in cluster.nodes.indices {
@@ -29,20 +30,20 @@ extension ChaosRun {
             if random.next(below: 10) == 0 { cluster.load(node) }
         }
         if kind == .leases && random.next(below: 15) == 0 {
-            // Whoever believes to lead: two at once are the point.
+            // Read from every node that considers itself the leader. The case of interest is two such nodes at once.
             for node in cluster.nodes.indices where cluster.nodes[node].isActive {
                 if cluster.nodes[node].core.role == .leader { cluster.read(node, byLease: true) }
             }
         }
         switch random.next(below: 400) {
         case 0..<6:
-            if let change = randomChange(place), cluster.nodes[place].isActive {
-                proposed.append(cluster.change(place, change))
+            if let change = randomChange(nodeIndex), cluster.nodes[nodeIndex].isActive {
+                proposed.append(cluster.change(nodeIndex, change))
             }
         case 6..<9:
             let target = NodeID(UInt64(random.next(below: cluster.nodes.count) + 1))
-            cluster.step(place, .transferLeadership(target: random.next(below: 3) == 0 ? nil : target))
-        case 9: cluster.step(place, .storageLow(random.next(below: 3) == 0))
+            cluster.step(nodeIndex, .transferLeadership(target: random.next(below: 3) == 0 ? nil : target))
+        case 9: cluster.step(nodeIndex, .storageLow(random.next(below: 3) == 0))
         default: return false
         }
         return true
@@ -52,9 +53,9 @@ extension ChaosRun {
         list.isEmpty ? [] : [list[random.next(below: list.count)]]
     }
 
-    /// Something that an operator who looks at this node's configuration might ask for.
-    private mutating func randomChange(_ place: Int) -> MembershipChange? {
-        let configuration = cluster.nodes[place].core.configuration
+    /// Returns a random change that an operator could request based on this node's configuration.
+    private mutating func randomChange(_ nodeIndex: Int) -> MembershipChange? {
+        let configuration = cluster.nodes[nodeIndex].core.configuration
         guard !configuration.isNone else { return nil }
         var change = MembershipChange()
         let kind = random.next(below: 8)
@@ -94,7 +95,7 @@ extension ChaosRun {
         }
         for member in configuration.members {
             if member.isJoining { cluster.problems.append("invariant 20: \(member.id) still waits to be a voter") }
-            if member.incarnation == 0 { cluster.problems.append("invariant 20: \(member.id) is not bound") }
+            if member.incarnation == 0 { cluster.problems.append("invariant 20: \(member.id) has no incarnation") }
         }
         if configuration.featureLevel != cluster.options.featureLevelMax {
             cluster.problems.append("invariant 20: feature level \(configuration.featureLevel)")

@@ -1,11 +1,11 @@
 @testable import RaftCore
 
-/// A seeded run of random faults over a `TestCluster`, then a calm phase that must converge (invariant 20).
+/// A seeded run of random faults on a `TestCluster`, followed by a fault-free phase that must converge (invariant 20).
 struct ChaosRun {
     var cluster: TestCluster
     var random: SplitMix64
     var proposed: [ProposalID] = []
-    /// Swarm: each seed draws how often each fault happens.
+    /// Swarm testing: each seed chooses its own fault rates.
     let dropPercent: Int
     let duplicatePercent: Int
     let reorderPercent: Int
@@ -14,7 +14,7 @@ struct ChaosRun {
     let messagesAtOnce: Int
     let workIsSlow: Bool
     let kind: Kind
-    /// Changes of membership are asked for until there are so many processes.
+    /// New members are added only until this many nodes exist.
     let nodesMax: Int
 
     enum Kind { case plain, membership, leases }
@@ -49,55 +49,57 @@ struct ChaosRun {
     }
 
     private mutating func event() {
-        let place = random.next(below: cluster.nodes.count)
-        if random.next(below: 1000) < faultPermille { fault(place) }
-        if kind != .plain && memberEvent(place) { return }
+        let nodeIndex = random.next(below: cluster.nodes.count)
+        if random.next(below: 1000) < faultPermille { fault(nodeIndex) }
+        if kind != .plain && memberEvent(nodeIndex) { return }
         if random.next(below: 100) < tickPercent {
             for node in cluster.nodes.indices where random.next(below: 10) > 0 { cluster.tick(node) }
             return
         }
         switch random.next(below: 20) {
         case 0..<10: for _ in 0..<messagesAtOnce { network() }
-        case 10..<13: cluster.write(place, count: 1 + random.next(below: 3))
-        case 13..<15: cluster.apply(place, count: 1 + random.next(below: 5))
+        case 10..<13: cluster.write(nodeIndex, count: 1 + random.next(below: 3))
+        case 13..<15: cluster.apply(nodeIndex, count: 1 + random.next(below: 5))
         case 15:
-            cluster.load(place)
-            cluster.sendSnapshot(place, fails: random.next(below: 3) == 0)
+            cluster.load(nodeIndex)
+            cluster.sendSnapshot(nodeIndex, fails: random.next(below: 3) == 0)
         case 16..<18:
             let count = 1 + random.next(below: 3)
-            let proposals = (0..<count).map { _ in cluster.makeProposal(place, bytes: random.next(below: 60)) }
-            if cluster.nodes[place].isActive { proposed.append(contentsOf: proposals.map(\.id)) }
-            cluster.step(place, .propose(proposals))
+            let proposals = (0..<count).map { _ in cluster.makeProposal(nodeIndex, bytes: random.next(below: 60)) }
+            if cluster.nodes[nodeIndex].isActive { proposed.append(contentsOf: proposals.map(\.id)) }
+            cluster.step(nodeIndex, .propose(proposals))
         case 18:
-            if cluster.nodes[place].isActive {
-                cluster.read(place, byLease: kind == .leases && random.next(below: 2) == 0)
+            if cluster.nodes[nodeIndex].isActive {
+                cluster.read(nodeIndex, byLease: kind == .leases && random.next(below: 2) == 0)
             }
-        default: if random.next(below: 5) == 0 { cluster.compact(place, keeping: random.next(below: 20)) }
+        default: if random.next(below: 5) == 0 { cluster.compact(nodeIndex, keeping: random.next(below: 20)) }
         }
     }
 
     private mutating func network() {
         guard !cluster.network.isEmpty else { return }
         while cluster.network.count > 300 { cluster.network.removeFirst() }
-        let place = random.next(below: 100) < reorderPercent ? random.next(below: cluster.network.count) : 0
+        let offset = random.next(below: 100) < reorderPercent ? random.next(below: cluster.network.count) : 0
         if random.next(below: 100) < dropPercent {
-            cluster.network.remove(at: place)
+            cluster.network.remove(at: offset)
             return
         }
-        if random.next(below: 100) < duplicatePercent { cluster.network.append(cluster.network[place]) }
-        cluster.deliver(place)
+        if random.next(below: 100) < duplicatePercent { cluster.network.append(cluster.network[offset]) }
+        cluster.deliver(offset)
     }
 
-    private mutating func fault(_ place: Int) {
+    private mutating func fault(_ nodeIndex: Int) {
         switch random.next(below: kind == .plain ? 6 : 10) {
-        case 6: cluster.nodes[place].isPaused = cluster.nodes[place].isRunning
-        case 0, 1: if cluster.nodes[place].isRunning { cluster.crash(place) } else { cluster.restart(place) }
-        case 2: cluster.isolate(place)
-        case 3: cluster.cut[place][random.next(below: cluster.nodes.count)] = true
+        case 6: cluster.nodes[nodeIndex].isPaused = cluster.nodes[nodeIndex].isRunning
+        case 0, 1:
+            if cluster.nodes[nodeIndex].isRunning { cluster.crash(nodeIndex) } else { cluster.restart(nodeIndex) }
+        case 2: cluster.isolate(nodeIndex)
+        case 3: cluster.cut[nodeIndex][random.next(below: cluster.nodes.count)] = true
         default:
             cluster.heal()
             for other in cluster.nodes.indices { cluster.nodes[other].isPaused = false }
-            for other in cluster.nodes.indices where other == place || (kind != .plain && random.next(below: 2) == 0) {
+            for other in cluster.nodes.indices
+            where other == nodeIndex || (kind != .plain && random.next(below: 2) == 0) {
                 if !cluster.nodes[other].isRunning { cluster.restart(other) }
             }
         }
@@ -105,17 +107,17 @@ struct ChaosRun {
 
     private mutating func calm() {
         cluster.heal()
-        for place in cluster.nodes.indices {
-            cluster.nodes[place].isPaused = false
-            cluster.step(place, .storageLow(false))
+        for nodeIndex in cluster.nodes.indices {
+            cluster.nodes[nodeIndex].isPaused = false
+            cluster.step(nodeIndex, .storageLow(false))
         }
-        for place in cluster.nodes.indices where !cluster.nodes[place].isRunning { cluster.restart(place) }
+        for nodeIndex in cluster.nodes.indices where !cluster.nodes[nodeIndex].isRunning { cluster.restart(nodeIndex) }
         cluster.tickAll(times: 12 * cluster.options.electionTimeoutTicks)
         guard var leader = cluster.leaderPlace else {
             cluster.problems.append("invariant 20: no leader after healing: \(cluster.summary)")
             return
         }
-        // A leader that is just handing over refuses; then whoever leads next is asked.
+        // A leader refuses proposals during a leadership transfer, so retry on the next leader.
         for _ in 0..<5 {
             let id = cluster.propose(leader)
             proposed.append(id)
@@ -129,14 +131,14 @@ struct ChaosRun {
         if cluster.nodes[reader].ready[read] == nil {
             cluster.problems.append("invariant 20: a read is still waiting")
         }
-        // Leadership may have gone to a preferred voter meanwhile.
+        // Leadership may have moved to a higher-priority voter in the meantime.
         leader = cluster.leaderPlace ?? leader
         finalChecks(leader)
         if kind != .plain { finalMemberChecks(leader) }
     }
 
     func placesOfMembers(_ leader: Int) -> [Int] {
-        cluster.nodes[leader].core.configuration.memberIDs.map { cluster.place(of: $0) }
+        cluster.nodes[leader].core.configuration.memberIDs.map { cluster.nodeIndex(of: $0) }
     }
 
     private mutating func finalChecks(_ leader: Int) {

@@ -2,10 +2,10 @@ import Testing
 
 @testable import RaftCore
 
-/// One core without a cluster: a test plays its disk, its peers and its clock, and reads what it answers.
+/// Drives a single core. The test simulates its disk, peers and clock, and inspects the recorded effects.
 struct CoreDriver {
     var core: RaftCore
-    /// Everything sent since the last look.
+    /// The messages sent since this array was last cleared.
     var sent: [Message] = []
     var persists: [PersistRequest] = []
     var applied: [Entry] = []
@@ -14,19 +14,19 @@ struct CoreDriver {
     var proposalsRefused: [(proposals: [ProposalID], reason: RefusalReason)] = []
     var loads: [(peer: NodeID, from: LogIndex, bytesMax: Int)] = []
     var snapshots: [NodeID] = []
-    /// What `configurationChanged` told.
+    /// The configurations reported by `configurationChanged`.
     var configurations: [Configuration] = []
-    /// How often `removedFromCluster` was told.
+    /// The number of `removedFromCluster` effects.
     var removals = 0
     var contradictions: [Contradiction] = []
-    /// Writes are reported durable at once.
+    /// Whether writes are reported as durable immediately.
     var diskIsFast = true
 
     static let one = NodeID(1)
     static let two = NodeID(2)
     static let three = NodeID(3)
 
-    /// Node 1 of `voters`, with a log of entries of these terms.
+    /// Creates node 1 of `voters`, with one log entry for each element of `terms`.
     init(
         voters: [UInt64] = [1, 2, 3], terms: [UInt64] = [], term: UInt64? = nil, vote: UInt64? = nil,
         commit: UInt64 = 0, applied: UInt64 = 0, options: CoreOptions = CoreOptions(), seed: UInt64 = 7
@@ -39,7 +39,7 @@ struct CoreDriver {
             seed: seed, recovered: disk.recover(applied: position))
     }
 
-    /// Node 1 as it finds this disk at its start.
+    /// Creates node 1 by recovering from `disk`.
     init(
         recovering disk: SimulatedDisk, founding: Configuration, configuration: LoggedConfiguration? = nil,
         options: CoreOptions = CoreOptions(), seed: UInt64 = 7
@@ -83,7 +83,7 @@ struct CoreDriver {
         step(.message(Message(from: NodeID(from), to: CoreDriver.one, term: Term(term), body: body)))
     }
 
-    /// Entries of these terms after `previous`.
+    /// Delivers an append with one entry for each element of `terms`, following `previous`.
     mutating func append(
         after previous: (index: UInt64, term: UInt64), terms: [UInt64], commit: UInt64 = 0, from: UInt64 = 2,
         term: UInt64
@@ -96,10 +96,10 @@ struct CoreDriver {
         after previous: (index: UInt64, term: UInt64), terms: [UInt64], commit: UInt64 = 0
     ) -> AppendRequest {
         var entries: [Entry] = []
-        for (place, value) in terms.enumerated() {
+        for (offset, value) in terms.enumerated() {
             entries.append(
                 Entry(
-                    index: LogIndex(previous.index + UInt64(place) + 1), term: Term(value), kind: .command,
+                    index: LogIndex(previous.index + UInt64(offset) + 1), term: Term(value), kind: .command,
                     payload: [UInt8(truncatingIfNeeded: value)]))
         }
         return AppendRequest(
@@ -109,12 +109,12 @@ struct CoreDriver {
 
     mutating func tick(_ times: Int = 1) { for _ in 0..<times { step(.tick) } }
 
-    /// Lets the clock run until the node asks for pre-votes.
+    /// Ticks until the election timeout expires and the node requests pre-votes.
     mutating func runOutOfPatience() {
         for _ in 0..<(2 * core.options.electionTimeoutTicks) where core.role == .follower { step(.tick) }
     }
 
-    /// Stands and wins with the votes of node 2; its disk must be fast.
+    /// Campaigns and wins with the vote of node 2. Requires `diskIsFast`.
     mutating func lead() {
         runOutOfPatience()
         receive(.preVoteReply(VoteReply(granted: true)), term: core.term.rawValue + 1)

@@ -1,6 +1,6 @@
 @testable import RaftCore
 
-/// How often a run came by the rare places; a fault test that never gets there proves nothing.
+/// Counts how often a run reached rare code paths. A fault test that never reaches them proves nothing.
 struct Coverage {
     var truncations = 0
     var resets = 0

@@ -1,11 +1,12 @@
 @testable import RaftCore
 
-/// The commands of dialogues. Nodes are named by their numbers.
+/// The commands of dialogue scripts. Nodes are identified by number.
 ///
-///     cluster 3 [election=10 heartbeat=2 tail=500 append=200]   logs of a new cluster: `log 1 terms=1,1,2 term=3 vote=2`
-///     campaign N · forget N… (a leader it heard) · tick N [times] · propose N [count] · read N · transfer N M
-///     rounds N [times] (a tick, and everything settles)
-///     add N id… · remove N id… · promote N id… (asked of N) · join (a new process)
+///     cluster 3 [election=10 heartbeat=2 tail=500 append=200]
+///     log 1 terms=1,1,2 term=3 vote=2 (sets the initial log of a node in a new cluster)
+///     campaign N · forget N… (expires contact with the leader) · tick N [times] · propose N [count]
+///     read N · transfer N M · rounds N [times] (one tick, then settle)
+///     add N id… · remove N id… · promote N id… (submitted to N) · join (starts a new node)
 ///     deliver | drop [from=N] [to=N] [type=append] · write N · apply N · work · settle · quiet COMMAND
 ///     isolate N… · heal · crash N · restart N · compact N [keeping]
 ///     status [N] · log [N] · peers N · network · members [N]
@@ -31,54 +32,56 @@ extension Dialogue {
     }
 
     private func number(_ text: String, in line: String) throws -> Int {
-        guard let value = Int(text) else { throw DialogueScript.Problem(description: "\(text) is no number: \(line)") }
+        guard let value = Int(text) else {
+            throw DialogueScript.Problem(description: "not a number: \(text) in \(line)")
+        }
         return value
     }
 
-    private func place(_ numbers: [Int], _ position: Int = 0, in line: String) throws -> Int {
+    private func nodeIndex(_ numbers: [Int], _ position: Int = 0, in line: String) throws -> Int {
         guard numbers.indices.contains(position), cluster.nodes.indices.contains(numbers[position] - 1) else {
-            throw DialogueScript.Problem(description: "which node? \(line)")
+            throw DialogueScript.Problem(description: "missing or unknown node: \(line)")
         }
         return numbers[position] - 1
     }
 
-    // MARK: what happens
+    // MARK: Events
 
     private mutating func runEvent(
         _ command: String, _ numbers: [Int], _ options: [String: String], _ line: String
     ) throws -> Bool {
         switch command {
         case "campaign":
-            let node = try place(numbers, in: line)
+            let node = try nodeIndex(numbers, in: line)
             event("n\(node + 1) has waited long enough") {
                 $0.nodes[node].core.electionElapsedTicks = $0.nodes[node].core.electionDeadlineTicks - 1
                 $0.tick(node)
             }
         case "tick":
-            let node = try place(numbers, in: line)
+            let node = try nodeIndex(numbers, in: line)
             for _ in 0..<(numbers.count > 1 ? numbers[1] : 1) {
                 event("tick of n\(node + 1)", isTold: false) { $0.tick(node) }
             }
         case "rounds":
-            let node = try place(numbers, in: line)
+            let node = try nodeIndex(numbers, in: line)
             for _ in 0..<(numbers.count > 1 ? numbers[1] : 1) {
                 event("tick of n\(node + 1)", isTold: false) { $0.tick(node) }
                 settle()
             }
         case "propose":
-            let node = try place(numbers, in: line)
+            let node = try nodeIndex(numbers, in: line)
             for _ in 0..<(numbers.count > 1 ? numbers[1] : 1) { event("\(line)") { $0.propose(node) } }
         case "read":
-            let node = try place(numbers, in: line)
+            let node = try nodeIndex(numbers, in: line)
             event("\(line), number \(cluster.nextRead)") { $0.read(node) }
         case "transfer":
-            let node = try place(numbers, in: line)
-            let target = NodeID(UInt64(try place(numbers, 1, in: line) + 1))
+            let node = try nodeIndex(numbers, in: line)
+            let target = NodeID(UInt64(try nodeIndex(numbers, 1, in: line) + 1))
             event(line) { $0.step(node, .transferLeadership(target: target)) }
         case "add", "remove", "promote": try change(command, numbers, line)
         case "deliver", "drop": try network(command, options, line)
-        case "write": write(try place(numbers, in: line))
-        case "apply": apply(try place(numbers, in: line))
+        case "write": write(try nodeIndex(numbers, in: line))
+        case "apply": apply(try nodeIndex(numbers, in: line))
         case "work": _ = work()
         case "settle": settle()
         default: return false
@@ -87,7 +90,7 @@ extension Dialogue {
     }
 
     private mutating func change(_ command: String, _ numbers: [Int], _ line: String) throws {
-        let node = try place(numbers, in: line)
+        let node = try nodeIndex(numbers, in: line)
         let ids = numbers.dropFirst().map { UInt64($0) }
         let change =
             switch command {
@@ -98,32 +101,32 @@ extension Dialogue {
         event(line) { $0.change(node, change) }
     }
 
-    /// Messages that are under way now and fit; not those that come of them.
+    /// Delivers or drops the matching messages that are in flight now, but not the messages that they trigger.
     private mutating func network(_ command: String, _ options: [String: String], _ line: String) throws {
         let from = try options["from"].map { NodeID(UInt64(try number($0, in: line))) }
         let to = try options["to"].map { NodeID(UInt64(try number($0, in: line))) }
-        var place = 0
+        var offset = 0
         var left = cluster.network.count
         while left > 0 {
             left -= 1
-            let message = cluster.network[place]
+            let message = cluster.network[offset]
             let fits =
                 (from ?? message.from) == message.from && (to ?? message.to) == message.to
                 && (options["type"] ?? DialogueText.name(message.body)) == DialogueText.name(message.body)
             guard fits else {
-                place += 1
+                offset += 1
                 continue
             }
             if command == "deliver" {
-                deliver(place)
+                deliver(offset)
             } else {
-                cluster.network.remove(at: place)
+                cluster.network.remove(at: offset)
                 if !isQuiet { say("lost: \(DialogueText.message(message))") }
             }
         }
     }
 
-    // MARK: what is arranged
+    // MARK: Setup
 
     private mutating func runSetting(
         _ command: String, _ numbers: [Int], _ options: [String: String], _ line: String
@@ -131,10 +134,10 @@ extension Dialogue {
         switch command {
         case "cluster":
             guard let count = numbers.first, (1...9).contains(count) else {
-                throw DialogueScript.Problem(description: "a cluster of 1 to 9 nodes: \(line)")
+                throw DialogueScript.Problem(description: "a cluster needs 1 to 9 nodes: \(line)")
             }
-            func option(_ name: String, _ standard: Int) throws -> Int {
-                try options[name].map { try number($0, in: line) } ?? standard
+            func option(_ name: String, _ defaultValue: Int) throws -> Int {
+                try options[name].map { try number($0, in: line) } ?? defaultValue
             }
             cluster = TestCluster(
                 nodes: count,
@@ -143,30 +146,31 @@ extension Dialogue {
                     appendBytesMax: try option("append", 1 << 20), tailBytesMax: try option("tail", 1 << 20)))
         case "log": return try setLog(numbers, options, line)
         case "forget":
-            // Time passes for them without their hearing of anybody, and without their standing either.
+            // Simulate an election timeout without contact from a leader, but do not start a campaign.
             for position in numbers.indices {
-                let node = try place(numbers, position, in: line)
+                let node = try nodeIndex(numbers, position, in: line)
                 cluster.nodes[node].core.electionElapsedTicks = cluster.nodes[node].options.electionTimeoutTicks
             }
         case "join": say("n\(cluster.startJoiner() + 1) knows no cluster yet")
-        case "isolate": for position in numbers.indices { cluster.isolate(try place(numbers, position, in: line)) }
+        case "isolate": for position in numbers.indices { cluster.isolate(try nodeIndex(numbers, position, in: line)) }
         case "heal": cluster.heal()
-        case "crash": cluster.crash(try place(numbers, in: line))
+        case "crash": cluster.crash(try nodeIndex(numbers, in: line))
         case "restart":
-            let node = try place(numbers, in: line)
+            let node = try nodeIndex(numbers, in: line)
             event("n\(node + 1) starts") { $0.restart(node) }
         case "compact":
-            let node = try place(numbers, in: line)
+            let node = try nodeIndex(numbers, in: line)
             event(line) { $0.compact(node, keeping: numbers.count > 1 ? numbers[1] : 0) }
         default: return false
         }
         return true
     }
 
-    /// `log N terms=…` gives a node that just was made a past; without terms it is a question.
+    /// Handles `log N terms=…`, which sets the initial log of a new node. Returns false without `terms`, because the
+    /// command is then a query.
     private mutating func setLog(_ numbers: [Int], _ options: [String: String], _ line: String) throws -> Bool {
         guard let terms = options["terms"] else { return false }
-        let node = try place(numbers, in: line)
+        let node = try nodeIndex(numbers, in: line)
         let values = try terms.split(separator: ",").map { UInt64(try number(String($0), in: line)) }
         cluster.nodes[node].isRunning = false
         cluster.nodes[node].disk = disk(
@@ -176,19 +180,20 @@ extension Dialogue {
         return true
     }
 
-    // MARK: what is asked
+    // MARK: Queries
 
     private mutating func runQuestion(_ command: String, _ numbers: [Int], _ line: String) throws {
-        let places =
+        let nodeIndices =
             try numbers.isEmpty
-            ? Array(cluster.nodes.indices) : numbers.indices.map { try place(numbers, $0, in: line) }
+            ? Array(cluster.nodes.indices) : numbers.indices.map { try nodeIndex(numbers, $0, in: line) }
         switch command {
-        case "status": for place in places { say(DialogueText.status(cluster.nodes[place])) }
-        case "log": for place in places { say(DialogueText.log(cluster.nodes[place])) }
-        case "peers": for place in places { for peer in DialogueText.peers(cluster.nodes[place]) { say(peer) } }
+        case "status": for nodeIndex in nodeIndices { say(DialogueText.status(cluster.nodes[nodeIndex])) }
+        case "log": for nodeIndex in nodeIndices { say(DialogueText.log(cluster.nodes[nodeIndex])) }
+        case "peers":
+            for nodeIndex in nodeIndices { for peer in DialogueText.peers(cluster.nodes[nodeIndex]) { say(peer) } }
         case "members":
-            for place in places {
-                say("n\(place + 1) \(DialogueText.configuration(cluster.nodes[place].core.configuration))")
+            for nodeIndex in nodeIndices {
+                say("n\(nodeIndex + 1) \(DialogueText.configuration(cluster.nodes[nodeIndex].core.configuration))")
             }
         case "network":
             for message in cluster.network { say(DialogueText.message(message)) }

@@ -1,8 +1,8 @@
 @testable import RaftCore
 
-/// Plays a dialogue: carries out commands on a `TestCluster` and tells what came of them.
+/// Runs the commands of a dialogue script on a `TestCluster` and prints their effects.
 ///
-/// Nothing happens unless a command asks for it.
+/// The cluster advances only in response to a command.
 struct Dialogue {
     var cluster = TestCluster()
     private(set) var output: [String] = []
@@ -19,9 +19,9 @@ struct Dialogue {
 
     mutating func say(_ line: String) { output.append(line) }
 
-    // MARK: single events, with what they lead to
+    // MARK: Single events and their effects
 
-    /// What can change in one step.
+    /// The values that one step can change, captured for comparison.
     private struct Mark {
         var messages: Int
         var problems: Int
@@ -43,14 +43,15 @@ struct Dialogue {
             })
     }
 
-    /// Does something and tells, below `title`, what it changed. Events that change nothing are told only if `isTold`.
+    /// Runs `body` and prints its effects below `title`. An event without effects is printed only if `alwaysPrint` is
+    /// set.
     mutating func event(_ title: String, isTold: Bool = true, _ body: (inout TestCluster) -> Void) {
         let before = mark
         body(&cluster)
         var lines: [String] = []
-        for place in cluster.nodes.indices where place < before.nodes.count {
-            lines += changes(of: cluster.nodes[place], since: before.nodes[place]).map {
-                "  \(cluster.nodes[place].id) \($0)"
+        for nodeIndex in cluster.nodes.indices where nodeIndex < before.nodes.count {
+            lines += changes(of: cluster.nodes[nodeIndex], since: before.nodes[nodeIndex]).map {
+                "  \(cluster.nodes[nodeIndex].id) \($0)"
             }
         }
         let found = cluster.problems.dropFirst(before.problems).map { "BROKEN: \($0)" }
@@ -103,52 +104,56 @@ struct Dialogue {
         return lines
     }
 
-    mutating func deliver(_ place: Int) {
-        let message = cluster.network[place]
-        let isLost = cluster.isCut(message) || !cluster.nodes[cluster.place(of: message.to)].isActive
+    mutating func deliver(_ offset: Int) {
+        let message = cluster.network[offset]
+        let isLost = cluster.isCut(message) || !cluster.nodes[cluster.nodeIndex(of: message.to)].isActive
         let title = DialogueText.message(message) + (isLost ? " ✗" : "")
-        event(title) { $0.deliver(place) }
+        event(title) { $0.deliver(offset) }
     }
 
-    mutating func write(_ place: Int) {
-        guard !cluster.nodes[place].disk.waiting.isEmpty else { return }
-        event("\(cluster.nodes[place].id) has written", isTold: false) { $0.write(place) }
+    mutating func write(_ nodeIndex: Int) {
+        guard !cluster.nodes[nodeIndex].disk.waiting.isEmpty else { return }
+        event("\(cluster.nodes[nodeIndex].id) has written", isTold: false) { $0.write(nodeIndex) }
     }
 
-    mutating func apply(_ place: Int) {
-        guard let last = cluster.nodes[place].toApply.last else { return }
-        event("\(cluster.nodes[place].id) has applied \(last.index.rawValue)", isTold: false) { $0.apply(place) }
+    mutating func apply(_ nodeIndex: Int) {
+        guard let last = cluster.nodes[nodeIndex].toApply.last else { return }
+        event("\(cluster.nodes[nodeIndex].id) has applied \(last.index.rawValue)", isTold: false) {
+            $0.apply(nodeIndex)
+        }
     }
 
-    mutating func load(_ place: Int) {
-        guard let load = cluster.nodes[place].loads.first else { return }
-        event("\(cluster.nodes[place].id) has read from \(load.from.rawValue) on for \(load.peer)") { $0.load(place) }
+    mutating func load(_ nodeIndex: Int) {
+        guard let load = cluster.nodes[nodeIndex].loads.first else { return }
+        event("\(cluster.nodes[nodeIndex].id) has read from \(load.from.rawValue) on for \(load.peer)") {
+            $0.load(nodeIndex)
+        }
     }
 
-    mutating func sendSnapshot(_ place: Int) {
-        guard let peer = cluster.nodes[place].snapshotsOwed.first else { return }
-        let position = DialogueText.position(cluster.nodes[place].appliedPosition)
-        event("\(cluster.nodes[place].id) → \(peer) snapshot of \(position)") { $0.sendSnapshot(place) }
+    mutating func sendSnapshot(_ nodeIndex: Int) {
+        guard let peer = cluster.nodes[nodeIndex].snapshotsOwed.first else { return }
+        let position = DialogueText.position(cluster.nodes[nodeIndex].appliedPosition)
+        event("\(cluster.nodes[nodeIndex].id) → \(peer) snapshot of \(position)") { $0.sendSnapshot(nodeIndex) }
     }
 
-    /// All local work of everybody that can be done now.
+    /// Runs the pending local work of every active node. Returns whether there was any.
     mutating func work() -> Bool {
         var worked = false
-        for place in cluster.nodes.indices where cluster.nodes[place].isActive {
-            let node = cluster.nodes[place]
+        for nodeIndex in cluster.nodes.indices where cluster.nodes[nodeIndex].isActive {
+            let node = cluster.nodes[nodeIndex]
             if node.disk.waiting.isEmpty && node.toApply.isEmpty && node.loads.isEmpty && node.snapshotsOwed.isEmpty {
                 continue
             }
             worked = true
-            write(place)
-            apply(place)
-            load(place)
-            sendSnapshot(place)
+            write(nodeIndex)
+            apply(nodeIndex)
+            load(nodeIndex)
+            sendSnapshot(nodeIndex)
         }
         return worked
     }
 
-    /// Lets everything under way happen, in order, until nothing is left; time stands still.
+    /// Delivers messages and runs local work, in order, until none is left. Time does not advance.
     mutating func settle() {
         for _ in 0..<2_000 {
             if !cluster.network.isEmpty {
@@ -157,6 +162,6 @@ struct Dialogue {
                 return
             }
         }
-        say("BROKEN: it does not come to rest")
+        say("BROKEN: the cluster does not settle")
     }
 }

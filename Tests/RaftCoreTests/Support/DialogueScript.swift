@@ -1,17 +1,17 @@
 import Foundation
 
-/// A dialogue: a text file of commands to a cluster of cores, each block followed by what must come of it.
+/// A text file of commands for a cluster of cores, in blocks that are each followed by their expected output.
 ///
 ///     # a comment
 ///     campaign 1
 ///     settle
 ///     ----
-///     what the two commands printed
+///     expected output of the two commands
 ///
-/// A blank line ends a block. A blank line ends a block. This code knows the file format, but not the commands.
+/// A blank line ends a block. This type parses the file format but does not interpret the commands.
 struct DialogueScript {
     struct Block {
-        /// Comment lines before it, as they stand.
+        /// The comment lines before the block, verbatim.
         var comments: [String]
         var commands: [String]
         var expected: [String]
@@ -67,7 +67,8 @@ struct DialogueScript {
         return lines.joined(separator: "\n") + "\n"
     }
 
-    /// Lines of `wanted` with `-` and of `found` with `+`, by their longest common subsequence.
+    /// Returns a diff based on the longest common subsequence. `-` marks lines only in `wanted`, and `+` lines only in
+    /// `found`.
     static func difference(_ wanted: [String], _ found: [String]) -> [String] {
         let changes = found.difference(from: wanted)
         var removed: Set<Int> = []
@@ -79,22 +80,22 @@ struct DialogueScript {
             }
         }
         var lines: [String] = []
-        var place = 0
+        var next = 0
         for (offset, line) in wanted.enumerated() {
             if removed.contains(offset) {
                 lines.append("- \(line)")
                 continue
             }
-            while inserted.contains(place) {
-                lines.append("+ \(found[place])")
-                place += 1
+            while inserted.contains(next) {
+                lines.append("+ \(found[next])")
+                next += 1
             }
             lines.append("  \(line)")
-            place += 1
+            next += 1
         }
-        while place < found.count {
-            lines.append("+ \(found[place])")
-            place += 1
+        while next < found.count {
+            lines.append("+ \(found[next])")
+            next += 1
         }
         return lines
     }

@@ -1,6 +1,6 @@
 @testable import RaftCore
 
-/// How messages, writes and states read in a dialogue: one line each, nothing that the seed decides.
+/// Formats messages, writes and states for dialogue output: one line each, without values that depend on the seed.
 enum DialogueText {
     static func position(_ position: LogPosition) -> String {
         position == .zero ? "0" : "\(position.index.rawValue).\(position.term)"
@@ -92,7 +92,7 @@ enum DialogueText {
         }
     }
 
-    /// What the node's disk holds; what only memory holds stands behind a bar.
+    /// Formats the entries on the node's disk. Entries that are not yet written follow a `|`.
     static func log(_ node: TestNode) -> String {
         let written = node.disk.entries.map(entry)
         let waiting = node.disk.waiting.flatMap(\.entries).map(entry)

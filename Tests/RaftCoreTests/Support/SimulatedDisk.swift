@@ -1,8 +1,8 @@
 @testable import RaftCore
 
-/// The durable side of one simulated node: requests wait in order, and a crash loses those not yet written.
+/// The disk of one simulated node. Requests are queued in order, and a crash loses those not yet written.
 ///
-/// Applies `PersistRequest`s literally, so that a request that is wrong (a gap, a cut below the base) is caught here.
+/// Each `PersistRequest` is applied literally, so an invalid one (a gap, a truncation below the base) is caught here.
 struct SimulatedDisk {
     var hardState = HardState()
     var base = LogPosition.zero
@@ -16,7 +16,7 @@ struct SimulatedDisk {
         waiting.append(request)
     }
 
-    /// Writes the `count` oldest requests with one sync; returns the last sequence.
+    /// Writes the `count` oldest requests with one sync and returns the last sequence number.
     mutating func write(count: Int) -> UInt64? {
         let done = Array(waiting.prefix(count))
         waiting.removeFirst(done.count)
@@ -30,7 +30,7 @@ struct SimulatedDisk {
             entries.removeAll()
         }
         if let from = request.truncateFrom {
-            if from <= base.index { problems.append("cut at \(from), base is \(base)") }
+            if from <= base.index { problems.append("truncation at \(from), base is \(base)") }
             while let last = entries.last, last.index >= from { entries.removeLast() }
         }
         for entry in request.entries {
@@ -48,9 +48,9 @@ struct SimulatedDisk {
     }
 
     mutating func compact(through index: LogIndex) -> LogPosition? {
-        guard index > base.index, let place = entries.firstIndex(where: { $0.index == index }) else { return nil }
-        base = entries[place].position
-        entries.removeSubrange(...place)
+        guard index > base.index, let offset = entries.firstIndex(where: { $0.index == index }) else { return nil }
+        base = entries[offset].position
+        entries.removeSubrange(...offset)
         return base
     }
 
@@ -64,8 +64,8 @@ struct SimulatedDisk {
 
     var logTail: LogTail { LogTail(base: base, runs: termRuns, lastIndex: last.index, tail: entries) }
 
-    /// What a node finds at its start, given what its state machine holds. A log that ends before the state machine's
-    /// position (a crash between snapshot install and log reset) is replaced, as the node does.
+    /// Returns the state that a node recovers at startup, given the position of its state machine. As in a real node, a
+    /// log that ends before that position (after a crash between snapshot install and log reset) is discarded.
     mutating func recover(applied: LogPosition, configuration: LoggedConfiguration? = nil) -> RecoveredState {
         if last.index < applied.index || (applied.index > base.index && !logTail.matches(applied)) {
             base = applied

@@ -2,9 +2,9 @@ import Testing
 
 @testable import RaftCore
 
-/// Membership in a `TestCluster`: new processes, changes, and what became of them.
+/// Membership support for `TestCluster`: starting new nodes, proposing changes and inspecting the result.
 extension TestCluster {
-    /// Starts a process that does not know its cluster yet; its place.
+    /// Starts a node without a configuration and returns its index.
     @discardableResult
     mutating func startJoiner(disk: SimulatedDisk = SimulatedDisk()) -> Int {
         let id = NodeID(UInt64(nodes.count) + 1)
@@ -22,20 +22,20 @@ extension TestCluster {
 
     static func incarnation(of id: NodeID, generation: UInt64) -> UInt64 { id.rawValue * 1000 + generation }
 
-    /// Gives every node a directory's name, as a real cluster has.
+    /// Restarts every node with a non-zero incarnation, as in a real cluster.
     mutating func nameDirectories() {
-        for place in nodes.indices {
-            nodes[place].options.incarnation = TestCluster.incarnation(of: nodes[place].id, generation: 1)
-            nodes[place].isRunning = false
-            restart(place)
+        for nodeIndex in nodes.indices {
+            nodes[nodeIndex].options.incarnation = TestCluster.incarnation(of: nodes[nodeIndex].id, generation: 1)
+            nodes[nodeIndex].isRunning = false
+            restart(nodeIndex)
         }
     }
 
     @discardableResult
-    mutating func change(_ place: Int, _ change: MembershipChange) -> ProposalID {
-        let id = ProposalID(origin: nodes[place].id, nonce: nextNonce)
+    mutating func change(_ nodeIndex: Int, _ change: MembershipChange) -> ProposalID {
+        let id = ProposalID(origin: nodes[nodeIndex].id, nonce: nextNonce)
         nextNonce += 1
-        step(place, .propose([Proposal(id: id, kind: .membershipChange, payload: change.encode())]))
+        step(nodeIndex, .propose([Proposal(id: id, kind: .membershipChange, payload: change.encode())]))
         return id
     }
 
@@ -43,13 +43,13 @@ extension TestCluster {
         Member(id: NodeID(id), isJoining: isJoining, replaces: replaces.map { NodeID($0) })
     }
 
-    /// Voters, outgoing voters and learners of the configuration in force at `place`.
-    func members(_ place: Int) -> [[UInt64]] {
-        let configuration = nodes[place].core.configuration
+    /// Returns the voters, outgoing voters and learners in the current configuration of the node at `nodeIndex`.
+    func members(_ nodeIndex: Int) -> [[UInt64]] {
+        let configuration = nodes[nodeIndex].core.configuration
         return [configuration.voters, configuration.outgoing, configuration.learners].map { $0.map(\.rawValue) }
     }
 
-    /// One line per node, for failures.
+    /// One line per node, for failure messages.
     var summary: String {
         nodes.map { node in
             let core = node.core
@@ -61,7 +61,7 @@ extension TestCluster {
     }
 }
 
-/// An entry that brings this configuration.
+/// Returns a configuration entry.
 func entry(_ index: UInt64, _ term: UInt64, _ configuration: Configuration) -> Entry {
     Entry(index: LogIndex(index), term: Term(term), kind: .configuration, payload: configuration.encode())
 }

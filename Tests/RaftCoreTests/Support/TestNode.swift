@@ -1,24 +1,24 @@
 @testable import RaftCore
 
-/// One simulated node: a core, its disk, its state machine (a chain of digests), and the work that is under way.
+/// One simulated node: a core, its disk, its state machine (a chain of digests) and its pending work.
 struct TestNode {
     let id: NodeID
     var core: RaftCore
     var disk: SimulatedDisk
     var isRunning = true
     var incarnation: UInt64 = 1
-    /// As this node was started: its limits, its directory's name, and what it knew of its cluster.
+    /// The options that the node starts with, including its limits and incarnation.
     var options: CoreOptions
     var founding: Configuration
-    /// The last configuration that was applied; part of the state machine.
+    /// The last applied configuration. It is part of the state machine.
     var appliedConfiguration: LoggedConfiguration?
-    /// Its clock shows `offset + real time × rate`.
+    /// The node's clock reads `offset + real time × rate`.
     var clockOffset: UInt64 = 0
     var clockPermille: UInt64 = 1000
     var ticksGiven: UInt64 = 0
     var isPaused = false
-    /// Applied entries, oldest first: digest after each. The state machine survives a crash in full, which is always
-    /// within the durable log because only durable entries are applied.
+    /// The digest after each applied entry, oldest first. The whole state machine survives a crash. It is never ahead
+    /// of the durable log, because only durable entries are applied.
     var digests: [UInt64] = []
     var appliedTerms: [Term] = []
     var appliedProposals: [ProposalID] = []

@@ -3,10 +3,10 @@ import Testing
 
 @testable import Raft
 
-/// Damage anywhere is named and refused, never cut away.
+/// Corruption anywhere in the log is reported and the log refuses to open. It is never truncated silently.
 @Suite("Corruption")
 struct CorruptionTests {
-    /// Several segments, several batches each.
+    /// Returns a disk with several segments of several batches each.
     private func filledDisk() throws -> MemoryDisk {
         let disk = MemoryDisk()
         let log = try makeLog(on: disk, count: 60, bytes: 120)
@@ -15,7 +15,7 @@ struct CorruptionTests {
         return disk
     }
 
-    @Test("bug 67: one flipped bit anywhere in the log is refused, with file, byte and index, and changes nothing")
+    @Test("bug 67: any flipped bit in the log is reported with file, offset and index, and no file changes")
     func everyFlipIsFound() throws {
         let disk = try filledDisk()
         let original = try contents(disk)
@@ -23,17 +23,17 @@ struct CorruptionTests {
         for name in try segmentNames(disk) {
             let bytes = try #require(original[name])
             let used = (bytes.lastIndex { $0 != 0 } ?? 0) + 1
-            // Densely over the beginning of the records, then in strides that meet every offset modulo eight.
-            let places =
+            // Sample the first records densely, then use a stride that hits every offset modulo eight.
+            let offsets =
                 Array(0..<64) + Array(stride(from: 4096, to: 4250, by: 3)) + Array(stride(from: 4250, to: used, by: 61))
-            for offset in places {
+            for offset in offsets {
                 disk.flipBit(in: name, atByte: offset, bit: offset)
                 let error = logError { () throws(LogError) in _ = try reopen(disk) }
                 switch error {
-                case .corrupt(let file, let place, let index, _):
-                    // A header that is damaged is found at the file, a record no later than at the damage.
+                case .corrupt(let file, let reportedOffset, let index, _):
+                    // A corrupt header is reported for the file, and a corrupt record at or before the flipped byte.
                     #expect(file == name)
-                    #expect(place <= UInt64(offset))
+                    #expect(reportedOffset <= UInt64(offset))
                     #expect(offset < 4096 || index != nil)
                 case .unsupportedVersion:
                     #expect((8..<12).contains(offset))
@@ -49,7 +49,7 @@ struct CorruptionTests {
         #expect(try reopen(disk).1.lastIndex == LogIndex(60))
     }
 
-    @Test("a flipped bit in the middle is refused with the index it hit, and the files stay as they were")
+    @Test("a flipped bit in the middle of the log is reported with its index, and no file changes")
     func middleFlip() throws {
         let disk = try filledDisk()
         let name = try #require(try segmentNames(disk).first)
@@ -66,7 +66,7 @@ struct CorruptionTests {
         #expect(try contents(disk) == before)
     }
 
-    @Test("bug 67: a bit that flips under a running log is found by the read")
+    @Test("bug 67: a read detects a bit that flips while the log is open")
     func flipUnderRunningLog() throws {
         let disk = MemoryDisk()
         let log = try makeLog(on: disk, count: 10)
@@ -84,12 +84,12 @@ struct CorruptionTests {
             return
         }
         guard case .stopped = logError({ () throws(LogError) in try log.append([request([makeEntry(11)])]) }) else {
-            Issue.record("a log that found damage goes on")
+            Issue.record("the log accepted a write after detecting corruption")
             return
         }
     }
 
-    @Test("a record copied to another place, or lost between two others, breaks the chain")
+    @Test("records in the wrong order break the checksum chain")
     func lostRecord() throws {
         let disk = MemoryDisk()
         _ = try makeLog(on: disk, count: 6, bytes: 40)
@@ -97,7 +97,7 @@ struct CorruptionTests {
         let original = try #require(disk.content(of: name))
         let start = 4096 + 88
         let size = 48 + 80
-        // Records 2 and 3 exchanged.
+        // Swap records 2 and 3.
         var bytes = original
         bytes.replaceSubrange(start + size..<start + 2 * size, with: original[start + 2 * size..<start + 3 * size])
         bytes.replaceSubrange(start + 2 * size..<start + 3 * size, with: original[start + size..<start + 2 * size])
@@ -107,12 +107,12 @@ struct CorruptionTests {
                 _ = try reopen(disk)
             })
         else {
-            Issue.record("exchanged records were accepted")
+            Issue.record("swapped records were accepted")
             return
         }
     }
 
-    @Test("the salt keeps bytes of another segment from ever looking valid")
+    @Test("the salt prevents records of another segment from passing as valid")
     func salt() throws {
         let disk = MemoryDisk()
         _ = try makeLog(on: disk, count: 3)
@@ -126,12 +126,12 @@ struct CorruptionTests {
         other.setContent(of: name, to: Array(fresh[..<4096]) + Array(used))
         guard case .corrupt(name, 4096, LogIndex(1), _) = logError({ () throws(LogError) in _ = try reopen(other) })
         else {
-            Issue.record("records of another salt were accepted")
+            Issue.record("records with a different salt were accepted")
             return
         }
     }
 
-    /// One batch of one record with correct checksums, whatever it says.
+    /// Writes one record with the given content and valid checksums, and returns the error from opening the log.
     private func openWith(type: UInt8, first: UInt64, count: UInt32, body: [UInt8]) throws -> LogError? {
         let disk = MemoryDisk()
         _ = try reopen(disk)
@@ -150,7 +150,7 @@ struct CorruptionTests {
         return logError { () throws(LogError) in _ = try reopen(disk) }
     }
 
-    @Test("nonsense under valid checksums is refused with its reason: never skipped, never a crash")
+    @Test("invalid content with valid checksums is rejected with a reason, without skipping or crashing")
     func nonsense() throws {
         let max = UInt64.max
         let cases: [(UInt8, UInt64, UInt32, [UInt8], String)] = [
@@ -161,12 +161,12 @@ struct CorruptionTests {
             (1, 1, 1, [UInt8](repeating: 0, count: 28) + [7, 0, 0, 0], "unknown kind 7"),
             (1, 1, 1, [UInt8](repeating: 0, count: 40), "8 bytes follow"),
             (1, 3, 1, [UInt8](repeating: 0, count: 32), "do not follow index 0"),
-            (1, max, 1, [UInt8](repeating: 0, count: 32), "absurd index"),
+            (1, max, 1, [UInt8](repeating: 0, count: 32), "out-of-range index"),
             (2, 0, 0, [UInt8](repeating: 2, count: 32), "unknown vote flag"),
             (2, 0, 0, [1, 2, 3], "has 3 bytes instead of 32"),
             (3, 0, 0, [], "below the log's base"),
             (4, 10, 0, [9] + [UInt8](repeating: 0, count: 15), "outside 0…0"),
-            (4, 5, 0, [UInt8](repeating: 255, count: 16), "two different places"),
+            (4, 5, 0, [UInt8](repeating: 255, count: 16), "does not match its header"),
         ]
         for (type, first, count, body, reason) in cases {
             let error = try openWith(type: type, first: first, count: count, body: body)
@@ -174,20 +174,20 @@ struct CorruptionTests {
         }
     }
 
-    @Test("bug 64: an empty or blank segment file is refused by name", arguments: [0, 100, 4096, 8192])
+    @Test("bug 64: an empty or zeroed segment file is rejected by name", arguments: [0, 100, 4096, 8192])
     func blankFile(bytes: Int) throws {
         let disk = try filledDisk()
         let name = try lastSegment(disk)
         disk.setContent(of: name, to: [UInt8](repeating: 0, count: bytes))
         let before = try contents(disk)
         guard case .corrupt(name, 0, nil, _) = logError({ () throws(LogError) in _ = try reopen(disk) }) else {
-            Issue.record("a blank segment was accepted")
+            Issue.record("a zeroed segment was accepted")
             return
         }
         #expect(try contents(disk) == before)
     }
 
-    @Test("bug 64: a segment that is missing in the middle, at the end or entirely is noticed")
+    @Test("bug 64: a missing first, middle or last segment, or the loss of all segments, is detected")
     func missingSegments() throws {
         for victim in 0..<3 {
             let disk = try filledDisk()
@@ -196,7 +196,7 @@ struct CorruptionTests {
             try disk.remove(name)
             try disk.syncDirectory()
             if victim == 2 {
-                // Without its last segment a log looks shorter; the state machine knows better.
+                // Without its last segment the log just looks shorter. Only the state machine reveals the loss.
                 #expect(try reopen(disk, known: 60).1.endsBeforeState)
             } else {
                 guard case .corrupt = logError({ () throws(LogError) in _ = try reopen(disk) }) else {
@@ -208,7 +208,7 @@ struct CorruptionTests {
         let disk = try filledDisk()
         for name in try segmentNames(disk) { try disk.remove(name) }
         let error = logError { () throws(LogError) in _ = try reopen(disk) }
-        #expect("\(String(describing: error))".contains("gone"))
+        #expect("\(String(describing: error))".contains("segments are missing"))
     }
 
     @Test("a truncated segment file is refused")
@@ -222,7 +222,7 @@ struct CorruptionTests {
                 "its header says"))
     }
 
-    @Test("bug 65: file names are hints, the headers decide")
+    @Test("bug 65: segments are identified by their headers, not by their file names")
     func namesDisagree() throws {
         let disk = try filledDisk()
         let names = try segmentNames(disk)
@@ -236,7 +236,7 @@ struct CorruptionTests {
         #expect(try allEntries(log).map(\.index.rawValue) == Array(1...60))
     }
 
-    @Test("the same segment twice is refused")
+    @Test("a duplicate segment is rejected")
     func duplicateSegment() throws {
         let disk = try filledDisk()
         let names = try segmentNames(disk)
@@ -244,7 +244,7 @@ struct CorruptionTests {
         #expect("\(String(describing: logError { () throws(LogError) in _ = try reopen(disk) }))".contains("sequence"))
     }
 
-    @Test("a directory of another node, cluster or incarnation is refused with both names")
+    @Test("a directory of another node, cluster or incarnation is rejected with both identities")
     func otherIdentity() throws {
         let disk = try filledDisk()
         let before = try contents(disk)
@@ -268,7 +268,7 @@ struct CorruptionTests {
         #expect(try LogIdentity.read(disk: disk) == testIdentity)
     }
 
-    @Test("a segment of another node among ours is refused")
+    @Test("a segment of another node is rejected")
     func foreignSegment() throws {
         let disk = try filledDisk()
         let other = MemoryDisk()

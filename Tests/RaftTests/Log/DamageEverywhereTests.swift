@@ -3,10 +3,10 @@ import Testing
 @testable import Raft
 @testable import Simulator
 
-/// Damage outside the records: in `meta`, in the blank rest of a segment; and in the middle, by every way into the log.
-@Suite("Damage everywhere")
+/// Tests corruption in `meta` and in the unused tail of a segment, and that every entry point detects a corrupt record.
+@Suite("Corruption outside records and at every entry point")
 struct DamageEverywhereTests {
-    /// Several segments, several batches each.
+    /// Returns a disk with several segments of several batches each.
     private func filledDisk() throws -> MemoryDisk {
         let disk = MemoryDisk()
         let log = try makeLog(on: disk, count: 60, bytes: 120)
@@ -15,14 +15,14 @@ struct DamageEverywhereTests {
         return disk
     }
 
-    @Test("bug 67: one flipped bit anywhere in the meta file is refused by name, and so is any other length")
+    @Test("bug 67: any flipped bit or wrong length of the meta file is rejected by name")
     func everyMetaFlip() throws {
         let disk = try filledDisk()
         let before = try contents(disk)
         let good = try #require(before["meta"])
-        for place in good.indices {
+        for offset in good.indices {
             for bit in 0..<8 {
-                disk.flipBit(in: "meta", atByte: place, bit: bit)
+                disk.flipBit(in: "meta", atByte: offset, bit: bit)
                 let opened = logError { () throws(LogError) in _ = try reopen(disk) }
                 let read = logError { () throws(LogError) in
                     _ = try LogIdentity.readOrFound(
@@ -31,8 +31,8 @@ struct DamageEverywhereTests {
                 for error in [opened, read] {
                     switch error {
                     case .corrupt("meta", 0, nil, _): break
-                    case .unsupportedVersion("meta", _, _): #expect((8..<12).contains(place))
-                    default: Issue.record("byte \(place), bit \(bit): \(String(describing: error))")
+                    case .unsupportedVersion("meta", _, _): #expect((8..<12).contains(offset))
+                    default: Issue.record("byte \(offset), bit \(bit): \(String(describing: error))")
                     }
                 }
                 disk.setContent(of: "meta", to: good)
@@ -49,7 +49,7 @@ struct DamageEverywhereTests {
         #expect(try contents(disk) == before)
     }
 
-    @Test("a flipped bit in what follows the last record is refused or wiped out, and takes no entry with it")
+    @Test("a flipped bit after the last record is rejected or zeroed, and no entry is lost")
     func flipInTheBlankRest() throws {
         let disk = try filledDisk()
         let name = try lastSegment(disk)
@@ -57,14 +57,14 @@ struct DamageEverywhereTests {
         let used = try usedBytes(disk)
         var wiped = 0
         var refused = 0
-        for place in Array(used..<used + 80) + Array(stride(from: used + 80, to: good.count, by: 97)) {
+        for offset in Array(used..<used + 80) + Array(stride(from: used + 80, to: good.count, by: 97)) {
             disk.setContent(of: name, to: good)
-            disk.flipBit(in: name, atByte: place, bit: place % 8)
+            disk.flipBit(in: name, atByte: offset, bit: offset % 8)
             do throws(LogError) {
                 let (log, recovery) = try reopen(disk)
                 #expect(recovery.lastIndex == LogIndex(60))
                 log.close()
-                #expect(disk.content(of: name) == good, "byte \(place)")
+                #expect(disk.content(of: name) == good, "byte \(offset)")
                 wiped += 1
             } catch {
                 guard case .corrupt(name, _, LogIndex(61), _) = error else {
@@ -77,20 +77,20 @@ struct DamageEverywhereTests {
         #expect(wiped > 20, "\(wiped) wiped, \(refused) refused")
     }
 
-    @Test("bug 38: damage in the middle is refused by every way into the log, and none of them cuts it")
+    @Test("bug 38: every entry point reports corruption in the middle of the log, and none truncates it")
     func everyWayIn() throws {
         let disk = try filledDisk()
         let name = try #require(try segmentNames(disk).first)
         disk.flipBit(in: name, atByte: 4096 + 88 + 3 * 208 + 60, bit: 3)
         let before = try contents(disk)
-        // 1. Opening, whatever the state machine knows.
+        // 1. Opening the log, with any applied index.
         for known in [0, 3, 60] {
             guard
                 case .corrupt(name, _, LogIndex(4), _) = logError({ () throws(LogError) in
                     _ = try reopen(disk, known: known)
                 })
             else {
-                Issue.record("opened with damage")
+                Issue.record("the corrupt log was opened")
                 return
             }
         }
@@ -99,13 +99,13 @@ struct DamageEverywhereTests {
         do throws(NodeRecoveryError) {
             _ = try NodeRecovery.open(
                 disk: disk, identity: testIdentity, logOptions: smallOptions(), machine: machine)
-            Issue.record("a node started with damage")
+            Issue.record("a node started with a corrupt log")
         } catch {
             #expect(error.description.contains(name) && error.description.contains("log index 4"), "\(error)")
         }
-        // 3. Looking.
-        let verdict = LogInspector.inspect(disk: disk).verdict
-        #expect(verdict.kind == .corrupt && verdict.file == name && verdict.index == 4)
+        // 3. Inspecting the log.
+        let result = LogInspector.inspect(disk: disk).verdict
+        #expect(result.kind == .corrupt && result.file == name && result.index == 4)
         #expect(try contents(disk) == before)
     }
 }

@@ -3,12 +3,12 @@ import Testing
 
 @testable import Raft
 
-/// A damaged directory is put aside whole, and the node that takes its place is another one.
+/// A corrupt data directory is quarantined as a whole, and its replacement gets a new identity.
 @Suite("Directory rebuild")
 struct DirectoryRebuildTests {
     private static let cluster = testIdentity.clusterID
 
-    /// A data directory of node 1 with a log in use and something in `store/`.
+    /// Creates a data directory for node 1 with a non-empty log and a file in `store/`.
     private func used(_ directory: borrowing TemporaryDirectory) throws -> String {
         let path = directory.path + "/node"
         let disk = try PosixDisk(path: path + "/log")
@@ -33,7 +33,7 @@ struct DirectoryRebuildTests {
         return found
     }
 
-    @Test("the old directory is renamed, untouched; the new one has another id and another incarnation")
+    @Test("the old directory is renamed unchanged, and the new one has a new id and incarnation")
     func rebuilds() throws {
         let directory = TemporaryDirectory()
         let path = try used(directory)
@@ -49,7 +49,7 @@ struct DirectoryRebuildTests {
         #expect(try RunCounter.next(disk: disk) == 1)
     }
 
-    @Test("damage of any kind is put aside, also a meta file that nobody can read, also a second and a third time")
+    @Test("a directory can be rebuilt repeatedly, with a corrupt meta file, an empty segment or no log")
     func anyDamage() throws {
         let directory = TemporaryDirectory()
         let path = try used(directory)
@@ -68,7 +68,7 @@ struct DirectoryRebuildTests {
     }
 
     @Test(arguments: ["log", "store"])
-    func `a part that is linked to another disk stays there, and all is set aside inside`(_ part: String) throws {
+    func `a subdirectory linked to another disk is quarantined on that disk`(_ part: String) throws {
         let directory = TemporaryDirectory()
         let path = try used(directory)
         let (log, store) = (try files(path + "/log"), try files(path + "/store"))
@@ -85,7 +85,7 @@ struct DirectoryRebuildTests {
         #expect(!FileManager.default.fileExists(atPath: path + "/store/state.db"))
     }
 
-    @Test("cut short after any step and called again, it ends the same")
+    @Test("a rebuild that is interrupted after any step gives the same result when repeated")
     func resumes() throws {
         let directory = TemporaryDirectory()
         let path = try used(directory)
@@ -93,27 +93,27 @@ struct DirectoryRebuildTests {
         #expect(try DirectorySetAside.run(path) == path + ".damaged-1")
         let outcome = try rebuild(path)
         #expect(outcome.setAside == nil && outcome.new.nodeID == NodeID(4))
-        // 2. All of it was done.
+        // 2. The whole rebuild was done.
         let again = try rebuild(path, draw: 1_000)
-        #expect(again.new == outcome.new && again.setAside == nil, "an incarnation is drawn once")
-        // 3. The node ran meanwhile: now its id is used.
+        #expect(again.new == outcome.new && again.setAside == nil, "the incarnation is generated only once")
+        // 3. The node has run since, so its id counts as used.
         do {
             let disk = try PosixDisk(path: path + "/log")
             _ = try RunCounter.next(disk: disk)
         }
         let error = logError { () throws(LogError) in _ = try rebuild(path) }
-        #expect(error?.description.contains("an id is used only once") == true)
+        #expect(error?.description.contains("ids cannot be reused") == true)
         let names = try FileManager.default.contentsOfDirectory(atPath: directory.path).sorted()
         #expect(names == ["node", "node.damaged-1"])
     }
 
-    @Test("bug 9: the own id, another cluster, and a directory in use are refused before anything is moved")
+    @Test("bug 9: the old id, another cluster and a directory in use are rejected before anything is moved")
     func refusals() throws {
         let directory = TemporaryDirectory()
         let path = try used(directory)
         let before = try files(path)
         guard case .invalidRequest = logError({ () throws(LogError) in _ = try rebuild(path, node: 1) }) else {
-            Issue.record("the old id came back")
+            Issue.record("the old id was accepted")
             return
         }
         var other = Self.cluster
@@ -128,7 +128,7 @@ struct DirectoryRebuildTests {
         }
         let running = try PosixDisk(path: path + "/log")
         guard case .disk(let error) = logError({ () throws(LogError) in _ = try rebuild(path) }) else {
-            Issue.record("carried away under a running node")
+            Issue.record("the directory of a running node was moved")
             return
         }
         #expect(error.operation == .lock && running.path == path + "/log")

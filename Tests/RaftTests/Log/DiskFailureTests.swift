@@ -3,11 +3,11 @@ import Testing
 
 @testable import Raft
 
-/// Disks that fail, fill up, or belong to someone else.
+/// Tests the log on disks that fail or fill up, and with invalid options.
 @Suite("Disk failures")
 struct DiskFailureTests {
     @Test(
-        "bug 68: a failed sync ends the log object; nothing is tried again",
+        "bug 68: a failed write or sync stops the log permanently, without a retry",
         arguments: [DiskError.Operation.sync, .write])
     func errorsPoison(operation: DiskError.Operation) throws {
         let disk = MemoryDisk()
@@ -31,7 +31,7 @@ struct DiskFailureTests {
         ]
         for refusal in refusals {
             guard case .stopped(let reason) = refusal else {
-                Issue.record("the log went on after \(operation)")
+                Issue.record("the log accepted an operation after a failed \(operation)")
                 return
             }
             #expect(reason.contains("injected"))
@@ -39,13 +39,13 @@ struct DiskFailureTests {
         #expect(disk.operationCount == operations)
     }
 
-    @Test("bug 68: what a failed sync left in the page cache is written again before it is believed")
+    @Test("bug 68: recovery rewrites the data that a failed sync left in the page cache")
     func failedSyncThenRestart() throws {
         let disk = MemoryDisk()
         let log = try makeLog(on: disk, count: 3)
         disk.inject(DiskFault(.error(DiskFault.inputOutputError), on: .sync))
         _ = logError { () throws(LogError) in try log.append([request([makeEntry(4, bytes: 900)])]) }
-        // The process dies, the machine does not: the cache shows the batch, the platter does not hold it.
+        // Kill only the process. The batch is still in the page cache but not on the disk.
         disk.processKill()
         let (again, recovery) = try reopen(disk)
         #expect(recovery.lastIndex == LogIndex(4))
@@ -54,7 +54,7 @@ struct DiskFailureTests {
         #expect(try allEntries(try reopen(disk).0).count == 4)
     }
 
-    @Test("a failed zeroing of a torn tail cannot come back as a ghost")
+    @Test("a torn tail does not reappear after a failed attempt to zero it")
     func failedRepair() throws {
         let disk = MemoryDisk()
         let log = try makeLog(on: disk, count: 3)
@@ -77,7 +77,7 @@ struct DiskFailureTests {
         #expect(recovery.tornBytes == 0)
     }
 
-    @Test("a full disk is named with file, need and free bytes, and loses nothing")
+    @Test("a full disk is reported with the file and the needed and free bytes, and no entry is lost")
     func fullDisk() throws {
         let disk = MemoryDisk(path: "data", capacityBytes: 3 * 8192 + 1000)
         let log = try makeLog(on: disk, count: 1)
@@ -98,7 +98,7 @@ struct DiskFailureTests {
         #expect(file.hasPrefix("data/"))
         #expect(free < 8192)
         guard case .stopped = logError({ () throws(LogError) in try log.append([request([makeEntry(1)])]) }) else {
-            Issue.record("the log went on without room")
+            Issue.record("the log accepted a write after the disk was full")
             return
         }
         disk.powerLoss(.lost)
@@ -106,12 +106,12 @@ struct DiskFailureTests {
         #expect(try allEntries(try reopen(disk).0) == (1...acknowledged).map { makeEntry($0) })
     }
 
-    @Test("a spare that cannot be made harms nothing and leaves nothing behind")
+    @Test("a failure to create a spare segment is harmless and leaves no file behind")
     func spareOnFullDisk() throws {
         let disk = MemoryDisk(capacityBytes: 8192 + 1000)
         let log = try makeLog(on: disk, count: 1)
         guard case .diskFull = logError({ () throws(LogError) in try log.prepareSpare() }) else {
-            Issue.record("no room was not noticed")
+            Issue.record("the full disk was not reported")
             return
         }
         #expect(try disk.list().filter { $0.hasSuffix(".tmp") } == [])
@@ -128,12 +128,12 @@ struct DiskFailureTests {
         #expect(try reopen(disk).1.lastIndex == LogIndex(40))
     }
 
-    @Test("options that do not fit together are refused by name")
+    @Test("inconsistent options are rejected")
     func invalidOptions() {
         for options in [
             smallOptions(segmentBytes: 5000), smallOptions(segmentBytes: 4096), smallOptions(recordBytesMax: 5000),
-            smallOptions(recordBytesMax: 8, batchBytesMax: 4096), reserve(-1), reserve(9), marks(low: 2, room: 1),
-            marks(low: .max, room: nil), marks(low: nil, room: .max), marks(low: nil, room: nil, check: 0),
+            smallOptions(recordBytesMax: 8, batchBytesMax: 4096), reserve(-1), reserve(9), marks(low: 2, resume: 1),
+            marks(low: .max, resume: nil), marks(low: nil, resume: .max), marks(low: nil, resume: nil, check: 0),
         ] {
             let error = logError { () throws(LogError) in _ = try reopen(MemoryDisk(), options: options) }
             guard case .invalidOptions = error else {
@@ -148,10 +148,10 @@ struct DiskFailureTests {
         options.reserveSegments = segments
         return options
     }
-    private func marks(low: UInt64?, room: UInt64?, check: Int = 1) -> LogOptions {
+    private func marks(low: UInt64?, resume: UInt64?, check: Int = 1) -> LogOptions {
         var options = smallOptions()
         options.storageLowBytes = low
-        options.storageRoomBytes = room
+        options.storageRoomBytes = resume
         options.storageCheckBytes = check
         return options
     }

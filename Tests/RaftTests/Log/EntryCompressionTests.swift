@@ -2,13 +2,13 @@ import Testing
 
 @testable import Raft
 
-/// The envelope and the checksum.
+/// Tests the compression envelope and the CRC32C checksum.
 @Suite("Entry compression")
 struct EntryCompressionTests {
-    @Test("what goes in comes out, at every size", arguments: [0, 1, 5, 127, 128, 129, 300, 4096, 70_000])
+    @Test("data of any size round-trips", arguments: [0, 1, 5, 127, 128, 129, 300, 4096, 70_000])
     func roundTrip(count: Int) throws {
-        var dice = SplitMix64(seed: UInt64(count))
-        let noise = (0..<count).map { _ in UInt8.random(in: 0...255, using: &dice) }
+        var random = SplitMix64(seed: UInt64(count))
+        let noise = (0..<count).map { _ in UInt8.random(in: 0...255, using: &random) }
         let text = (0..<count).map { UInt8(ascii: "a") + UInt8($0 / 7 % 5) }
         for raw in [noise, text] {
             let stored = EntryCompression.compress(raw)
@@ -17,10 +17,10 @@ struct EntryCompressionTests {
         }
     }
 
-    @Test("compressed where it saves an eighth, raw where not")
+    @Test("data is compressed only if that saves at least an eighth")
     func codecChoice() throws {
-        var dice = SplitMix64(seed: 1)
-        let noise = (0..<1000).map { _ in UInt8.random(in: 0...255, using: &dice) }
+        var random = SplitMix64(seed: 1)
+        let noise = (0..<1000).map { _ in UInt8.random(in: 0...255, using: &random) }
         #expect(EntryCompression.compress(noise)[0] == 0)
         #expect(EntryCompression.compress([UInt8](repeating: 7, count: 100))[0] == 0, "too small to try")
         let packed = EntryCompression.compress([UInt8](repeating: 7, count: 1000))
@@ -37,7 +37,7 @@ struct EntryCompressionTests {
         }
     }
 
-    @Test("hostile envelopes are refused before anything is allocated for them")
+    @Test("malformed envelopes are rejected before any allocation")
     func hostile() {
         #expect(failure([]) == .tooShort(bytes: 0))
         #expect(failure([1, 0, 0, 0]) == .tooShort(bytes: 4))
@@ -51,17 +51,17 @@ struct EntryCompressionTests {
     }
 
     @Test(
-        "damaged and random LZ4 blocks give an error or some bytes of the stated length, never more",
+        "corrupt LZ4 blocks yield an error or exactly the stated number of bytes",
         arguments: [false, true])
     func fuzz(usesDictionary: Bool) {
-        var dice = SplitMix64(seed: 5)
+        var random = SplitMix64(seed: 5)
         let good = EntryCompression.compress((0..<600).map { UInt8($0 % 40) }, usesDictionary: usesDictionary)
         for _ in 0..<3000 {
             var stored = good
-            for _ in 0..<Int.random(in: 1...4, using: &dice) {
-                stored[Int.random(in: 5..<stored.count, using: &dice)] = UInt8.random(in: 0...255, using: &dice)
+            for _ in 0..<Int.random(in: 1...4, using: &random) {
+                stored[Int.random(in: 5..<stored.count, using: &random)] = UInt8.random(in: 0...255, using: &random)
             }
-            if Bool.random(using: &dice) { stored.removeLast(Int.random(in: 0...stored.count - 5, using: &dice)) }
+            if Bool.random(using: &random) { stored.removeLast(Int.random(in: 0...stored.count - 5, using: &random)) }
             do throws(EntryCompressionError) {
                 #expect(try EntryCompression.decompress(stored, rawBytesMax: 600).count == 600)
             } catch {
@@ -73,7 +73,7 @@ struct EntryCompressionTests {
 
 @Suite("Checksum")
 struct ChecksumTests {
-    @Test("the known answers of RFC 3720 B.4")
+    @Test("the test vectors of RFC 3720 B.4 match")
     func knownAnswers() {
         #expect(Checksum.crc32c([UInt8](repeating: 0, count: 32)) == 0x8A91_36AA)
         #expect(Checksum.crc32c([UInt8](repeating: 0xFF, count: 32)) == 0x62A8_AB43)
@@ -81,17 +81,17 @@ struct ChecksumTests {
         #expect(Checksum.crc32c(Array("123456789".utf8)) == 0xE306_9283)
     }
 
-    @Test("the fast path gives what the table gives, at every length and seed")
+    @Test("the fast path agrees with the table-based version for every length and seed")
     func fastIsPortable() {
-        var dice = SplitMix64(seed: 3)
+        var random = SplitMix64(seed: 3)
         for length in Array(0..<200) + [4095, 4096, 10_001] {
-            let bytes = (0..<length).map { _ in UInt8.random(in: 0...255, using: &dice) }
-            let seed = UInt32.random(in: 0...UInt32.max, using: &dice)
+            let bytes = (0..<length).map { _ in UInt8.random(in: 0...255, using: &random) }
+            let seed = UInt32.random(in: 0...UInt32.max, using: &random)
             #expect(Checksum.crc32c(bytes, seed: seed) == Checksum.crc32cPortable(bytes, seed: seed))
         }
     }
 
-    @Test("continuing is the same as going through at once")
+    @Test("an incremental checksum equals a single pass")
     func continues() {
         let bytes: [UInt8] = (0..<100).map { $0 }
         for cut in [0, 1, 50, 100] {

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-/// An identity is drawn once, kept for ever, and never guessed.
+/// A log identity is generated once, never changes and is never guessed.
 @Suite("Identity")
 struct IdentityTests {
     private static let cluster = [UInt8](1...16)
@@ -17,30 +17,30 @@ struct IdentityTests {
         _ = try WriteAheadLog.open(disk: disk, identity: identity, options: smallOptions())
     }
 
-    @Test("an empty directory gets the incarnation drawn, and keeps it whatever is drawn later")
+    @Test("an empty directory gets a random incarnation and keeps it on later starts")
     func drawnOnce() throws {
         let disk = MemoryDisk()
-        let founded = try identity(disk, draw: 0xDEAD_BEEF_0000_0001)
-        #expect(founded.incarnation == 0xDEAD_BEEF_0000_0001)
-        #expect(try disk.list() == [], "drawing writes nothing")
-        try open(disk, founded)
+        let created = try identity(disk, draw: 0xDEAD_BEEF_0000_0001)
+        #expect(created.incarnation == 0xDEAD_BEEF_0000_0001)
+        #expect(try disk.list() == [], "generating an identity writes nothing")
+        try open(disk, created)
         let before = try contents(disk)
-        #expect(try identity(disk, draw: 5) == founded)
-        #expect(try LogIdentity.read(disk: disk) == founded)
+        #expect(try identity(disk, draw: 5) == created)
+        #expect(try LogIdentity.read(disk: disk) == created)
         try open(disk, try identity(disk, draw: 6))
         #expect(try contents(disk)["meta"] == before["meta"], "opening never changes it")
-        // Wiped: another directory, and everybody can tell.
+        // A wiped directory gets a new incarnation, so peers can detect the wipe.
         let wiped = MemoryDisk()
         try open(wiped, try identity(wiped, draw: 9))
         #expect(try LogIdentity.read(disk: wiped)?.incarnation == 9)
     }
 
-    @Test("zero is no incarnation; a source that gives nothing else is refused")
+    @Test("an incarnation is never zero, and a random source that returns only zero is an error")
     func neverZero() throws {
         var draws: [UInt64] = [0, 0, 3]
-        let founded = try LogIdentity.readOrFound(
+        let created = try LogIdentity.readOrFound(
             disk: MemoryDisk(), clusterID: Self.cluster, nodeID: NodeID(1), random: { draws.removeFirst() })
-        #expect(founded.incarnation == 3)
+        #expect(created.incarnation == 3)
         let error = logError { () throws(LogError) in _ = try identity(MemoryDisk(), draw: 0) }
         guard case .invalidRequest = error else {
             Issue.record("\(String(describing: error))")
@@ -48,7 +48,7 @@ struct IdentityTests {
         }
     }
 
-    @Test("bug 9: a directory of another node or cluster is refused with both names, whatever its incarnation")
+    @Test("bug 9: a directory of another node or cluster is rejected with both identities")
     func otherOwner() throws {
         let disk = MemoryDisk()
         try open(disk, try identity(disk))
@@ -68,7 +68,7 @@ struct IdentityTests {
     }
 
     @Test(
-        "a founding cut short at any step goes on under one incarnation",
+        "log creation that is interrupted at any step resumes with a consistent incarnation",
         arguments: [
             UnsyncedFate.lost, .kept, .torn(seed: 1), .torn(seed: 2), .torn(seed: 3),
         ])
@@ -79,7 +79,7 @@ struct IdentityTests {
             disk.inject(DiskFault(.powerLoss, after: step))
             do throws(LogError) { try open(disk, try identity(disk, draw: 11)) } catch { cuts += 1 }
             disk.powerLoss(fate)
-            // Either nothing was there yet, and this is another directory, or it is the one that was begun.
+            // Either nothing was durable and the directory counts as new, or it keeps its first incarnation.
             let segments = try segmentNames(disk)
             let again = try identity(disk, draw: 22)
             #expect(again.incarnation == (segments.isEmpty ? 22 : 11), "step \(step)")
@@ -89,7 +89,7 @@ struct IdentityTests {
         #expect(cuts > 5)
     }
 
-    @Test("a log that is gone beside a state that is not empty is not founded again")
+    @Test("a missing log is not recreated if the state machine is not empty")
     func missingLog() throws {
         let disk = MemoryDisk(path: "data/log")
         let error = logError { () throws(LogError) in

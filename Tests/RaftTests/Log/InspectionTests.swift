@@ -4,7 +4,7 @@ import Testing
 
 @testable import Raft
 
-/// `mneme log inspect`: shows everything, changes nothing, judges like a start does.
+/// `mneme log inspect` shows the whole log without modifying it, and reaches the same result as recovery.
 @Suite("Log inspection")
 struct InspectionTests {
     private func sampleDisk() throws -> MemoryDisk {
@@ -48,20 +48,22 @@ struct InspectionTests {
         #expect(try contents(disk) == before)
     }
 
-    @Test("text and JSON say the same and carry no payload")
+    @Test("the text and JSON reports agree and contain no payloads")
     func rendering() throws {
         let disk = try sampleDisk()
         let report = LogInspector.inspect(disk: disk)
         let text = report.text
-        for piece in ["verdict: clean", "entries from 3 are gone", "lz4", "of 1000 bytes", "vote n2", "proposal n1/2"] {
-            #expect(text.contains(piece), "\(piece) in \(text)")
+        for fragment in [
+            "verdict: clean", "entries from 3 are truncated", "lz4", "of 1000 bytes", "vote n2", "proposal n1/2",
+        ] {
+            #expect(text.contains(fragment), "\(fragment) in \(text)")
         }
         let data = try JSONEncoder().encode(report)
         #expect(try JSONDecoder().decode(LogInspection.self, from: data) == report)
         #expect(LogInspector.inspect(disk: disk, detail: .segments).segments[0].records.isEmpty)
     }
 
-    @Test("a torn tail, a flipped bit and an empty directory each get their verdict, and nothing is changed")
+    @Test("a torn tail, a flipped bit and an empty directory are each diagnosed without changing a file")
     func verdicts() throws {
         let disk = MemoryDisk()
         let log = try makeLog(on: disk, count: 50, bytes: 100)
@@ -86,7 +88,7 @@ struct InspectionTests {
         #expect(damaged.verdict.file == first)
         #expect(damaged.verdict.offset.map { $0 <= 5000 && $0 > 4096 } == true)
         #expect(damaged.verdict.index != nil)
-        #expect(damaged.segments.count > 1, "what is readable is shown all the same")
+        #expect(damaged.segments.count > 1, "the readable segments are still shown")
 
         disk.flipBit(in: first, atByte: 100)
         #expect(LogInspector.inspect(disk: disk).verdict.kind == .corrupt)

@@ -1,11 +1,12 @@
-// The log against a plain list: random appends, overwrites, compactions, resets and power cuts at every I/O step.
+// Compares the log with a plain list under random appends, overwrites, compactions, resets and power cuts at every I/O
+// step.
 
 import Simulator
 import Testing
 
 @testable import Raft
 
-/// What a correct log holds, in the simplest form.
+/// The reference model: the contents of a correct log in their simplest form.
 struct ReferenceLog: Equatable {
     var base = LogPosition.zero
     var entries: [Entry] = []
@@ -14,7 +15,7 @@ struct ReferenceLog: Equatable {
     var lastIndex: Int { Int(base.index.rawValue) + entries.count }
     var lastTerm: Int { Int((entries.last?.term ?? base.term).rawValue) }
 
-    /// Everything a request passes through, one durable step after the other.
+    /// Returns the intermediate states of applying `request`, one for each durable step.
     func steps(_ request: PersistRequest) -> [ReferenceLog] {
         var states: [ReferenceLog] = []
         var state = self
@@ -44,7 +45,7 @@ struct ReferenceLog: Equatable {
         base = position
     }
 
-    /// What recovery makes of the hard state: invariants 3 and 4 restored.
+    /// The state after recovery, which repairs the hard state to restore invariants 3 and 4.
     var recovered: ReferenceLog {
         var state = self
         let term = Term(UInt64(lastTerm))
@@ -63,7 +64,7 @@ struct ReferenceLog: Equatable {
     }
 }
 
-/// One thing done to the log.
+/// One operation on the log.
 enum ModelStep {
     case append([PersistRequest])
     case compact(LogPosition)
@@ -72,26 +73,26 @@ enum ModelStep {
     case restart
 }
 
-/// Draws steps that a correct core could ask for.
+/// Generates random steps that a correct core could request.
 struct StepGenerator {
-    var dice: SplitMix64
+    var random: SplitMix64
     let largestPayload: Int
     var sequence: UInt64 = 0
 
     mutating func next(_ state: ReferenceLog) -> (ModelStep, ReferenceLog) {
-        switch Int.random(in: 0..<20, using: &dice) {
+        switch Int.random(in: 0..<20, using: &random) {
         case 0...12:
             var after = state
-            let requests = (0..<Int.random(in: 1...3, using: &dice)).map { _ in request(&after) }
+            let requests = (0..<Int.random(in: 1...3, using: &random)).map { _ in request(&after) }
             return (.append(requests), after)
         case 13, 14:
             guard state.hardState.commit > state.base.index else { return (.mark, state) }
             let index = Int.random(
-                in: Int(state.base.index.rawValue) + 1...Int(state.hardState.commit.rawValue), using: &dice)
-            let place = state.entries[index - 1 - Int(state.base.index.rawValue)].position
+                in: Int(state.base.index.rawValue) + 1...Int(state.hardState.commit.rawValue), using: &random)
+            let target = state.entries[index - 1 - Int(state.base.index.rawValue)].position
             var after = state
-            after.compact(place)
-            return (.compact(place), after)
+            after.compact(target)
+            return (.compact(target), after)
         case 15: return (.mark, state)
         case 16, 17: return (.spare, state)
         default: return (.restart, state)
@@ -103,20 +104,20 @@ struct StepGenerator {
         var request = PersistRequest(sequence: sequence)
         var term = max(Int(state.hardState.term.rawValue), state.lastTerm)
         let oldTerm = Int(state.hardState.term.rawValue)
-        if term == 0 || Int.random(in: 0..<4, using: &dice) == 0 { term += 1 }
-        if Int.random(in: 0..<25, using: &dice) == 0 {
-            let index = state.lastIndex + Int.random(in: 1...9, using: &dice)
+        if term == 0 || Int.random(in: 0..<4, using: &random) == 0 { term += 1 }
+        if Int.random(in: 0..<25, using: &random) == 0 {
+            let index = state.lastIndex + Int.random(in: 1...9, using: &random)
             request.resetTo = position(index, term)
-        } else if state.lastIndex > Int(state.hardState.commit.rawValue), Int.random(in: 0..<5, using: &dice) == 0 {
+        } else if state.lastIndex > Int(state.hardState.commit.rawValue), Int.random(in: 0..<5, using: &random) == 0 {
             let low = max(Int(state.hardState.commit.rawValue), Int(state.base.index.rawValue)) + 1
             if low <= state.lastIndex {
-                request.truncateFrom = LogIndex(UInt64(Int.random(in: low...state.lastIndex, using: &dice)))
+                request.truncateFrom = LogIndex(UInt64(Int.random(in: low...state.lastIndex, using: &random)))
             }
         }
         var after = state.steps(request).last ?? state
-        let flavour = Int.random(in: 0..<200, using: &dice)
-        for _ in 0..<Int.random(in: 0...4, using: &dice) {
-            let bytes = Int.random(in: 0...largestPayload, using: &dice)
+        let flavour = Int.random(in: 0..<200, using: &random)
+        for _ in 0..<Int.random(in: 0...4, using: &random) {
+            let bytes = Int.random(in: 0...largestPayload, using: &random)
             request.entries.append(
                 makeEntry(after.lastIndex + request.entries.count + 1, term: term, bytes: bytes, flavour: flavour))
         }
@@ -124,17 +125,18 @@ struct StepGenerator {
         let commitLow = max(Int(after.hardState.commit.rawValue), Int(after.base.index.rawValue))
         let vote =
             term == oldTerm
-            ? after.hardState.vote : (Bool.random(using: &dice) ? NodeID(UInt64.random(in: 1...3, using: &dice)) : nil)
+            ? after.hardState.vote
+            : (Bool.random(using: &random) ? NodeID(UInt64.random(in: 1...3, using: &random)) : nil)
         request.hardState = HardState(
             term: Term(UInt64(term)), vote: vote,
-            commit: LogIndex(UInt64(Int.random(in: min(commitLow, last)...last, using: &dice))))
+            commit: LogIndex(UInt64(Int.random(in: min(commitLow, last)...last, using: &random))))
         after = state.steps(request).last ?? state
         state = after
         return request
     }
 }
 
-/// Runs one script of steps on one disk and knows what may be found after a power cut.
+/// Runs a sequence of steps on one disk and tracks which states are valid after a power cut.
 struct ModelRun {
     let disk: MemoryDisk
     let options: LogOptions
@@ -153,10 +155,10 @@ struct ModelRun {
         disk = run.disk
         log = try reopen(disk, known: known, options: options).0
         state = try ReferenceLog(log)
-        #expect(allowed.map(\.recovered).contains(state), "recovered a state that never was: \(comment)")
+        #expect(allowed.map(\.recovered).contains(state), "recovered a state that never existed: \(comment)")
     }
 
-    /// - Returns: the states that may be found if the power goes in this step; `state` afterwards.
+    /// Performs `step` and updates `state`. Returns the states that are valid if the power fails during the step.
     mutating func perform(_ step: ModelStep, after: ReferenceLog) throws -> [ReferenceLog] {
         var allowed = [state]
         switch step {
@@ -168,7 +170,7 @@ struct ModelRun {
         do throws(LogError) {
             switch step {
             case .append(let requests): try log.append(requests)
-            case .compact(let place): try log.compact(through: place)
+            case .compact(let target): try log.compact(through: target)
             case .mark: try log.markDurable()
             case .spare: try log.prepareSpare()
             case .restart:
@@ -189,11 +191,11 @@ struct ModelRun {
 @Suite("Log model")
 struct LogModelTests {
     @Test(
-        "bug 61: whatever is appended, overwritten, compacted and reset, the log reads back like a list",
+        "bug 61: the log matches a plain list after any appends, overwrites, compactions and resets",
         arguments: 0..<8)
     func randomStepsAgainstList(seed: Int) throws {
         var run = try ModelRun(options: smallOptions())
-        var generator = StepGenerator(dice: SplitMix64(seed: UInt64(seed)), largestPayload: seed % 3 == 0 ? 900 : 60)
+        var generator = StepGenerator(random: SplitMix64(seed: UInt64(seed)), largestPayload: seed % 3 == 0 ? 900 : 60)
         for number in 0..<60 {
             let (step, after) = generator.next(run.state)
             _ = try run.perform(step, after: after)
@@ -207,16 +209,16 @@ struct LogModelTests {
     }
 
     @Test(
-        "bugs 1, 4, 21: a power cut at any I/O step leaves a state between before and after, never less than acknowledged",
+        "bugs 1, 4, 21: a power cut at any I/O step leaves a valid state with all acknowledged writes",
         arguments: 0..<6)
     func powerCutAtEveryStep(seed: Int) throws {
         var cut = 0
         var reachedEnd = false
-        // Half of the seeds use a batch limit that splits what is appended.
+        // Half of the seeds use a batch limit that splits appends.
         let options = seed % 2 == 0 ? smallOptions() : smallOptions(recordBytesMax: 400, batchBytesMax: 512)
         while !reachedEnd {
             var run = try ModelRun(options: options)
-            var generator = StepGenerator(dice: SplitMix64(seed: UInt64(1000 + seed)), largestPayload: 300)
+            var generator = StepGenerator(random: SplitMix64(seed: UInt64(1000 + seed)), largestPayload: 300)
             run.disk.inject(DiskFault(.powerLoss, after: cut))
             var allowed: [ReferenceLog] = []
             reachedEnd = true
@@ -239,7 +241,7 @@ struct LogModelTests {
         }
     }
 
-    /// The recovered log goes on working, and its recovery is itself durable.
+    /// Checks that the recovered log accepts writes and that the recovery itself is durable.
     private func survive(_ run: ModelRun, allowed: [ReferenceLog], known: Int, comment: String) throws {
         var next = try ModelRun(after: run, expecting: allowed, known: known, comment)
         let entry = makeEntry(next.state.lastIndex + 1, term: Int(next.state.hardState.term.rawValue) + 1)

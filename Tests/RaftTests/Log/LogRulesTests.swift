@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-/// What the log accepts, and what it refuses to write.
+/// Tests which writes the log accepts and which it rejects.
 @Suite("Log rules")
 struct LogRulesTests {
     private func refusal(_ requests: [PersistRequest], after: [PersistRequest]) throws -> String {
@@ -20,7 +20,7 @@ struct LogRulesTests {
         return reason
     }
 
-    @Test("bug 1: term, vote and commit stand in one record")
+    @Test("bug 1: term, vote and commit index are stored in one record")
     func hardStateIsOneRecord() throws {
         let disk = MemoryDisk()
         let (log, _) = try reopen(disk)
@@ -30,22 +30,22 @@ struct LogRulesTests {
         #expect(report.segments[0].records[0].hardState == .init(term: 7, vote: 3, commit: 0))
     }
 
-    @Test("bugs 2, 3: the log refuses a term that goes back and a vote that changes within a term")
+    @Test("bugs 2, 3: the log rejects a decreasing term and a changed vote within a term")
     func hardStateOnlyMovesForward() throws {
-        #expect(try refusal([request(term: 4)], after: [request(term: 5)]).contains("go back"))
+        #expect(try refusal([request(term: 4)], after: [request(term: 5)]).contains("would decrease"))
         #expect(try refusal([request(term: 5, vote: 2)], after: [request(term: 5, vote: 1)]).contains("vote"))
         #expect(try refusal([request(term: 5)], after: [request(term: 5, vote: 1)]).contains("vote"))
         #expect(
             try refusal([request([makeEntry(1, term: 6)])], after: [request(term: 5)]).contains("invariant 3"))
     }
 
-    @Test("bug 3: a log whose entries are of a later term than its hard state starts in that term, without a vote")
+    @Test("bug 3: if entries have a later term than the hard state, recovery adopts it without a vote")
     func termIsRaised() throws {
         let disk = MemoryDisk()
         let options = smallOptions(recordBytesMax: 256, batchBytesMax: 320)
         let (log, _) = try reopen(disk, options: options)
         try log.append([request([makeEntry(1, term: 2)], term: 2, vote: 3)])
-        // The request does not fit into one batch; the power goes after the batch with the entry.
+        // The request needs more than one batch. The power fails after the batch that contains the entry.
         disk.inject(DiskFault(.powerLoss, on: .write, after: 1))
         _ = logError { () throws(LogError) in
             try log.append([request([makeEntry(2, term: 5, bytes: 200)], term: 5, vote: 1)])
@@ -56,7 +56,7 @@ struct LogRulesTests {
         #expect(recovery.hardState == HardState(term: Term(5), vote: nil, commit: .zero))
         again.close()
         disk.powerLoss(.lost)
-        #expect(try reopen(disk, options: options).0.hardState.term == Term(5), "and that is durable")
+        #expect(try reopen(disk, options: options).0.hardState.term == Term(5), "the raised term is durable")
     }
 
     @Test("bug 4: a vote without entries is durable when append returns")
@@ -80,10 +80,10 @@ struct LogRulesTests {
         #expect(log.lastIndex == LogIndex(20))
         try log.append([])
         try log.append([PersistRequest(sequence: 9)])
-        #expect(disk.operationCount == operations + 2, "nothing to write, nothing written")
+        #expect(disk.operationCount == operations + 2, "an empty request writes nothing")
     }
 
-    @Test("gaps, going back, falling terms and truncation of committed entries are refused")
+    @Test("gaps, repeated indexes, decreasing terms and truncation of committed entries are rejected")
     func contiguity() throws {
         let three = [request((1...3).map { makeEntry($0, term: 2) }, term: 2, commit: 2)]
         #expect(try refusal([request([makeEntry(5, term: 2)])], after: three).contains("do not follow"))
@@ -95,7 +95,7 @@ struct LogRulesTests {
         )
     }
 
-    @Test("an entry beyond the limit is refused by name and limit")
+    @Test("an oversized entry is rejected with its index and the limit")
     func largeEntry() throws {
         let (log, _) = try reopen(MemoryDisk())
         try log.append([request(term: 1)])
@@ -118,7 +118,7 @@ struct LogRulesTests {
         #expect(again.term(at: LogIndex(11)) == nil)
     }
 
-    @Test("bug 61: overwritten entries stay gone, also when the truncation stands in an older segment than the base")
+    @Test("bug 61: overwritten entries do not reappear when the truncation is in a segment before the base")
     func ghostEntries() throws {
         let disk = MemoryDisk()
         let log = try makeLog(on: disk, count: 40, bytes: 100)
@@ -136,7 +136,7 @@ struct LogRulesTests {
         #expect(recovery.termRuns == [TermRun(term: Term(2), first: LogIndex(26))])
     }
 
-    @Test("bug 60: compaction removes oldest first, and a power cut at any step leaves a whole log")
+    @Test("bug 60: compaction removes the oldest segments first, so any power cut leaves a complete log")
     func compactionOrder() throws {
         for cut in 0..<12 {
             let disk = MemoryDisk()
@@ -156,7 +156,7 @@ struct LogRulesTests {
         }
     }
 
-    @Test("compaction at a position the log does not hold is refused and harms nothing")
+    @Test("compaction at a position that is not in the log is rejected without side effects")
     func wrongCompaction() throws {
         let log = try makeLog(on: MemoryDisk(), count: 5)
         for wrong in [position(6, 1), position(3, 2)] {
@@ -172,7 +172,7 @@ struct LogRulesTests {
         #expect(try allEntries(log) == [makeEntry(6)])
     }
 
-    @Test("a reset replaces the whole log, also by an earlier position, and its files go")
+    @Test("a reset replaces the whole log, even at an earlier position, and removes the old files")
     func reset() throws {
         for target in [position(200, 3), position(20, 3)] {
             let disk = MemoryDisk()
@@ -193,7 +193,7 @@ struct LogRulesTests {
         }
     }
 
-    @Test("reads keep to range and byte limit, the first entry always included")
+    @Test("reads respect the range and the byte limit, but always include the first entry")
     func reads() throws {
         let log = try makeLog(on: MemoryDisk(), count: 50, bytes: 100)
         func read(_ from: Int, _ through: Int, _ bytesMax: Int) throws -> [Int] {

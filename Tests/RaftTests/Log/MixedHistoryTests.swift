@@ -3,7 +3,8 @@ import Testing
 
 @testable import Raft
 
-/// Bytes that were all valid once, but not together: lost writes, writes that came back, files of two pasts.
+/// Tests data that is valid on its own but inconsistent in combination: lost writes, stale writes and files from
+/// diverged copies of a log.
 @Suite("Mixed histories")
 struct MixedHistoryTests {
     /// A second disk with the same bytes.
@@ -13,7 +14,7 @@ struct MixedHistoryTests {
         return other
     }
 
-    @Test("a record that came back from before a repair breaks the chain")
+    @Test("a stale record that reappears after being overwritten breaks the checksum chain")
     func staleRecord() throws {
         let disk = MemoryDisk()
         _ = try makeLog(on: disk, count: 3)
@@ -25,7 +26,7 @@ struct MixedHistoryTests {
         let log = try reopen(disk).0
         try log.append([request([makeEntry(4, flavour: 2)])])
         try log.append([request([makeEntry(5)])])
-        // The device lost the second write of this place and shows the first again: same place, same salt, same size.
+        // The device lost the second write and returns the first again, with the same offset, salt and size.
         var bytes = try #require(disk.content(of: name))
         bytes.replaceSubrange(stale.indices, with: stale)
         disk.setContent(of: name, to: bytes)
@@ -37,13 +38,13 @@ struct MixedHistoryTests {
         #expect(reason.contains("chain"))
     }
 
-    @Test("segments of two pasts do not fit together, even with equal positions")
+    @Test("segments from two diverged logs are rejected even if their positions match")
     func mixedSegments() throws {
         let disk = MemoryDisk()
         _ = try makeLog(on: disk, count: 3)
         let other = try copy(disk)
-        for (place, flavour) in [(disk, 1), (other, 2)] {
-            let log = try reopen(place).0
+        for (target, flavour) in [(disk, 1), (other, 2)] {
+            let log = try reopen(target).0
             for index in 4...60 { try log.append([request([makeEntry(index, bytes: 120, flavour: flavour)])]) }
             log.close()
         }

@@ -1,4 +1,4 @@
-// The real directory, and the twin held against it.
+// Tests `PosixDisk`, and compares the in-memory `MemoryDisk` with it.
 
 import Foundation
 import Simulator
@@ -6,7 +6,7 @@ import Testing
 
 @testable import Raft
 
-/// A directory that goes away with the test.
+/// A directory that is removed when the test ends.
 struct TemporaryDirectory: ~Copyable {
     let path = FileManager.default.temporaryDirectory.appendingPathComponent("mneme-\(UUID().uuidString)").path
     deinit {
@@ -52,7 +52,7 @@ struct PosixDiskTests {
         #expect(try reopen(disk).1.lastIndex == LogIndex(120))
     }
 
-    @Test("a directory in use is refused by its path, until the other lets go")
+    @Test("a directory in use is rejected with its path until its lock is released")
     func locking() throws {
         let directory = TemporaryDirectory()
         let path = directory.path
@@ -60,7 +60,7 @@ struct PosixDiskTests {
         #expect(first?.path == path)
         do throws(DiskError) {
             _ = try PosixDisk(path: path)
-            Issue.record("two owners")
+            Issue.record("the directory was locked twice")
         } catch {
             #expect(error.operation == .lock)
             #expect("\(error)".contains(path))
@@ -71,7 +71,7 @@ struct PosixDiskTests {
         _ = try PosixDisk(path: path)
     }
 
-    @Test("a directory that cannot be is named")
+    @Test("a directory that cannot be created is reported with its path")
     func impossibleDirectory() {
         for path in ["/proc/nothing/here", "/dev/null/x"] {
             do throws(DiskError) {
@@ -84,7 +84,7 @@ struct PosixDiskTests {
         }
     }
 
-    @Test("the real disk and its twin answer alike", arguments: [false, true])
+    @Test("the real disk and the in-memory disk behave the same", arguments: [false, true])
     func alike(isReal: Bool) throws {
         let directory = TemporaryDirectory()
         let disk: any Disk = isReal ? try PosixDisk(path: directory.path) : MemoryDisk()
@@ -133,7 +133,7 @@ struct PosixDiskTests {
         file.close()
     }
 
-    @Test("the twin forgets what was not synced: content, length and names")
+    @Test("the in-memory disk loses unsynced content, lengths and names in a power cut")
     func twinForgets() throws {
         let disk = MemoryDisk()
         let file = try disk.open("a", mode: .createNew)

@@ -3,10 +3,10 @@ import Testing
 
 @testable import Raft
 
-/// Interrupted writes and damage: which is which, byte for byte.
+/// Tests that recovery distinguishes an interrupted write from corruption at every byte.
 @Suite("Torn writes")
 struct TornWriteTests {
-    /// Before and after of one append of several sectors, durably.
+    /// The durable contents of a segment before and after one append that spans several sectors.
     struct Images {
         var name: String
         var before: [UInt8]
@@ -31,7 +31,7 @@ struct TornWriteTests {
             entriesAfter: try allEntries(log))
     }
 
-    @Test("bug 62: every choice of sectors that made it to the disk gives the whole batch or none of it")
+    @Test("bug 62: any subset of written sectors recovers either the whole batch or none of it")
     func everySubsetOfSectors() throws {
         let disk = MemoryDisk()
         let batch = [makeEntry(6, bytes: 700), makeEntry(7, bytes: 500), makeEntry(8, bytes: 900)]
@@ -52,14 +52,14 @@ struct TornWriteTests {
             log.close()
             if !isWhole {
                 disk.powerLoss(.lost)
-                try #require(disk.content(of: images.name) == images.before, "the torn place is zero again, durably")
+                try #require(disk.content(of: images.name) == images.before, "the torn range is durably zeroed")
             }
         }
     }
 
-    /// Found by `mneme-jepsen chaos`: a full disk took the first bytes of a record's header and no more, and the node
-    /// refused to start again.
-    @Test("a write that ended at any byte is dropped whole, also when the power took sectors of what it wrote")
+    /// A full disk can accept only the first bytes of a record header, and the node must still restart. Found by
+    /// `mneme-jepsen chaos`.
+    @Test("a short write of any length is dropped entirely, even if a power cut also lost one of its sectors")
     func everyLengthOfAShortWrite() throws {
         let disk = MemoryDisk()
         let log = try makeLog(on: disk, count: 5)
@@ -75,7 +75,7 @@ struct TornWriteTests {
         let start = try #require(before.indices.first { before[$0] != after[$0] })
         let end = try #require(before.indices.last { before[$0] != after[$0] }) + 1
         for cut in start...end {
-            // No sector is lost, or one of those before the last.
+            // Lose either no sector or one of the sectors before the last.
             for lost in [nil] + (start / 512..<cut / 512).map(Optional.some) {
                 var bytes = before
                 bytes.replaceSubrange(start..<cut, with: after[start..<cut])
@@ -95,7 +95,7 @@ struct TornWriteTests {
         }
     }
 
-    @Test("bug 62: the power going while a torn tail is zeroed leaves a torn tail", arguments: 0..<6)
+    @Test("bug 62: a power cut while a torn tail is being zeroed leaves a torn tail", arguments: 0..<6)
     func powerCutDuringRepair(seed: Int) throws {
         let disk = MemoryDisk()
         let images = try images(on: disk, lastBatch: [makeEntry(6, bytes: 700), makeEntry(7, bytes: 900)])
@@ -118,7 +118,7 @@ struct TornWriteTests {
         }
     }
 
-    @Test("a torn batch below what the state machine has applied is refused: it was durable")
+    @Test("a torn batch at or below the applied index is corruption, because it was durable")
     func tornBelowKnownDurable() throws {
         let disk = MemoryDisk()
         let images = try images(on: disk, lastBatch: [makeEntry(6, bytes: 700), makeEntry(7, bytes: 900)])
@@ -135,7 +135,7 @@ struct TornWriteTests {
         #expect(try contents(disk) == before)
     }
 
-    @Test("bug 63: a zeroed sector in the last batch but one is damage, not a torn write")
+    @Test("bug 63: a zeroed sector in the second-to-last batch is corruption, not a torn write")
     func onlyTheLastBatchMayBeTorn() throws {
         let disk = MemoryDisk()
         let images = try images(on: disk, lastBatch: [makeEntry(6, bytes: 1200)])
@@ -154,7 +154,7 @@ struct TornWriteTests {
         #expect(try contents(disk) == before)
     }
 
-    @Test("a mark at a quiet moment turns an ambiguous tail into provable damage")
+    @Test("a durability mark after the last batch makes a zeroed sector in it provable corruption")
     func markMakesTheTailCertain() throws {
         let disk = MemoryDisk()
         let images = try images(on: disk, lastBatch: [makeEntry(6, bytes: 1200)])
@@ -167,10 +167,11 @@ struct TornWriteTests {
         disk.setContent(of: images.name, to: images.after)
         disk.zero(in: images.name, bytes: torn)
         #expect(
-            try reopen(disk).1.tornBytes > 0, "without the mark the same damage is what an interrupted write leaves")
+            try reopen(disk).1.tornBytes > 0, "without the mark, the same zeroed sector looks like an interrupted write"
+        )
     }
 
-    @Test("damage that reaches further than one batch is refused")
+    @Test("damage that extends beyond one batch is rejected")
     func damageBeyondOneBatch() throws {
         let disk = MemoryDisk()
         let options = smallOptions(segmentBytes: 16384, recordBytesMax: 512, batchBytesMax: 1024)
@@ -180,7 +181,7 @@ struct TornWriteTests {
         bytes[bytes.count - 100] = 1
         disk.setContent(of: name, to: bytes)
         let error = try #require(logError { () throws(LogError) in _ = try reopen(disk, options: options) })
-        #expect("\(error)".contains("larger than the one write"))
+        #expect("\(error)".contains("too large to be caused by one interrupted write"))
     }
 }
 
@@ -196,35 +197,36 @@ struct RecoveryTableTests {
         }
     }
 
-    @Test("every combination of facts has a row, and every row decides some combination")
+    @Test("every combination of observations matches a row, and every row is used")
     func isTotal() {
         var used = Set<Int>()
-        for facts in allFacts {
-            let row = RecoveryTable.rows.firstIndex { $0.matches(facts) }
-            #expect(row != nil, "\(facts)")
+        for observed in allFacts {
+            let row = RecoveryTable.rows.firstIndex { $0.matches(observed) }
+            #expect(row != nil, "\(observed)")
             if let row { used.insert(row) }
         }
         #expect(used == Set(RecoveryTable.rows.indices))
     }
 
-    @Test("torn is decided only where an interrupted write explains everything")
+    @Test("a tail counts as torn only if an interrupted write explains every observation")
     func tornIsRare() {
-        for facts in allFacts where RecoveryTable.decide(facts) == .torn {
-            #expect(facts.isLastSegment && !facts.hasLaterBatch && !facts.isBelowKnownDurable)
-            #expect(!facts.exceedsBatch && !facts.isNonsense && (facts.isSectorShaped || facts.isCutShort))
-            #expect(!facts.isZeroToEnd || facts.hasOpenBatch)
+        for observed in allFacts where RecoveryTable.decide(observed) == .torn {
+            #expect(observed.isLastSegment && !observed.hasLaterBatch && !observed.isBelowKnownDurable)
+            #expect(!observed.exceedsBatch && !observed.isNonsense && (observed.isSectorShaped || observed.isCutShort))
+            #expect(!observed.isZeroToEnd || observed.hasOpenBatch)
         }
     }
 
-    @Test("an end is an end only without half a batch and with nothing but zeros behind it")
+    @Test("a segment ends cleanly only if no batch is incomplete and only zeros follow")
     func cleanIsClean() {
-        for facts in allFacts {
-            switch RecoveryTable.decide(facts) {
+        for observed in allFacts {
+            switch RecoveryTable.decide(observed) {
             case .clean, .endsBeforeState:
-                #expect(facts.isLastSegment && facts.isZeroToEnd && !facts.hasOpenBatch && !facts.isNonsense)
-                #expect((RecoveryTable.decide(facts) == .endsBeforeState) == facts.isBelowKnownDurable)
+                #expect(
+                    observed.isLastSegment && observed.isZeroToEnd && !observed.hasOpenBatch && !observed.isNonsense)
+                #expect((RecoveryTable.decide(observed) == .endsBeforeState) == observed.isBelowKnownDurable)
             case .nextSegment:
-                #expect(!facts.isLastSegment && facts.isZeroToEnd && !facts.hasOpenBatch)
+                #expect(!observed.isLastSegment && observed.isZeroToEnd && !observed.hasOpenBatch)
             case .torn, .corrupt: break
             }
         }

@@ -1,11 +1,11 @@
-// What the tests of the apply lane run it on: a state machine that only notes, and virtual time.
+// Fixtures for the applier tests: a state machine that only records calls, and an applier on virtual time.
 
 @testable import Raft
 @testable import Simulator
 
-/// A state machine that notes what it is asked, and fails on order.
+/// A state machine that records its calls and fails on demand.
 final class NotingMachine: ReplicatedStateMachine, @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: used only on the thread that runs virtual time.
     var position = LogPosition.zero
     var batches: [(atNanoseconds: UInt64, indexes: [UInt64])] = []
     var checkpoints: [UInt64] = []
@@ -14,7 +14,7 @@ final class NotingMachine: ReplicatedStateMachine, @unchecked Sendable {
     let time: VirtualTime
     init(time: VirtualTime) { self.time = time }
 
-    /// What the state holds once a snapshot is installed.
+    /// The configuration that the state machine reports after a snapshot is installed.
     var installedConfiguration: AppliedConfiguration?
     var commands: [CommittedCommand] = []
     func appliedPosition() -> AppliedPosition {
@@ -68,9 +68,9 @@ final class NotingMachine: ReplicatedStateMachine, @unchecked Sendable {
     func discardIncoming(identifier: UInt64) {}
 }
 
-/// An applier on virtual time with everything that it tells.
+/// Runs an applier on virtual time and records all of its callbacks.
 final class ApplierBench: @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: used only on the thread that runs virtual time.
     static let laneNanosecondsMax: UInt64 = 100
     let time = VirtualTime()
     let machine: NotingMachine
@@ -101,16 +101,16 @@ final class ApplierBench: @unchecked Sendable {
             },
             checkpointed: { [self] in checkpointed.append($0.index.rawValue) },
             fail: { [self] in failures.append($0) })
-        let lane = VirtualLane(time: time, delayNanosecondsMax: Self.laneNanosecondsMax)
+        let queue = VirtualLane(time: time, delayNanosecondsMax: Self.laneNanosecondsMax)
         applier = Applier(
-            machine: machine, lane: lane, clock: VirtualClock(time: time, node: NodeID(1)), options: options,
+            machine: machine, lane: queue, clock: VirtualClock(time: time, node: NodeID(1)), options: options,
             waiters: waiters,
             gauges: NodeGauges(), port: port)
     }
 
     func submit(_ work: Applier.Work...) { applier?.submit(work) }
     func finish() { submit(.finish { [self] in finished += 1 }) }
-    /// Lets `count` clients wait.
+    /// Registers `count` waiting proposals.
     func wait(_ count: Int) {
         for _ in 0..<count { _ = waiters.addProposal(deadlineNanoseconds: .max) { _ in } }
     }

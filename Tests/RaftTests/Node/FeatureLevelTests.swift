@@ -2,8 +2,8 @@ import Raft
 import Simulator
 import Testing
 
-/// Builds of different age in one cluster: the feature level rises when every member follows it, not before, and a build
-/// that cannot follow it does not run on.
+/// Tests mixed-version clusters. The feature level rises only when every member supports it, and a build that does not
+/// support the current level stops.
 @Suite struct FeatureLevelTests {
     private static func cluster(olderBuilds: [NodeID]) throws -> ListCluster {
         var options = ListCluster.Options()
@@ -24,7 +24,7 @@ import Testing
             cluster.run(forNanoseconds: 5_000_000_000)
             #expect(Self.level(cluster) == 0)
             cluster.crash(id, .kill)
-            // Nobody knows with what build it comes back.
+            // The level must not rise while the node is down, because it could return with either build.
             cluster.run(forNanoseconds: 5_000_000_000)
             #expect(Self.level(cluster) == 0)
             cluster.cluster.node(id).isOlderBuild = false
@@ -39,7 +39,8 @@ import Testing
 
     @Test func noEntryUsesTheDictionaryUntilEveryMemberKnowsIt() throws {
         var options = ListCluster.Options()
-        (options.olderBuilds, options.core.featureLevelMax) = ([NodeID(3)], 7)
+        options.olderBuilds = [NodeID(3)]
+        options.core.featureLevelMax = 7
         let cluster = try ListCluster(seed: 7, options: options)
         let command = Array(String(repeating: "the same words ", count: 20).utf8)
         func codec(after count: Int) throws -> String? {
@@ -70,7 +71,7 @@ import Testing
         #expect(cluster.run(forNanoseconds: 5_000_000_000) { !cluster.failures.isEmpty })
         let stop = try #require(cluster.failures.first)
         #expect(stop.node == follower)
-        #expect(stop.reason.contains("feature level 1 and this build follows at most 0: start a newer build"))
+        #expect(stop.reason.contains("feature level 1, but this build supports at most 0: start a newer build"))
         cluster.propose(Array("two of three".utf8), on: leader)
         #expect(cluster.run(forNanoseconds: 5_000_000_000) { !cluster.acknowledged.isEmpty })
         #expect(cluster.cluster.watch.violations == [])

@@ -3,12 +3,13 @@ import Testing
 @testable import Raft
 @testable import Simulator
 
-/// A few whole nodes on virtual time over a network that loses nothing but what is cut: for tests of what a node tells its
-/// callers, where the faults of the simulator would only be in the way.
+/// Runs a few whole nodes on virtual time, over a network that drops messages only for the nodes in `cut`.
+///
+/// It is for testing what a node reports to its callers, where the simulator's random faults would interfere.
 final class NodeBench: @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: used only on the thread that runs virtual time.
     final class Place: @unchecked Sendable {
-        // Sendable: used on the thread that runs virtual time only.
+        // Sendable: used only on the thread that runs virtual time.
         let id: NodeID
         let disk = MemoryDisk()
         let storage = ListMachine.Storage()
@@ -22,10 +23,10 @@ final class NodeBench: @unchecked Sendable {
         init(id: NodeID) { self.id = id }
     }
     private final class BenchTransport: Transport, @unchecked Sendable {
-        // Sendable: used on the thread that runs virtual time only.
-        weak var bench: NodeBench?
-        init(bench: NodeBench) { self.bench = bench }
-        func send(_ message: RaftMessage) { bench?.carry(message) }
+        // Sendable: used only on the thread that runs virtual time.
+        weak var fixture: NodeBench?
+        init(fixture: NodeBench) { self.fixture = fixture }
+        func send(_ message: RaftMessage) { fixture?.carry(message) }
         func flush() {}
     }
 
@@ -38,56 +39,58 @@ final class NodeBench: @unchecked Sendable {
     }()
 
     let time = VirtualTime()
-    let founding: Configuration
+    let initialConfiguration: Configuration
     var core = CoreOptions(heartbeatTicks: 2, electionTimeoutTicks: 10)
     var cut: Set<NodeID> = []
     private(set) var sentCount = 0
     private(set) var places: [NodeID: Place] = [:]
 
-    init(founding: Configuration) { self.founding = founding }
+    init(initialConfiguration: Configuration) { self.initialConfiguration = initialConfiguration }
 
-    /// Starts a node, on what its earlier process left if it had one.
-    func start(_ id: UInt64, founding: Configuration? = nil) throws {
-        let place = places[NodeID(id)] ?? Place(id: NodeID(id))
-        places[place.id] = place
-        place.run += 1
-        let machine = ListMachine(storage: place.storage)
+    /// Starts a node, reusing the disk and state of its previous run if there was one.
+    func start(_ id: UInt64, initialConfiguration: Configuration? = nil) throws {
+        let host = places[NodeID(id)] ?? Place(id: NodeID(id))
+        places[host.id] = host
+        host.run += 1
+        let machine = ListMachine(storage: host.storage)
         var options = core
         options.incarnation = 1_000 + id
         let identity = LogIdentity(
-            clusterID: [UInt8](repeating: 7, count: 16), nodeID: place.id, incarnation: options.incarnation)
+            clusterID: [UInt8](repeating: 7, count: 16), nodeID: host.id, incarnation: options.incarnation)
         let started = try NodeRecovery.open(
-            disk: place.disk, identity: identity, logOptions: Self.logOptions, machine: machine)
-        let lane = { [time] in VirtualLane(time: time, delayNanosecondsMax: 1_000) }
+            disk: host.disk, identity: identity, logOptions: Self.logOptions, machine: machine)
+        let makeQueue = { [time] in VirtualLane(time: time, delayNanosecondsMax: 1_000) }
         let node = RaftNode(
-            started: started, nodeID: place.id, configuration: founding ?? self.founding, coreOptions: options,
+            started: started, nodeID: host.id, configuration: initialConfiguration ?? self.initialConfiguration,
+            coreOptions: options,
             options: NodeOptions(),
-            lanes: RaftNode.Lanes(core: lane(), log: lane(), apply: lane(), background: lane()),
-            clock: VirtualClock(time: time, node: place.id), transport: BenchTransport(bench: self), machine: machine,
-            seed: id &* 977 &+ UInt64(place.run), run: place.run, gauges: NodeGauges(),
+            lanes: RaftNode.Lanes(core: makeQueue(), log: makeQueue(), apply: makeQueue(), background: makeQueue()),
+            clock: VirtualClock(time: time, node: host.id), transport: BenchTransport(fixture: self), machine: machine,
+            seed: id &* 977 &+ UInt64(host.run), run: host.run, gauges: NodeGauges(),
             observers: RaftNode.Observers(
-                configurationChanged: { place.inForce.append($0) },
-                configurationCommitted: { place.committed.append($0) },
-                removed: { place.removedCount += 1 }),
-            fail: { place.failures.append($0) })
-        (place.node, place.machine) = (node, machine)
+                configurationChanged: { host.inForce.append($0) },
+                configurationCommitted: { host.committed.append($0) },
+                removed: { host.removedCount += 1 }),
+            fail: { host.failures.append($0) })
+        host.node = node
+        host.machine = machine
         node.start()
     }
 
-    /// Ends a process in order; its state machine keeps what it had.
+    /// Stops a node cleanly. Its state machine keeps its contents.
     func stop(_ id: UInt64) {
-        let place = places[NodeID(id)]
+        let host = places[NodeID(id)]
         let done = Ends<Bool>()
-        place?.node?.stop { done.note("stopped")(true) }
+        host?.node?.stop { done.note("stopped")(true) }
         time.run(forNanoseconds: 1_000_000_000) { !done.all.isEmpty }
-        place?.machine?.surviveKill()
-        place?.node = nil
+        host?.machine?.surviveKill()
+        host?.node = nil
     }
 
     func node(_ id: UInt64) throws -> RaftNode { try #require(places[NodeID(id)]?.node) }
-    func place(_ id: UInt64) throws -> Place { try #require(places[NodeID(id)]) }
+    func host(_ id: UInt64) throws -> Place { try #require(places[NodeID(id)]) }
 
-    /// The leader of the highest term.
+    /// The leader with the highest term.
     var leader: UInt64? {
         let leading = places.values.compactMap { $0.node?.statusOnCoreLane }.filter { $0.role == .leader }
         return leading.max { $0.term < $1.term }?.nodeID.rawValue
@@ -98,12 +101,12 @@ final class NodeBench: @unchecked Sendable {
         time.run(forNanoseconds: milliseconds * 1_000_000, until: isDone)
     }
 
-    /// Runs until some node leads and its first entry is committed everywhere that is not cut off.
+    /// Runs until there is a leader and every connected node has applied its whole log.
     func runUntilSettled() throws -> UInt64 {
         let settled = run {
             guard let leader, let status = places[NodeID(leader)]?.node?.statusOnCoreLane else { return false }
-            return places.values.allSatisfy { place in
-                guard let node = place.node, !cut.contains(place.id) else { return true }
+            return places.values.allSatisfy { host in
+                guard let node = host.node, !cut.contains(host.id) else { return true }
                 let other = node.statusOnCoreLane
                 return other.leader == status.nodeID && other.applied == status.lastIndex
             }
@@ -121,11 +124,11 @@ final class NodeBench: @unchecked Sendable {
         }
     }
 
-    /// Asks for a change and runs until it is answered.
+    /// Proposes a membership change and runs until it has a result.
     func change(_ change: MembershipChange, on id: UInt64) throws -> ProposalResult? {
-        let ends = Ends<ProposalResult>()
-        try node(id).changeMembership(change, timeoutNanoseconds: 5_000_000_000, ends.note("change"))
-        run { !ends.all.isEmpty }
-        return ends.all.first?.value
+        let results = Ends<ProposalResult>()
+        try node(id).changeMembership(change, timeoutNanoseconds: 5_000_000_000, results.note("change"))
+        run { !results.all.isEmpty }
+        return results.all.first?.value
     }
 }

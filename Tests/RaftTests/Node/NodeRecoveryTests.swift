@@ -3,7 +3,7 @@ import Testing
 @testable import Raft
 @testable import Simulator
 
-/// Do log and state machine belong together? Every row of the decision, and the same over a real log.
+/// Tests the startup check that the log matches the state machine: every case of the decision, then with a real log.
 @Suite struct NodeRecoveryTests {
     private static func at(_ index: UInt64, _ term: UInt64) -> LogPosition {
         LogPosition(index: LogIndex(index), term: Term(term))
@@ -23,7 +23,7 @@ import Testing
         var name: String
         var applied: LogPosition
         var installed: LogPosition
-        /// nil: refused with an error that begins so.
+        /// Whether the log needs a reset, or nil if recovery must fail with a message that starts with `error`.
         var owed: Bool?
         var error = ""
         var testDescription: String { name }
@@ -33,7 +33,7 @@ import Testing
         Row(name: "state inside the log", applied: at(14, 2), installed: .zero, owed: false),
         Row(name: "state at the base of the log", applied: at(10, 2), installed: .zero, owed: false),
         Row(name: "state installed inside a log that matches", applied: at(16, 4), installed: at(16, 4), owed: false),
-        Row(name: "state applied on beyond an install", applied: at(18, 4), installed: at(12, 2), owed: false),
+        Row(name: "state applied beyond an install", applied: at(18, 4), installed: at(12, 2), owed: false),
         Row(name: "install beyond the end of the log", applied: at(33, 6), installed: at(33, 6), owed: true),
         Row(name: "install one beyond the end of the log", applied: at(21, 4), installed: at(21, 4), owed: true),
         Row(name: "install where the log has another term", applied: at(15, 3), installed: at(15, 3), owed: true),
@@ -56,18 +56,18 @@ import Testing
     ]
 
     @Test(arguments: rows)
-    func `log and state are joined, reset or refused`(row: Row) throws {
+    func `recovery accepts, resets or rejects each combination of log and state`(row: Row) throws {
         let applied = AppliedPosition(position: row.applied, digest: [], installed: row.installed)
         do throws(NodeRecoveryError) {
-            let owed = try NodeRecovery.resetIsOwed(Self.log(), applied)
-            #expect(owed == row.owed)
+            let needsReset = try NodeRecovery.resetIsOwed(Self.log(), applied)
+            #expect(needsReset == row.owed)
         } catch {
             #expect(row.owed == nil, "\(error)")
             #expect(error.description.hasPrefix(row.error), "\(error)")
         }
     }
 
-    // MARK: with a real log
+    // MARK: With a real log
 
     private static let options: LogOptions = {
         var options = LogOptions()
@@ -86,7 +86,7 @@ import Testing
                 payload: EntryCompression.compress([UInt8(truncatingIfNeeded: $0)]))
         }
     }
-    /// A disk with entries 1 to 5 of term 1 in a hard state of term 2, vote for 3.
+    /// Returns a disk with entries 1 to 5 of term 1, and a hard state with term 2 and a vote for node 3.
     private func diskWithFive() throws -> MemoryDisk {
         let disk = MemoryDisk()
         let (wal, _) = try WriteAheadLog.open(disk: disk, identity: Self.identity, options: Self.options)
@@ -97,7 +97,7 @@ import Testing
         ])
         return disk
     }
-    /// A state machine that a snapshot brought to `position`.
+    /// Returns a state machine that has installed a snapshot at `position`.
     private func installed(at position: LogPosition) throws -> ListMachine {
         let source = ListMachine(storage: ListMachine.Storage())
         var commands: [CommittedCommand] = []
@@ -125,7 +125,7 @@ import Testing
         #expect(node.recovered.hardState.commit == LogIndex(2))
     }
 
-    @Test func `bug 52: a log whose beginning was cut needs a state that reaches it`() throws {
+    @Test func `bug 52: a compacted log requires a state machine that has reached its base`() throws {
         let disk = try diskWithFive()
         let (wal, _) = try WriteAheadLog.open(disk: disk, identity: Self.identity, options: Self.options)
         try wal.append([
@@ -140,9 +140,9 @@ import Testing
         #expect(node.recovered.tail.map(\.index.rawValue) == [10, 11, 12])
     }
 
-    /// The power goes at each step of finishing the reset; whatever is left, the next start finishes it.
+    /// Cuts the power at each step of the reset. The next start must complete it.
     @Test(arguments: [UnsyncedFate.lost, .kept, .torn(seed: 8), .torn(seed: 9)])
-    func `a reset that a snapshot owes is finished, also when finishing it is interrupted`(fate: UnsyncedFate) throws {
+    func `the log reset after a snapshot install survives interruptions`(fate: UnsyncedFate) throws {
         let snapshot = Self.at(8, 4)
         let machine = try installed(at: snapshot)
         var interrupted = 0
@@ -162,14 +162,14 @@ import Testing
         #expect(interrupted > 1)
     }
 
-    @Test func `a reset keeps the vote of a term that the snapshot does not pass`() throws {
+    @Test func `a reset keeps the vote if the snapshot's term is not higher`() throws {
         let disk = try diskWithFive()
         let node = try open(disk, try installed(at: Self.at(8, 2)))
         #expect(node.recovered.hardState == HardState(term: Term(2), vote: NodeID(3), commit: LogIndex(8)))
         #expect(try open(disk, try installed(at: Self.at(8, 2))).recovered == node.recovered)
     }
 
-    // MARK: configurations
+    // MARK: Configurations
 
     private func machine(configuration bytes: [UInt8]) throws -> ListMachine {
         let machine = ListMachine(storage: ListMachine.Storage())
@@ -181,7 +181,7 @@ import Testing
         return machine
     }
 
-    @Test func `a node starts with the configuration that its state machine holds, and without one with none`() throws {
+    @Test func `a node starts with its state machine's configuration, if there is one`() throws {
         let configuration = Configuration(voters: [NodeID(1), NodeID(4)])
         let node = try open(try diskWithFive(), try machine(configuration: configuration.encode()))
         #expect(
@@ -192,7 +192,7 @@ import Testing
         #expect(fresh.recovered.configuration == nil)
     }
 
-    @Test func `a configuration that cannot be read stops the start with its index and what is wrong`() throws {
+    @Test func `an undecodable configuration stops startup with its index and the cause`() throws {
         let disk = try diskWithFive()
         let damaged = try machine(configuration: [7, 7])
         let error = #expect(throws: NodeRecoveryError.self) { _ = try open(disk, damaged) }
@@ -204,7 +204,7 @@ import Testing
         #expect(error?.description.contains("index 2") == true)
     }
 
-    @Test func `bug 32: a snapshot brings its configuration to the machine that installs it`() throws {
+    @Test func `bug 32: a state machine that installs a snapshot gets its configuration`() throws {
         let configuration = Configuration(voters: [NodeID(2), NodeID(3)])
         let source = try machine(configuration: configuration.encode())
         let file = try source.prepareSnapshot()().get()

@@ -3,20 +3,21 @@ import Testing
 
 @testable import Simulator
 
-/// Whole nodes whose disks are put back from earlier copies: whoever finds it out stops with words.
+/// Tests whole nodes whose disks are restored from older copies. A node that detects the rollback stops with an error
+/// message.
 @Suite struct RestoredNodesTests {
-    /// Ten more writes, through whoever leads.
+    /// Commits ten more writes through the current leader.
     private func write(_ cluster: ListCluster, _ prefix: String) throws {
         let leader = try #require(cluster.runUntilLeader())
         let before = cluster.acknowledged.count
         for number in 0..<10 { cluster.propose(Array("\(prefix)\(number)".utf8), on: leader) }
         let isDone = cluster.run(forNanoseconds: 10_000_000_000) { cluster.acknowledged.count == before + 10 }
         #expect(isDone)
-        // Everybody applies it, and hears everybody.
+        // Let every node apply the writes and exchange messages with its peers.
         cluster.run(forNanoseconds: 1_000_000_000)
     }
 
-    /// - Returns: a follower whose directory lacks what was written last.
+    /// Restores a follower's directory from a copy that lacks the latest writes, and returns that follower.
     private func putBackOlderCopy(_ cluster: ListCluster) throws -> NodeID {
         try write(cluster, "first")
         let id = try #require(cluster.ids.first { $0 != cluster.leader })
@@ -29,7 +30,7 @@ import Testing
         return id
     }
 
-    @Test func `one node put back from its older copy stops, and the others lose nothing`() throws {
+    @Test func `a node restored from an older copy stops, and the others lose nothing`() throws {
         let cluster = try ListCluster(seed: 5)
         let id = try putBackOlderCopy(cluster)
         try cluster.start(id)
@@ -41,9 +42,7 @@ import Testing
         #expect(cluster.violations { $0.contains("older copy") } == [])
     }
 
-    @Test func `a node that joined after a copy was put back does not take it in, though it never met the original`()
-        throws
-    {
+    @Test func `a node that joined later rejects an older copy without having seen the original`() throws {
         let cluster = try ListCluster(seed: 9)
         let id = try putBackOlderCopy(cluster)
         let joined = NodeID(4)
@@ -64,13 +63,14 @@ import Testing
         try cluster.start(id)
         cluster.run(forNanoseconds: 5_000_000_000) { !cluster.failures.isEmpty }
         #expect(cluster.failures.map(\.node) == [id])
-        #expect(cluster.failures.first?.reason.contains("n4 has met run 2 of this node") == true)
+        #expect(cluster.failures.first?.reason.contains("n4 has seen run 2 of this node") == true)
         #expect(cluster.violations { $0.contains("older copy") } == [])
     }
 
-    /// Terms are used a second time, for other entries, so that only the states differ; or not, and the logs do.
+    /// Depending on the seed, either terms are reused for different entries, so that only the states differ, or the
+    /// logs differ too.
     @Test(arguments: 1...6 as ClosedRange<UInt64>)
-    func `nodes put back from copies of different moments, without a trace of their runs, do not go on in silence`(
+    func `a rollback to copies of different ages is detected even without run histories`(
         seed: UInt64
     ) throws {
         let cluster = try ListCluster(seed: seed)

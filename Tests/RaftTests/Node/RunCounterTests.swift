@@ -3,16 +3,16 @@ import Testing
 
 @testable import Raft
 
-/// Every start gets a greater number than all before it, whatever happened to the disk in between.
+/// Every start gets a higher run number than all earlier starts, regardless of disk faults in between.
 @Suite struct RunCounterTests {
-    @Test func `numbers grow by one from one`() throws {
+    @Test func `run numbers start at one and increase by one`() throws {
         let disk = MemoryDisk()
         for expected in 1...20 { #expect(try RunCounter.next(disk: disk) == UInt32(expected)) }
     }
 
-    /// Power lost at each operation of a start, with every fate of what was not synced; then a start that works.
+    /// Cuts the power at each disk operation of a start, with each outcome for unsynced data, and then starts again.
     @Test(arguments: [UnsyncedFate.lost, .kept, .torn(seed: 1), .torn(seed: 2), .torn(seed: 3)])
-    func `a power cut at any step repeats no number that was handed out`(fate: UnsyncedFate) throws {
+    func `a power cut at any step never causes a run number to be reused`(fate: UnsyncedFate) throws {
         var cuts = 0
         for step in 0..<20 {
             let disk = MemoryDisk()
@@ -29,10 +29,10 @@ import Testing
             #expect(next > highest, "cut at step \(step)")
             #expect(try RunCounter.next(disk: disk) == next + 1)
         }
-        #expect(cuts >= 5, "the cut met open, write, sync, rename and the sync of the directory")
+        #expect(cuts >= 5, "the power cuts hit the open, write, sync, rename and directory sync")
     }
 
-    @Test func `a failed write or sync hands out nothing`() throws {
+    @Test func `no number is returned after a failed disk operation`() throws {
         for operation in [DiskError.Operation.open, .write, .sync, .rename] {
             let disk = MemoryDisk()
             #expect(try RunCounter.next(disk: disk) == 1)
@@ -43,7 +43,7 @@ import Testing
         }
     }
 
-    @Test func `a damaged or shortened file is refused, never guessed`() throws {
+    @Test func `a corrupt or truncated file is rejected`() throws {
         let disk = MemoryDisk()
         _ = try RunCounter.next(disk: disk)
         let good = try #require(disk.content(of: "runs"))
@@ -62,7 +62,7 @@ import Testing
         #expect(try RunCounter.next(disk: disk) == 2)
     }
 
-    @Test func `the last number that fits a nonce is the last one handed out`() throws {
+    @Test func `numbering stops at the highest number that fits in a nonce`() throws {
         let disk = MemoryDisk()
         let number = RunCounter.numberMax - 1
         let bytes = (0..<4).map { UInt8(truncatingIfNeeded: number >> (8 * UInt32($0))) }
@@ -72,14 +72,14 @@ import Testing
         #expect(throws: DiskError.self) { try RunCounter.next(disk: disk) }
     }
 
-    // MARK: a file that is missing
+    // MARK: Missing file
 
     private func remove(_ disk: MemoryDisk) throws {
         try disk.remove("runs")
         try disk.syncDirectory()
     }
 
-    @Test func `a missing file beside a log that was in use is refused, named, with what to do`() throws {
+    @Test func `a missing file next to a used log is reported with its path and recovery advice`() throws {
         let disk = MemoryDisk(path: "data")
         let log = try makeLog(on: disk, count: 0)
         #expect(throws: DiskError.self, "the log has a record already") { try RunCounter.next(disk: disk) }
@@ -87,7 +87,7 @@ import Testing
         for count in [1, 60] {
             let used = MemoryDisk(path: "data")
             _ = try WriteAheadLog.open(disk: used, identity: testIdentity, options: smallOptions())
-            #expect(try RunCounter.next(disk: used) == 1, "founding comes first, the first number second")
+            #expect(try RunCounter.next(disk: used) == 1, "a newly created log does not count as used")
             let log = try makeLog(on: used, count: count, bytes: 120)
             if count == 60 {
                 try #require(log.segmentCount > 2)
@@ -98,17 +98,17 @@ import Testing
             let before = try contents(used)
             do throws(DiskError) {
                 let number = try RunCounter.next(disk: used)
-                Issue.record("run \(number) was handed out twice")
+                Issue.record("run \(number) was issued twice")
             } catch {
                 #expect(error.path == "data/runs")
-                #expect(error.description.contains("it is missing although the log beside it was in use"))
-                #expect(error.description.contains("Put the file back"))
+                #expect(error.description.contains("it is missing, but the log has been used"))
+                #expect(error.description.contains("Restore the file"))
             }
             #expect(try contents(used) == before)
         }
     }
 
-    @Test func `a log that a snapshot replaced counts as used, and so does one that cannot be read`() throws {
+    @Test func `a log that was reset by a snapshot or is unreadable counts as used`() throws {
         let disk = MemoryDisk()
         let (log, _) = try WriteAheadLog.open(disk: disk, identity: testIdentity, options: smallOptions())
         try log.append([request(term: 3, commit: 9, resetTo: position(9, 3))])
@@ -119,9 +119,9 @@ import Testing
         #expect(throws: DiskError.self) { try RunCounter.next(disk: fresh) }
     }
 
-    /// The power goes at each step of a first start: founding the log, then the first number.
+    /// Cuts the power at each step of a first start, which creates the log and then issues the first run number.
     @Test(arguments: [UnsyncedFate.lost, .kept, .torn(seed: 4), .torn(seed: 5)])
-    func `a first start that is cut short anywhere does not lock the node out`(fate: UnsyncedFate) throws {
+    func `a node can start after its first start was interrupted at any step`(fate: UnsyncedFate) throws {
         for step in 0..<20 {
             let disk = MemoryDisk()
             disk.inject(DiskFault(.powerLoss, after: step))
@@ -137,7 +137,7 @@ import Testing
         }
     }
 
-    @Test func `bug 70: a directory that takes another's place under the same id does not repeat its numbers`() throws {
+    @Test func `bug 70: a new directory with the same node id does not repeat run numbers`() throws {
         let first = try RunCounter.next(disk: MemoryDisk(), incarnation: 0x1234_5678_9abc_def0)
         let second = try RunCounter.next(disk: MemoryDisk(), incarnation: 0x0fed_cba9_8765_4321)
         #expect(first != second && max(first, second) <= RunCounter.numberMax / 2)

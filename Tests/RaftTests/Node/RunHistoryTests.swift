@@ -3,13 +3,13 @@ import Testing
 
 @testable import Raft
 
-/// Runs and what is remembered of them: durable, bounded, and enough to know an older copy of a directory.
+/// The run history is durable, bounded and sufficient to detect an older copy of a data directory.
 @Suite struct RunHistoryTests {
     private func begin(_ disk: MemoryDisk, _ mark: UInt64) throws -> RunHistory {
         try RunHistory.begin(disk: disk) { mark }
     }
 
-    @Test func `each start has the next number and its own mark, also after power cuts`() throws {
+    @Test func `each start gets the next number and its own mark, even after power cuts`() throws {
         let disk = MemoryDisk()
         for number in 1...5 as ClosedRange<UInt64> {
             let history = try begin(disk, number * 11)
@@ -21,7 +21,7 @@ import Testing
         }
     }
 
-    @Test func `a copy that was put back does not descend from what ran after it was made`() throws {
+    @Test func `a restored copy does not descend from runs after the copy was made`() throws {
         let disk = MemoryDisk()
         _ = try begin(disk, 1)
         let copy = disk.copy()
@@ -34,25 +34,25 @@ import Testing
         #expect(restored.descends(from: .none))
         #expect(!restored.descends(from: second.current))
         #expect(!restored.descends(from: third.current))
-        // Nor does the original from the copy's run, should both be about.
+        // Nor does the original descend from the copy's run, in case both are in use.
         #expect(!third.descends(from: restored.current))
     }
 
-    @Test func `a start that was cut short anywhere told nobody its mark and leaves the runs before it`() throws {
+    @Test func `an interrupted start loses no earlier run and no mark that it returned`() throws {
         for operation in 0..<12 {
             let disk = MemoryDisk()
             _ = try begin(disk, 1)
             disk.inject(DiskFault(.powerLoss, after: operation))
-            var told: RunHistory?
-            do { told = try begin(disk, 2) } catch { told = nil }
+            var started: RunHistory?
+            do { started = try begin(disk, 2) } catch { started = nil }
             disk.powerLoss(.torn(seed: UInt64(operation)))
             let next = try begin(disk, 3)
             #expect(next.descends(from: RunMark(number: 1, mark: 1)))
-            if let told { #expect(next.descends(from: told.current)) }
+            if let started { #expect(next.descends(from: started.current)) }
         }
     }
 
-    @Test func `the oldest runs go, and who remembers one of them is believed`() throws {
+    @Test func `the oldest runs are dropped, and any mark for a dropped run is accepted`() throws {
         let disk = MemoryDisk()
         try MarkFile.write(RunHistory.name, [1] + (1...UInt64(RunHistory.runsMax + 2)), disk: disk)
         let history = try begin(disk, UInt64(RunHistory.runsMax + 3))
@@ -62,7 +62,7 @@ import Testing
         #expect(history.descends(from: RunMark(number: 4, mark: 4)))
     }
 
-    @Test func `a damaged file is named with the way out, and every turned bit is noticed`() throws {
+    @Test func `every flipped bit is reported with the file name and recovery advice`() throws {
         let disk = MemoryDisk()
         _ = try begin(disk, 1)
         let size = try #require(disk.content(of: "run-marks")?.count)
@@ -75,7 +75,7 @@ import Testing
         }
     }
 
-    @Test func `peers are remembered by directory, never backwards, and over restarts`() throws {
+    @Test func `peer runs are recorded per incarnation, never regress and survive restarts`() throws {
         let disk = MemoryDisk()
         var marks = try PeerMarks.read(disk: disk)
         let node = NodeID(3)
@@ -102,16 +102,17 @@ import Testing
         KnownRun(node: NodeID(node), incarnation: incarnation, run: RunMark(number: number, mark: mark))
     }
 
-    @Test func `what others demand is demanded until it is found, beside what this node met itself`() throws {
+    @Test func `runs reported by other nodes are required until found, along with runs seen directly`() throws {
         var marks = PeerMarks()
         let (copy, real) = (Self.run(3, 7, 44, 1), Self.run(3, 7, 3, 2))
         var isNews = marks.met(copy, finding: [])
         #expect(marks.told([real, copy, Self.run(4, 9, 1, 5)]) == [real, Self.run(4, 9, 1, 5)])
         #expect(marks.runs(of: NodeID(3), incarnation: 7) == [copy.run, real.run])
-        // What was not asked for when the copy's next run connected is still to be found.
+        // A run that was not checked when the copy's next run connected is still required.
         isNews = marks.met(Self.run(3, 7, 45, 6), finding: [copy.run]) && isNews
         #expect(marks.runs(of: NodeID(3), incarnation: 7) == [real.run, RunMark(number: 45, mark: 6)])
-        // A directory that has all of them is asked for its last run alone, whoever repeats what is over.
+        // Once a directory has all required runs, only its latest is required, even if superseded runs are reported
+        // again.
         isNews = marks.met(Self.run(4, 9, 2, 8), finding: [RunMark(number: 1, mark: 5)]) && isNews
         #expect(isNews)
         #expect(marks.told([Self.run(4, 9, 1, 5)]) == [])

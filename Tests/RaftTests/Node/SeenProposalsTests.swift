@@ -2,7 +2,7 @@ import Testing
 
 @testable import RaftCore
 
-/// Bug 70: what a leader has taken up once it must not take up again, whatever the network repeats.
+/// A leader must not append a proposal twice, however often the network duplicates it (bug 70).
 @Suite struct SeenProposalsTests {
     private static let run: UInt64 = 1 << 40
 
@@ -12,12 +12,12 @@ import Testing
         var seen = SeenProposals(origin: NodeID(1))
         var random = SplitMix64(seed: 4)
         var numbers = Array(1...UInt64(4_000))
-        for place in numbers.indices.reversed() { numbers.swapAt(place, random.next(below: place + 1)) }
+        for index in numbers.indices.reversed() { numbers.swapAt(index, random.next(below: index + 1)) }
         for number in numbers { #expect(insert(&seen, Self.run + number)) }
         for number in numbers { #expect(!insert(&seen, Self.run + number)) }
     }
 
-    @Test func `what lies before the window counts as seen, its last place does not`() {
+    @Test func `a nonce below the window counts as seen, but the lowest one inside it does not`() {
         var seen = SeenProposals(origin: NodeID(1))
         #expect(insert(&seen, Self.run + 100_000))
         #expect(!insert(&seen, Self.run + 100_000 - SeenProposals.windowCount))
@@ -25,16 +25,16 @@ import Testing
         #expect(!insert(&seen, Self.run + 100_000 - SeenProposals.windowCount + 1))
     }
 
-    @Test func `a jump beyond the window forgets the bits of old numbers and no new one`() {
+    @Test func `a jump beyond the window clears only the bits of old nonces`() {
         var seen = SeenProposals(origin: NodeID(1))
         for number in 1...UInt64(100) { #expect(insert(&seen, Self.run + number)) }
-        // The same places in the window, one whole window later.
+        // These nonces use the same bits, one full window later.
         for number in 1...UInt64(100) { #expect(insert(&seen, Self.run + number + SeenProposals.windowCount)) }
         #expect(insert(&seen, Self.run + 10 * SeenProposals.windowCount))
         for number in 1...UInt64(100) { #expect(!insert(&seen, Self.run + number + SeenProposals.windowCount)) }
     }
 
-    @Test func `a new run starts afresh and ends the old one`() {
+    @Test func `a new run starts a new window, and nonces of the old run count as seen`() {
         var seen = SeenProposals(origin: NodeID(1))
         #expect(insert(&seen, 3 * Self.run + 5))
         #expect(insert(&seen, 4 * Self.run + 1))
@@ -43,7 +43,7 @@ import Testing
         #expect(!insert(&seen, 4 * Self.run + 1))
     }
 
-    @Test func `more than 2^32 proposals in one run are still told apart`() {
+    @Test func `more than 2^32 proposals in one run are still distinguished`() {
         var seen = SeenProposals(origin: NodeID(1))
         #expect(insert(&seen, Self.run + 0xffff_ffff))
         #expect(insert(&seen, Self.run + 0x1_0000_0000))
@@ -51,9 +51,9 @@ import Testing
         #expect(!insert(&seen, Self.run + 0xffff_ffff))
     }
 
-    /// Against a set that remembers everything: never "new" twice, and "seen" for a new one only before the window.
+    /// Compares with a set of all nonces: none is new twice, and a new one counts as seen only below the window.
     @Test(arguments: 1...5)
-    func `random traffic agrees with a perfect memory`(seed: Int) {
+    func `random nonces agree with an unbounded set`(seed: Int) {
         var seen = SeenProposals(origin: NodeID(1))
         var random = SplitMix64(seed: UInt64(seed))
         var top: UInt64 = Self.run

@@ -2,11 +2,11 @@ import Raft
 import Simulator
 import Testing
 
-/// Three whole nodes on virtual time over the in-memory twins.
+/// Tests three whole nodes on virtual time, with in-memory disks and network.
 @Suite struct SimulatedClusterTests {
     private static func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
 
-    @Test func `three nodes elect one leader and take writes and reads through every node`() throws {
+    @Test func `three nodes elect one leader and serve writes and reads through every node`() throws {
         let cluster = try ListCluster(seed: 1)
         #expect(
             cluster.run(forNanoseconds: 5_000_000_000) { cluster.ids.allSatisfy { cluster.status($0)?.leader != nil } })
@@ -21,8 +21,7 @@ import Testing
         #expect(cluster.machine(cluster.ids[0])?.commands.count == 15)
     }
 
-    @Test func `a group of one elects itself, acknowledges only what is durable, and keeps it over power loss`() throws
-    {
+    @Test func `a single node elects itself and keeps acknowledged writes across power cuts`() throws {
         var options = ListCluster.Options()
         options.nodeCount = 1
         let cluster = try ListCluster(seed: 2, options: options)
@@ -38,7 +37,7 @@ import Testing
         #expect(cluster.violations() == [])
     }
 
-    @Test func `no acknowledged write is lost when the leader loses power again and again`() throws {
+    @Test func `no acknowledged write is lost when the leader repeatedly loses power`() throws {
         let cluster = try ListCluster(seed: 3)
         var number = 0
         for _ in 0..<8 {
@@ -61,7 +60,7 @@ import Testing
         #expect(cluster.leaderCount >= 8)
     }
 
-    @Test func `a follower that was away too long gets a snapshot and converges`() throws {
+    @Test func `a follower that was down too long gets a snapshot and converges`() throws {
         let cluster = try ListCluster(seed: 4)
         let leader = try #require(cluster.runUntilLeader())
         let away = try #require(cluster.ids.first { $0 != leader })
@@ -71,15 +70,15 @@ import Testing
             #expect(cluster.run(forNanoseconds: 5_000_000_000) { cluster.acknowledged.count == (batch + 1) * 25 })
         }
         let base = try #require(cluster.status(leader)).base.index
-        #expect(base > LogIndex(100), "the log was cut below the follower's position")
+        #expect(base > LogIndex(100), "the log was compacted beyond the follower's position")
         cluster.run(forNanoseconds: 1_000_000_000)
         try cluster.start(away)
         #expect(try cluster.healAndConverge())
         #expect(cluster.violations() == [])
-        #expect(cluster.gauges(away)?.snapshotsInstalled == 1, "none was made while nobody was there to take it")
+        #expect(cluster.gauges(away)?.snapshotsInstalled == 1, "no snapshot was made while the follower was down")
     }
 
-    @Test func `a leader cut off from the others serves no read and takes no write, and steps down`() throws {
+    @Test func `an isolated leader serves no reads, commits no writes and steps down`() throws {
         let cluster = try ListCluster(seed: 5)
         let old = try #require(cluster.runUntilLeader())
         cluster.propose(Self.bytes("before"), on: old)
@@ -99,16 +98,16 @@ import Testing
         #expect(cluster.violations() == [])
     }
 
-    /// One seed is one run: drops, duplicates, delays, cut links, power losses and restarts in a seeded order.
+    /// Each seed determines one sequence of drops, duplicates, delays, partitions, power cuts and restarts.
     @Test(arguments: 1...24)
-    func `seeded faults lose nothing, double nothing and serve nothing stale`(seed: Int) throws {
+    func `seeded faults cause no lost or duplicated write and no stale read`(seed: Int) throws {
         let run = try FaultRun(seed: UInt64(seed)).perform()
         #expect(run.converged, "seed \(seed) does not converge after healing")
         #expect(run.violations == [], "seed \(seed)")
         #expect(run.acknowledged > 5, "seed \(seed) made too little progress to mean anything")
     }
 
-    @Test func `the same seed is the same run`() throws {
+    @Test func `the same seed gives the same run`() throws {
         let first = try FaultRun(seed: 11).perform()
         let second = try FaultRun(seed: 11).perform()
         #expect(first.fingerprint == second.fingerprint)
@@ -116,7 +115,7 @@ import Testing
     }
 }
 
-/// One seeded run: faults for a while, then healing and judgement.
+/// One seeded run that injects faults, heals the cluster and checks the result.
 struct FaultRun {
     struct Result {
         var converged: Bool

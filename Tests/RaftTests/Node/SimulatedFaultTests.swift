@@ -3,7 +3,7 @@ import Simulator
 import Synchronization
 import Testing
 
-/// Whole nodes on virtual time against single faults, each placed where it hurts, and against swarms of them.
+/// Tests whole nodes on virtual time against targeted single faults and against swarms of random faults.
 @Suite struct SimulatedFaultTests {
     private static func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
     private static let second: UInt64 = 1_000_000_000
@@ -14,16 +14,16 @@ import Testing
         for number in 0..<count { cluster.propose(Self.bytes("\(name) \(number) and some more text"), on: id) }
         #expect(cluster.run(forNanoseconds: 5 * Self.second) { cluster.acknowledged.count >= wanted }, "\(name)")
     }
-    /// Waits until another node than `old` leads.
+    /// Waits until a node other than `old` is the leader.
     private func newLeader(than old: NodeID, of cluster: ListCluster) -> NodeID? {
         cluster.run(forNanoseconds: 10 * Self.second) { cluster.leader.map { $0 != old } ?? false }
         return cluster.leader
     }
 
-    // MARK: disk
+    // MARK: Disk
 
     @Test(arguments: [DiskError.Operation.write, .sync])
-    func `bug 68: a failed write or sync ends that node at once, and the others go on`(
+    func `bug 68: a failed write or sync stops that node immediately, and the others continue`(
         operation: DiskError.Operation
     ) throws {
         for kind in [EndOfProcess.kill, .powerLoss] {
@@ -36,7 +36,7 @@ import Testing
             #expect(cluster.failures.map(\.node) == [old])
             #expect(!cluster.isRunning(old))
             write(20, "after", on: new, of: cluster)
-            // The page cache may show what the disk never got: the second end takes that away again.
+            // The page cache may hold data that never reached the disk. A second crash can discard it.
             try cluster.start(old)
             cluster.run(forNanoseconds: Self.second / 20)
             cluster.crash(old, kind)
@@ -45,12 +45,12 @@ import Testing
         }
     }
 
-    /// Noise, so that compression cannot save the disk.
+    /// Returns random bytes, so that compression cannot delay filling the disk.
     private func noise(_ random: inout SplitMix64) -> [UInt8] {
         (0..<1_500).map { _ in UInt8(random.next(below: 256)) }
     }
 
-    @Test func `a leader whose disk fills up hands over, stays, votes, and catches up when there is room`() throws {
+    @Test func `a leader whose disk fills up hands over, still votes and later catches up`() throws {
         let cluster = try ListCluster(seed: 32)
         let old = try #require(cluster.runUntilLeader())
         write(20, "before", on: old, of: cluster)
@@ -68,16 +68,16 @@ import Testing
         let new = try #require(newLeader(than: old, of: cluster))
         #expect(cluster.isRunning(old) && cluster.failures.isEmpty, "\(cluster.failures.map(\.reason))")
         #expect(cluster.status(old)?.storageIsLow == true)
-        // The others commit without its copy; it votes: with one of them away, the cluster still elects.
+        // The others commit without it. It still votes, so an election succeeds with one of them down.
         write(20, "after", on: new, of: cluster)
         let third = try #require(cluster.ids.first { $0 != old && $0 != new })
         let term = try #require(cluster.status(new)?.term)
         cluster.crash(new, .kill)
         cluster.run(forNanoseconds: 10 * Self.second) { cluster.leader == third }
         #expect(cluster.leader == third, "\(refusedAsFull) proposals were refused before the hand-over")
-        #expect(cluster.status(old)?.term ?? .zero > term, "it took part")
+        #expect(cluster.status(old)?.term ?? .zero > term, "the old leader took part in the election")
         #expect(cluster.isRunning(old))
-        // Room again.
+        // Free the disk space.
         cluster.disk(old)?.setCapacity(bytes: nil)
         try cluster.start(new)
         cluster.run(forNanoseconds: 5 * Self.second) { cluster.status(old)?.storageIsLow == false }
@@ -86,7 +86,7 @@ import Testing
         #expect(cluster.violations() == [])
     }
 
-    @Test func `a group of one with a full disk refuses writes as such, and takes them again with room`() throws {
+    @Test func `a single node refuses writes while its disk is full and accepts them afterwards`() throws {
         var options = ListCluster.Options()
         options.nodeCount = 1
         let cluster = try ListCluster(seed: 33, options: options)
@@ -110,9 +110,9 @@ import Testing
         #expect(cluster.violations() == [])
     }
 
-    /// The power of the leader goes in the middle of its first, second, … disk operation under load.
+    /// The leader loses power during its first, second, … disk operation under load.
     @Test(arguments: [0, 1, 2, 3, 4, 6, 9, 13])
-    func `power lost in the middle of any disk operation of the leader loses nothing`(operation: Int) throws {
+    func `a power cut during any disk operation of the leader loses no write`(operation: Int) throws {
         let cluster = try ListCluster(seed: UInt64(100 + operation))
         let old = try #require(cluster.runUntilLeader())
         cluster.disk(old)?.inject(DiskFault(.powerLoss, after: operation))
@@ -127,7 +127,7 @@ import Testing
         #expect(cluster.violations(expectedFailure: SwarmRun.isInjected) == [])
     }
 
-    @Test func `bug 38: a leader whose disk hangs is replaced, and what hung with it stays in doubt`() throws {
+    @Test func `bug 38: a leader whose disk hangs is replaced, and the cluster converges afterwards`() throws {
         let cluster = try ListCluster(seed: 33)
         let old = try #require(cluster.runUntilLeader())
         write(5, "before", on: old, of: cluster)
@@ -144,26 +144,26 @@ import Testing
         #expect(cluster.violations() == [])
     }
 
-    @Test func `bug 39: a follower whose disk or apply hangs holds nobody up and catches up afterwards`() throws {
+    @Test func `bug 39: a follower whose disk or apply hangs delays no write and catches up later`() throws {
         for what in [ListCluster.Stall.log, .apply] {
             let cluster = try ListCluster(seed: 34)
             let leader = try #require(cluster.runUntilLeader())
             let slow = try #require(cluster.ids.first { $0 != leader })
             cluster.stall(slow, what, forNanoseconds: 20 * Self.second)
             for round in 0..<10 { write(20, "round \(round)", on: leader, of: cluster) }
-            #expect(cluster.leader == leader, "nobody was deposed for it")
+            #expect(cluster.leader == leader, "the slow follower caused no leader change")
             cluster.run(forNanoseconds: 21 * Self.second)
             #expect(try cluster.healAndConverge())
             #expect(cluster.violations() == [])
         }
     }
 
-    // MARK: snapshot install
+    // MARK: Snapshot install
 
-    /// The receiver ends `events` events after its state machine was replaced: before the core knows, before the log's
-    /// reset is written, before it is synced, and after.
+    /// The receiver crashes `events` events after its state machine was replaced. This covers the moments before the
+    /// core is notified, before the log reset is written, before it is synced, and afterwards.
     @Test(arguments: [0, 1, 2, 3, 5, 8, 13])
-    func `a crash at any moment of a snapshot install loses nothing and doubles nothing`(events: Int) throws {
+    func `a crash during a snapshot install neither loses nor duplicates writes`(events: Int) throws {
         for end in [EndOfProcess.powerLoss, .kill] {
             let cluster = try ListCluster(seed: UInt64(200 + events))
             let leader = try #require(cluster.runUntilLeader())
@@ -175,7 +175,7 @@ import Testing
             let began = cluster.run(forNanoseconds: 20 * Self.second) {
                 (cluster.machine(away)?.appliedPosition().installed.index ?? .zero) > .zero
             }
-            #expect(began, "it was brought a snapshot")
+            #expect(began, "the follower received a snapshot")
             for number in 0..<10 { cluster.propose(Self.bytes("meanwhile \(number)"), on: leader) }
             var left = events
             cluster.run(forNanoseconds: Self.second) {
@@ -189,7 +189,7 @@ import Testing
         }
     }
 
-    @Test func `a snapshot gets through a network that loses, doubles and reorders`() throws {
+    @Test func `a snapshot transfer survives lost, duplicated and reordered messages`() throws {
         var options = ListCluster.Options()
         options.node.snapshotChunkBytes = 256
         let cluster = try ListCluster(seed: 35, options: options)
@@ -206,7 +206,7 @@ import Testing
         #expect(cluster.violations() == [])
     }
 
-    @Test func `a follower catches up by snapshot while writes go on and the log is cut behind them`() throws {
+    @Test func `a follower catches up by snapshot while writes and compaction continue`() throws {
         var options = ListCluster.Options()
         options.node.snapshotChunkBytes = 256
         options.node.checkpointBytes = 2 << 10
@@ -232,16 +232,15 @@ import Testing
         }
         let lag =
             try #require(cluster.status(leader)).commit.rawValue - (try #require(cluster.status(away)).applied.rawValue)
-        #expect(lag < 50, "it follows")
-        #expect(installed == 1, "the log was kept for it from the snapshot on")
+        #expect(lag < 50, "the follower keeps up")
+        #expect(installed == 1, "the log after the snapshot was retained for the follower")
         #expect(try cluster.healAndConverge())
         #expect(cluster.violations() == [])
     }
 
-    // MARK: stop
+    // MARK: Stopping
 
-    @Test func `bug 43: stopping ends every wait, keeps what was acknowledged and turns away what comes later`() throws
-    {
+    @Test func `bug 43: stopping ends all waits, keeps acknowledged writes and refuses new ones`() throws {
         let cluster = try ListCluster(seed: 36)
         let leader = try #require(cluster.runUntilLeader())
         write(20, "before", on: leader, of: cluster)
@@ -254,7 +253,8 @@ import Testing
         cluster.stop(leader) { stopped.withLock { $0 += 1 } }
         for number in 0..<10 { propose("later \(number)") }
         cluster.run(forNanoseconds: 200_000) { ended.withLock { $0.count } == 20 }
-        // The lane that stops has run, the lanes that finish have not: this is told without anybody to answer it.
+        // The core's queue has stopped but the other queues have not finished, so the core cannot process this
+        // proposal.
         propose("last")
         cluster.read(on: leader)
         #expect(cluster.run(forNanoseconds: Self.second) { stopped.withLock { $0 } == 1 })
@@ -264,10 +264,10 @@ import Testing
         #expect(cluster.violations() == [])
     }
 
-    // MARK: swarms
+    // MARK: Swarm tests
 
-    /// Each seed has its own choice of troubles.
-    @Test func `groups of three and of five survive swarms of troubles`() throws {
+    /// Each seed selects its own set of fault kinds.
+    @Test func `clusters of three and five nodes survive swarms of faults`() throws {
         var failures = 0
         var snapshots: UInt64 = 0
         var leaders = 0
@@ -280,7 +280,7 @@ import Testing
             snapshots += run.snapshots
             leaders += run.leaders
         }
-        // A swarm that met none of this would prove little.
+        // The runs prove little unless they included node failures, snapshots and leader changes.
         #expect(failures > 0)
         #expect(snapshots > 0)
         #expect(leaders > 8)

@@ -1,7 +1,6 @@
-// A simulated cluster over the list machine, with the record of what was acknowledged, for tests that place each fault
-// by hand.
+// A simulated cluster of `ListMachine`s that records acknowledged writes, for tests that inject specific faults.
 //
-// A node that stops itself is reported as a failure, unless a requested fault explains it.
+// A node that stops itself is reported as a failure, unless an injected fault explains it.
 
 import Raft
 import Simulator
@@ -27,7 +26,7 @@ final class ListHome: MachineHome {
 }
 
 final class ListCluster: @unchecked Sendable {
-    // Sendable: used on the thread that runs virtual time only.
+    // Sendable: used only on the thread that runs virtual time.
     typealias Options = SimulatedCluster.Options
 
     /// Work that can be made to hang.
@@ -38,7 +37,7 @@ final class ListCluster: @unchecked Sendable {
         var command: [UInt8]
         var index: LogIndex
     }
-    /// A read barrier that passed: everything acknowledged before it began must be in what it read.
+    /// A completed read barrier. It must have seen every write that was acknowledged before it began.
     struct CompletedRead {
         var acknowledgedBefore: Int
         var commands: [[UInt8]]
@@ -47,7 +46,7 @@ final class ListCluster: @unchecked Sendable {
     let cluster: SimulatedCluster
     private(set) var acknowledged: [Acknowledged] = []
     private(set) var reads: [CompletedRead] = []
-    /// Commands that were refused; each is a promise that it will never be applied.
+    /// Commands that were refused and therefore must never be applied.
     private(set) var refused: Set<[UInt8]> = []
     private(set) var unknownCount = 0
 
@@ -72,7 +71,7 @@ final class ListCluster: @unchecked Sendable {
     func gauges(_ id: NodeID) -> NodeGauges.Values? { cluster.gauges(id) }
     func disk(_ id: NodeID) -> MemoryDisk? { cluster.node(id).disk }
 
-    /// From now on no log write, or no apply, of this node begins before `nanoseconds` are over.
+    /// Prevents this node from starting a log write or an apply for the next `nanoseconds`.
     func stall(_ id: NodeID, _ what: Stall, forNanoseconds nanoseconds: UInt64) {
         cluster.stall(id, what == .log ? .log : .apply, forNanoseconds: nanoseconds)
     }
@@ -111,8 +110,8 @@ final class ListCluster: @unchecked Sendable {
         }
     }
 
-    /// Everything that a finished run must satisfy; returns what does not hold.
-    /// - Parameter isExpected: whether a fault of the test explains that a node stopped itself for this reason.
+    /// Checks a finished run and returns the violations.
+    /// - Parameter isExpected: Returns whether an injected fault explains a node stopping for the given reason.
     func violations(expectedFailure isExpected: (String) -> Bool = { _ in false }) -> [String] {
         var found = cluster.watch.violations
         found += failures.filter { !isExpected($0.reason) }.map { "\($0.node) stopped itself: \($0.reason)" }
@@ -140,11 +139,11 @@ final class ListCluster: @unchecked Sendable {
         return found
     }
 
-    /// Stops all faults, restarts everybody, and runs until all nodes agree on everything; false when they never do.
+    /// Clears all faults, restarts stopped nodes and runs until all nodes agree. Returns false if they do not in time.
     func healAndConverge(forNanoseconds: UInt64 = 60_000_000_000) throws -> Bool {
         network.healAll()
         for id in ids {
-            // The cut may have met work whose failure harms nothing, such as preparing a spare file.
+            // The node may still be running if the power cut hit non-critical work, such as preparing a spare file.
             if disk(id)?.isPowerLost == true { crash(id) }
             disk(id)?.clearFaults()
             disk(id)?.setCapacity(bytes: nil)
@@ -153,9 +152,9 @@ final class ListCluster: @unchecked Sendable {
         return run(forNanoseconds: forNanoseconds) {
             guard let leader = self.leader, let leading = self.cluster.glance(leader) else { return false }
             return self.ids.allSatisfy { id in
-                guard let glance = self.cluster.glance(id) else { return false }
-                return glance.leader == leader && glance.applied == leading.last.index
-                    && glance.last == leading.last && glance.commit == leading.last.index
+                guard let summary = self.cluster.glance(id) else { return false }
+                return summary.leader == leader && summary.applied == leading.last.index
+                    && summary.last == leading.last && summary.commit == leading.last.index
                     && self.machine(id)?.position.index == leading.last.index
             }
         }

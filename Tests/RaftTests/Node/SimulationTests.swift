@@ -3,7 +3,7 @@ import Testing
 
 @testable import Simulator
 
-/// Seeds of the simulator, run as tests: few here, thousands with `make sim`.
+/// Runs a few simulator seeds as tests. `make sim` runs thousands.
 @Suite struct SimulationTests {
     private func run(_ seed: UInt64, _ profile: Profile, _ change: (inout Plan) -> Void = { _ in }) -> RunOutcome {
         var plan = Plan.drawn(seed: seed, profile: profile)
@@ -12,7 +12,7 @@ import Testing
     }
 
     @Test(arguments: [Profile.tiny, .swarm, .member, .storage, .liveness])
-    func `bugs 42 and 59: seeds of every profile run clean, converge and are answered`(profile: Profile) {
+    func `bugs 42 and 59: seeds of every profile converge and respond without findings`(profile: Profile) {
         for seed in UInt64(1_001)...1_003 {
             let outcome = run(seed, profile) { $0.workload.requests = min(60, $0.workload.requests) }
             #expect(outcome.findings == [], "seed \(seed)")
@@ -20,7 +20,7 @@ import Testing
         }
     }
 
-    @Test func `the same seed is the same run, and another seed is another`() {
+    @Test func `the same seed gives the same run, and a different seed gives a different one`() {
         let first = run(7, .tiny)
         let second = run(7, .tiny)
         #expect(first.eventHash == second.eventHash)
@@ -28,7 +28,7 @@ import Testing
         #expect(run(8, .tiny).eventHash != first.eventHash)
     }
 
-    @Test func `dropping one fault leaves the others as they were drawn`() {
+    @Test func `dropping one fault from a plan leaves the others unchanged`() {
         let whole = Plan.drawn(seed: 3, profile: .swarm)
         var changes = PlanChanges()
         changes.droppedFaults = [1]
@@ -50,13 +50,13 @@ import Testing
         #expect(otherDisk.next() != sameDisk.next())
     }
 
-    @Test func `exponential delays have the mean they are asked for`() {
+    @Test func `exponential delays have the requested mean`() {
         var random = SplitMix64(seed: 9)
         let sum = (0..<20_000).reduce(UInt64(0)) { sum, _ in sum + random.exponential(mean: 1_000_000) }
         #expect((970_000...1_030_000).contains(sum / 20_000))
     }
 
-    @Test func `a majority that is down for good leads nobody`() {
+    @Test func `there is no leader while a majority is down`() {
         let plan = Plan.drawn(seed: 1, profile: .idle)
         let cluster = SimulatedCluster(seed: 1, options: plan.cluster) { _, _ in ListHome() }
         for id in cluster.ids { #expect(throws: Never.self) { try cluster.start(id) } }
@@ -66,22 +66,22 @@ import Testing
         #expect(cluster.leader == nil)
     }
 
-    @Test func `a pause holds a node back and loses none of its order`() {
+    @Test func `a paused queue runs nothing and preserves order when resumed`() {
         let time = VirtualTime()
-        let lane = VirtualLane(time: time, delayNanosecondsMax: 1_000)
+        let queue = VirtualLane(time: time, delayNanosecondsMax: 1_000)
         let seen = Seen()
-        lane.pause()
-        for number in 0..<50 { lane.submit { seen.numbers.append(number) } }
+        queue.pause()
+        for number in 0..<50 { queue.submit { seen.numbers.append(number) } }
         time.run(forNanoseconds: 1_000_000)
         #expect(seen.numbers == [])
-        for number in 50..<100 { lane.submit { seen.numbers.append(number) } }
-        lane.resume()
+        for number in 50..<100 { queue.submit { seen.numbers.append(number) } }
+        queue.resume()
         time.run(forNanoseconds: 1_000_000)
         #expect(seen.numbers == Array(0..<100))
     }
 
     private final class Seen: @unchecked Sendable {
-        // Sendable: used on the thread that runs virtual time only.
+        // Sendable: used only on the thread that runs virtual time.
         var numbers: [Int] = []
     }
 }

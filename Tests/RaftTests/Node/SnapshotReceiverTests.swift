@@ -2,7 +2,7 @@ import Testing
 
 @testable import Raft
 
-/// The receiving end of a snapshot transfer, driven by hand: what is lost, doubled, damaged or late must cost time only.
+/// Drives the snapshot receiver directly. Lost, duplicated, corrupt or late chunks may only delay a transfer.
 @Suite struct SnapshotReceiverTests {
     private static let leader = NodeID(1)
     private static let peer = NodeID(2)
@@ -21,13 +21,13 @@ import Testing
             fileDigest: Self.file.digest, format: format, bytes: bytes)
     }
 
-    /// What the receiver did, in words that compare.
+    /// Formats the receiver's actions as strings for comparison.
     private func words(_ actions: [SnapshotReceiver.Action]) -> [String] {
         actions.map { action in
             switch action {
-            case .begin(let identifier, _, let piece):
-                "begin \(identifier) \(piece.map { "\($0.offsetBytes)+\($0.bytes.count)" } ?? "-")"
-            case .store(let identifier, let piece): "store \(identifier) \(piece.offsetBytes)+\(piece.bytes.count)"
+            case .begin(let identifier, _, let chunk):
+                "begin \(identifier) \(chunk.map { "\($0.offsetBytes)+\($0.bytes.count)" } ?? "-")"
+            case .store(let identifier, let chunk): "store \(identifier) \(chunk.offsetBytes)+\(chunk.bytes.count)"
             case .install(let identifier, let content):
                 "install \(identifier) \(content.totalBytes) \(content.position.index.rawValue)"
             case .reply(let to, let reply):
@@ -57,7 +57,7 @@ import Testing
             receiver.installFinished(identifier: 1, installed: installed, problem: installed ? nil : "digest"))
     }
 
-    @Test func `pieces in order are stored one by one, then installed, then reported`() {
+    @Test func `chunks in order are stored one by one, then the snapshot is installed and reported`() {
         var receiver = SnapshotReceiver()
         for offset in stride(from: 0, to: 100, by: 10) {
             #expect(receive(&receiver, chunk(offset)) == ["\(offset == 0 ? "begin" : "store") 1 \(offset)+10"])
@@ -69,7 +69,7 @@ import Testing
         #expect(receiver.incoming == nil)
     }
 
-    @Test func `while the disk is nearly full no piece is stored, and the transfer goes on when there is room`() {
+    @Test func `no chunk is stored while the disk is nearly full, and the transfer resumes afterwards`() {
         var receiver = SnapshotReceiver()
         #expect(receive(&receiver, chunk(0), hasRoom: false) == ["problem", "refuse to 1"])
         #expect(receiver.incoming == nil)
@@ -77,14 +77,14 @@ import Testing
         #expect(stored(&receiver, 10) == ["ask 10"])
         #expect(receive(&receiver, chunk(10), hasRoom: false) == ["problem", "refuse to 1"])
         #expect(receive(&receiver, chunk(0)) == ["begin 1 0+10"])
-        // The store had the first piece already and says where to go on.
+        // The store already has the first chunk and reports the offset at which to resume.
         #expect(stored(&receiver, 10) == ["ask 10"])
     }
 
-    @Test func `a piece that is doubled, skips ahead, is damaged or has another length is asked for again`() {
+    @Test func `after a duplicate, early, corrupt or mismatched chunk the expected one is requested again`() {
         var receiver = SnapshotReceiver()
         #expect(receive(&receiver, chunk(0)) == ["begin 1 0+10"])
-        #expect(receive(&receiver, chunk(0)) == [], "while it is being stored there is nothing to say")
+        #expect(receive(&receiver, chunk(0)) == [], "there is no reply while the chunk is being stored")
         #expect(stored(&receiver, 10) == ["ask 10"])
         #expect(receive(&receiver, chunk(0)) == ["ask 10"])
         #expect(receive(&receiver, chunk(20)) == ["ask 10"])
@@ -107,23 +107,24 @@ import Testing
         #expect(receive(&receiver, chunk(10)) == ["store 1 10+10"])
     }
 
-    @Test func `bug 55: a snapshot not beyond the commit index is refused`() {
+    @Test func `bug 55: a snapshot at or below the commit index is refused`() {
         var receiver = SnapshotReceiver()
         #expect(receive(&receiver, chunk(0), commit: 50) == ["refuse to 1"])
         #expect(receive(&receiver, chunk(0), commit: 49) == ["begin 1 0+10"])
     }
 
-    /// Seed 38073 of the simulator: the leader's log begins after 50, the peer has 50, its acknowledgement was lost.
-    @Test func `bug 39: a snapshot of what is applied already counts as installed, or the leader offers it for ever`() {
+    /// The leader's log starts after index 50, and the peer has entry 50 but its acknowledgement was lost. Unless the
+    /// peer reports success, the leader offers the snapshot forever (simulator seed 38073).
+    @Test func `bug 39: a snapshot that is already applied is reported as installed`() {
         var receiver = SnapshotReceiver()
         #expect(receive(&receiver, chunk(0), commit: 60, applied: 50) == ["installed"])
         #expect(
             receive(&receiver, chunk(0), commit: 60, applied: 49) == ["refuse to 1"], "committed, not on this disk yet")
     }
 
-    @Test func `a snapshot of a format that this build cannot read is refused at its first piece, with the reason`() {
+    @Test func `a snapshot in an unsupported format is refused at its first chunk, with the reason`() {
         var receiver = SnapshotReceiver()
-        #expect(receive(&receiver, chunk(0, format: 2)) == ["begin 1 0+10"], "an older or newer one it can read")
+        #expect(receive(&receiver, chunk(0, format: 2)) == ["begin 1 0+10"], "any supported format is accepted")
         var old = SnapshotReceiver()
         #expect(receive(&old, chunk(0, format: 3)) == ["problem", "refuse to 1"])
         #expect(old.incoming == nil)
@@ -137,21 +138,21 @@ import Testing
         #expect(text.contains("format 3") && text.contains("formats 1 to 2"), "\(text)")
     }
 
-    @Test func `a transfer goes on behind what an earlier one stored, wherever its first piece lies`() {
+    @Test func `a transfer resumes after the bytes already stored, whichever chunk arrives first`() {
         // The sender starts at zero; the state machine finds 40 bytes of the same file.
         var receiver = SnapshotReceiver()
         #expect(receive(&receiver, chunk(0, identifier: 9)) == ["begin 9 0+10"])
         #expect(stored(&receiver, 40, identifier: 9) == ["ask 40"])
         #expect(receive(&receiver, chunk(40, identifier: 9)) == ["store 9 40+10"])
-        // A process that restarted knows nothing of the transfer: any piece makes it look.
+        // A restarted process has no record of the transfer, so any chunk makes it check the stored bytes.
         var restarted = SnapshotReceiver()
         #expect(receive(&restarted, chunk(50, identifier: 9)) == ["begin 9 50+10"])
         #expect(stored(&restarted, 40, identifier: 9) == ["ask 40"])
-        // Everything had arrived before the process ended: nothing is sent again.
+        // The whole file arrived before the restart, so nothing is sent again.
         var complete = SnapshotReceiver()
         #expect(receive(&complete, chunk(0)) == ["begin 1 0+10"])
         #expect(stored(&complete, 100) == ["ask 100", "install 1 100 50"])
-        // A damaged first piece is not stored but does begin.
+        // A corrupt first chunk is not stored, but it starts the transfer.
         var damaged = chunk(0)
         damaged.bytes[0] ^= 1
         var careful = SnapshotReceiver()
@@ -159,7 +160,7 @@ import Testing
         #expect(stored(&careful, 0) == ["ask 0"])
     }
 
-    @Test func `the same snapshot in a new transfer does not push out what is stored, another one does`() {
+    @Test func `a new transfer keeps the stored bytes of the same snapshot and discards those of another`() {
         var receiver = SnapshotReceiver()
         _ = receive(&receiver, chunk(0))
         _ = stored(&receiver, 10)
@@ -168,11 +169,11 @@ import Testing
         #expect(receive(&receiver, chunk(0, identifier: 3, index: 60)) == ["discard 2", "begin 3 0+10"])
     }
 
-    @Test func `another transfer replaces the one under way, but never one that is being stored or installed`() {
+    @Test func `a new transfer replaces the current one, except during a store or an install`() {
         var receiver = SnapshotReceiver()
         #expect(receive(&receiver, chunk(0)) == ["begin 1 0+10"])
-        // The store of 1 is under way: its end must not be taken for the store of another leader's piece, whose
-        // identifier may be the same number (every node counts from its own run).
+        // A chunk of transfer 1 is being stored. Its completion must not be attributed to another leader's transfer,
+        // which may have the same identifier, because each node numbers its own transfers.
         #expect(receive(&receiver, chunk(0), from: NodeID(3)) == [])
         #expect(receive(&receiver, chunk(0, identifier: 2)) == [])
         #expect(stored(&receiver, 10) == ["ask 10"])
@@ -188,7 +189,7 @@ import Testing
         #expect(receive(&receiver, chunk(0, identifier: 2)) == ["begin 2 0+10"])
     }
 
-    @Test func `a late piece of a transfer that was given up does not push out its successor`() {
+    @Test func `a late chunk of an abandoned transfer does not replace the current transfer`() {
         var receiver = SnapshotReceiver()
         #expect(receive(&receiver, chunk(0, identifier: 5)) == ["begin 5 0+10"])
         #expect(stored(&receiver, 10, identifier: 5) == ["ask 10"])
@@ -196,7 +197,7 @@ import Testing
         #expect(receive(&receiver, chunk(10, identifier: 5)) == ["store 5 10+10"])
     }
 
-    @Test func `a disk error while storing gives the transfer up`() {
+    @Test func `a disk error while storing aborts the transfer`() {
         var receiver = SnapshotReceiver()
         _ = receive(&receiver, chunk(0))
         let actions = receiver.stored(identifier: 1, nextOffsetBytes: 0, problem: "no space left")

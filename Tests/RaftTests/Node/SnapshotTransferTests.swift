@@ -2,7 +2,7 @@ import Testing
 
 @testable import Raft
 
-/// The sending end of a snapshot transfer, driven by hand: what is lost, doubled, late, refused or slow must cost time only.
+/// Drives the snapshot sender directly. Lost, duplicated, late, refused or slow messages may only delay a transfer.
 @Suite struct SnapshotTransferTests {
     private static let peer = NodeID(2)
     private static let file = SnapshotFile(
@@ -78,7 +78,7 @@ import Testing
     ) -> [String] {
         words(sender.tick(log: place(base: base), nowNanoseconds: now, isSilent: { _ in silent }))
     }
-    /// A sender that has sent the last piece, and heard that everything arrived.
+    /// Returns a sender that has sent the last chunk and received its acknowledgement.
     private func allSent() -> SnapshotSender {
         var sender = begun()
         for offset in stride(from: 0, to: 100, by: 10) {
@@ -89,13 +89,14 @@ import Testing
         return sender
     }
 
-    @Test func `each piece is sent when it is asked for, and the end is told to the core`() {
+    @Test func `each chunk is sent on request, and completion is reported to the core`() {
         var sender = allSent()
         #expect(answer(&sender, 100, installed: true) == ["finished 50", "discard"])
-        #expect(answer(&sender, 100, installed: true) == [], "a doubled last answer finishes nothing twice")
+        #expect(
+            answer(&sender, 100, installed: true) == [], "a duplicate final reply does not finish the transfer twice")
     }
 
-    @Test func `the log is held from the start of a transfer until the peer had time to follow`() {
+    @Test func `the log is retained from the start of a transfer until the peer has had time to catch up`() {
         var sender = makeSender()
         #expect(sender.heldIndex == nil)
         _ = start(&sender)
@@ -120,16 +121,19 @@ import Testing
         #expect(floor.cut(checkpoint: LogIndex(5)) == LogIndex(0)...LogIndex(5))
         #expect(floor.cut(checkpoint: LogIndex(90)) == LogIndex(85)...LogIndex(90))
         floor.hold(LogIndex(50))
-        #expect(floor.cut(checkpoint: LogIndex(90)) == LogIndex(50)...LogIndex(50), "also beyond the budget")
+        #expect(
+            floor.cut(checkpoint: LogIndex(90)) == LogIndex(50)...LogIndex(50),
+            "the hold applies even beyond the byte budget")
         #expect(floor.cut(checkpoint: LogIndex(20)) == LogIndex(15)...LogIndex(20))
     }
 
-    @Test func `when room is short, an unused copy and the log held after a delivery are given up`() {
+    @Test func `low disk space releases an unused copy and the log retained after a transfer`() {
         var deposed = begun()
         _ = deposed.abandonAll(nowNanoseconds: 0)
         #expect(deposed.makeRoom(nowNanoseconds: 0).count == 1 && deposed.isIdle)
         var sender = begun()
-        #expect(sender.makeRoom(nowNanoseconds: 1 << 40).isEmpty && sender.heldIndex != nil, "a transfer goes on")
+        #expect(
+            sender.makeRoom(nowNanoseconds: 1 << 40).isEmpty && sender.heldIndex != nil, "an active transfer continues")
         _ = answer(&sender, 100, installed: true)
         sender.caughtUp(NodeID(2), through: LogIndex(900))
         #expect(sender.heldIndex == LogIndex(900))
@@ -137,17 +141,17 @@ import Testing
         #expect(sender.heldIndex == nil)
     }
 
-    @Test func `a doubled answer does not double the rest of the transfer`() {
+    @Test func `a duplicate reply does not duplicate the rest of the transfer`() {
         var sender = begun()
         #expect(wasRead(&sender, 0) == ["send 0"])
         #expect(answer(&sender, 10) == ["read 10+10"])
         #expect(answer(&sender, 10) == [])
         #expect(wasRead(&sender, 10) == ["send 10"])
-        #expect(answer(&sender, 10) == [], "it was sent already; should it be lost, time tells")
+        #expect(answer(&sender, 10) == [], "the chunk was already sent; only a timeout resends it")
         #expect(tick(&sender, Self.second) == ["read 10+10"])
     }
 
-    @Test func `a lost piece is sent again after a while, and only then`() {
+    @Test func `a lost chunk is resent only after the resend interval`() {
         var sender = begun()
         _ = wasRead(&sender, 0)
         #expect(tick(&sender, Self.second / 2) == [])
@@ -156,7 +160,7 @@ import Testing
         #expect(wasRead(&sender, 0) == ["send 0"])
     }
 
-    @Test func `a receiver that lost what it had gets it from the beginning`() {
+    @Test func `a receiver that lost its chunks is sent the snapshot from the beginning`() {
         var sender = begun()
         _ = wasRead(&sender, 0)
         _ = answer(&sender, 10)
@@ -164,17 +168,17 @@ import Testing
         #expect(answer(&sender, 0) == ["read 0+10"])
     }
 
-    @Test func `bug 39: when the last answer is lost the peer is asked again, not waited for`() {
+    @Test func `bug 39: the last chunk is resent if the final reply is lost`() {
         var sender = allSent()
         #expect(tick(&sender, Self.second) == ["read 90+10"])
         #expect(wasRead(&sender, 90) == ["send 90"])
-        // It has installed meanwhile, and so refuses: the core then probes, and finds where the logs meet.
+        // The peer has installed the snapshot by now and refuses. The core then probes for the matching log index.
         #expect(answer(&sender, 0, refused: true) == ["finished nil", "discard"])
     }
 
-    // MARK: ending and beginning again
+    // MARK: Aborting and retrying
 
-    @Test func `a transfer ends when the peer falls silent, when nothing moves, and with leadership; the copy stays`() {
+    @Test func `a transfer ends on a silent peer, a stall or loss of leadership, but its copy is retained`() {
         var silent = begun()
         _ = wasRead(&silent, 0)
         #expect(tick(&silent, 1, silent: true) == ["finished nil"])
@@ -183,16 +187,16 @@ import Testing
         #expect(tick(&stuck, 10 * Self.second) == ["finished nil"])
         var deposed = begun()
         #expect(words(deposed.abandonAll(nowNanoseconds: 0)) == [])
-        #expect(wasRead(&deposed, 0) == [], "a read that ends late finds nothing")
+        #expect(wasRead(&deposed, 0) == [], "a read that completes late is ignored")
         #expect(answer(&deposed, 10) == [])
         for var sender in [silent, stuck, deposed] {
-            #expect(!sender.isIdle && sender.heldIndex == nil, "a kept copy does not hold the log")
-            #expect(tick(&sender, 111 * Self.second) == ["discard"], "not for ever")
+            #expect(!sender.isIdle && sender.heldIndex == nil, "a retained copy does not block compaction")
+            #expect(tick(&sender, 111 * Self.second) == ["discard"], "the copy eventually expires")
             #expect(sender.isIdle)
         }
     }
 
-    @Test func `a peer that comes back is sent the same copy, while the log reaches back to it`() {
+    @Test func `a returning peer is sent the same copy if the log still reaches back to it`() {
         var sender = begun()
         _ = wasRead(&sender, 0)
         _ = answer(&sender, 10)
@@ -201,9 +205,9 @@ import Testing
         #expect(start(&sender, base: 50, now: 2) == ["read 0+10"], "no second copy, no waiting")
         #expect(sender.heldIndex == LogIndex(50))
         #expect(wasRead(&sender, 0, identifier: 2) == ["send 0"])
-        // The receiver still has the first two pieces.
+        // The receiver still has the first two chunks.
         #expect(answer(&sender, 20, identifier: 2) == ["read 20+10"])
-        // Broken off again, and now the log is cut behind it: a copy that nobody can follow goes.
+        // The transfer is interrupted again and the log is compacted past the copy, which makes the copy useless.
         _ = wasRead(&sender, 20, identifier: 2)
         #expect(tick(&sender, 3, silent: true, base: 50) == ["finished nil"])
         #expect(start(&sender, base: 51, now: 4) == ["discard", "pin 2"])
@@ -213,12 +217,12 @@ import Testing
         #expect(tick(&ticked, 2, base: 51) == ["discard"])
     }
 
-    @Test func `one copy serves all who wait for one, and goes with the last of them`() {
+    @Test func `waiting peers share one copy, which is discarded after the last transfer`() {
         var sender = makeSender()
         #expect(start(&sender) == ["pin 2"])
         #expect(start(&sender, peer: NodeID(3)) == [], "it waits for the copy that is being made")
         #expect(copied(&sender) == ["read 0+10", "read 0+10"])
-        #expect(start(&sender, peer: NodeID(4)) == ["read 0+10"], "a copy that is being sent serves also")
+        #expect(start(&sender, peer: NodeID(4)) == ["read 0+10"], "a copy that is being sent is shared too")
         #expect(answer(&sender, 100, installed: true) == ["finished 50"])
         let other = SnapshotReply(identifier: 2, nextOffsetBytes: 0, installed: false, refused: true)
         let refused = words(sender.reply(from: NodeID(3), other, nowNanoseconds: 0))
@@ -229,7 +233,7 @@ import Testing
         #expect(words(sender.copied(peer: Self.peer, result: .success(Self.file), nowNanoseconds: 0)) == [], "kept")
     }
 
-    @Test func `after a refusal the next copy waits, twice as long each time, up to a limit`() {
+    @Test func `the retry delay after a refusal doubles each time, up to a limit`() {
         var sender = begun()
         var now: UInt64 = 0
         var waits: [UInt64] = []
@@ -245,12 +249,12 @@ import Testing
             #expect(copied(&sender, now: now) == ["read 0+10"])
         }
         #expect(waits == [1, 2, 4, 8, 16, 20, 20, 20])
-        // A success forgets it all.
+        // A successful transfer resets the backoff.
         #expect(answer(&sender, 100, installed: true, identifier: 9, now: now) == ["finished 50", "discard"])
         #expect(start(&sender, now: now) == ["pin 2"])
     }
 
-    @Test func `a peer that falls silent while its next try is waited for is given up`() {
+    @Test func `a transfer is aborted if its peer goes silent during the retry delay`() {
         var sender = begun()
         _ = answer(&sender, 0, refused: true)
         _ = start(&sender)
@@ -259,7 +263,7 @@ import Testing
         #expect(tick(&sender, Self.second) == ["pin 2"])
     }
 
-    @Test func `a copy that ends after its transfer was given up is kept a while for the next`() {
+    @Test func `a copy that completes after its transfer was aborted is retained for a limited time`() {
         var sender = makeSender()
         _ = start(&sender)
         _ = sender.abandonAll(nowNanoseconds: 0)
@@ -272,7 +276,7 @@ import Testing
         #expect(tick(&late, 100 * Self.second) == ["discard"])
     }
 
-    @Test func `a failed copy or read tells the core, and is not tried again at once`() {
+    @Test func `a failed copy or read is reported to the core and not retried immediately`() {
         var sender = makeSender()
         _ = start(&sender)
         let failed = sender.copied(
@@ -287,17 +291,17 @@ import Testing
         #expect(start(&reading) == [])
     }
 
-    @Test func `answers to another transfer are not listened to`() {
+    @Test func `replies for another transfer are ignored`() {
         var sender = begun()
         _ = wasRead(&sender, 0)
         #expect(answer(&sender, 100, installed: true, identifier: 77) == [])
         #expect(answer(&sender, 10, identifier: 0) == [])
     }
 
-    // MARK: rate
+    // MARK: Rate limit
 
-    /// Pieces of 1 MiB at 4 MiB/s, ticks of 10 ms, a receiver that answers at once.
-    @Test func `pieces go no faster than the limit, over all peers together, and each gets its share`() {
+    /// Uses 1 MiB chunks at 4 MiB/s, ticks of 10 ms and receivers that reply immediately.
+    @Test func `the rate limit applies to all peers together, and each gets a share`() {
         let mebibyte = 1 << 20
         var sender = makeSender(bytesPerSecondMax: 4 * mebibyte, chunkBytes: mebibyte)
         let file = SnapshotFile(
@@ -327,7 +331,7 @@ import Testing
         for (peer, bytes) in sent { #expect(bytes / mebibyte > 25, "\(peer) got \(bytes / mebibyte) MiB") }
     }
 
-    @Test func `what the limit holds back is not taken for silence`() {
+    @Test func `a transfer delayed by the rate limit does not time out`() {
         let chunk = 4 << 20
         var sender = makeSender(bytesPerSecondMax: 1, chunkBytes: chunk)
         _ = start(&sender)
@@ -336,12 +340,12 @@ import Testing
         _ = sender.copied(peer: Self.peer, result: .success(file), nowNanoseconds: 0)
         var now: UInt64 = 0
         var seconds: [UInt64] = []
-        for piece in 1...2 {
+        for number in 1...2 {
             _ = sender.chunkRead(
-                peer: Self.peer, identifier: 1, offsetBytes: UInt64((piece - 1) * chunk), result: .success([1]),
+                peer: Self.peer, identifier: 1, offsetBytes: UInt64((number - 1) * chunk), result: .success([1]),
                 nowNanoseconds: now)
             let reply = SnapshotReply(
-                identifier: 1, nextOffsetBytes: UInt64(piece * chunk), installed: false, refused: false)
+                identifier: 1, nextOffsetBytes: UInt64(number * chunk), installed: false, refused: false)
             #expect(words(sender.reply(from: Self.peer, reply, nowNanoseconds: now)) == [], "the bucket is empty")
             let begin = now
             var actions: [String] = []
@@ -349,10 +353,10 @@ import Testing
                 now += Self.second
                 actions = tick(&sender, now)
             }
-            #expect(actions == ["read \(piece * chunk)+\(chunk)"])
+            #expect(actions == ["read \(number * chunk)+\(chunk)"])
             seconds.append((now - begin) / Self.second)
         }
-        // 64 KiB/s is the least rate there is; the debt of a piece then takes six times as long as a transfer may stand.
+        // The minimum rate is 64 KiB/s, at which one chunk takes six times the transfer timeout.
         #expect(seconds == [1, 64], "\(seconds)")
     }
 }

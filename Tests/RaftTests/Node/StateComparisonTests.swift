@@ -7,7 +7,7 @@ import Testing
 @Suite struct StateComparisonTests {
     private static let majorityReason = "other rows than a majority of the voters"
 
-    /// - Returns: the leader, followed by the other nodes.
+    /// Commits one write and returns the leader followed by the other nodes.
     private func settle(_ cluster: ListCluster) throws -> [NodeID] {
         cluster.propose([1], on: try #require(cluster.runUntilLeader()))
         cluster.run(forNanoseconds: 1_000_000_000)
@@ -22,7 +22,7 @@ import Testing
     }
 
     @Test(arguments: 0...1, 1...3 as ClosedRange<UInt64>)
-    func `only the node that differs stops, whether it leads or follows`(index: Int, seed: UInt64) throws {
+    func `only the divergent node stops, whether leader or follower`(index: Int, seed: UInt64) throws {
         let cluster = try ListCluster(seed: seed)
         let damaged = try settle(cluster)[index]
         try corrupt([damaged], in: cluster)
@@ -34,7 +34,7 @@ import Testing
         #expect(cluster.run(forNanoseconds: 2_000_000_000) { cluster.acknowledged.count > before })
     }
 
-    @Test func `without a majority the follower stops and blames nobody, until all members decide`() throws {
+    @Test func `without a majority the follower stops undecided, and a full restart finds the culprit`() throws {
         let cluster = try ListCluster(seed: 4)
         let ids = try settle(cluster)
         cluster.crash(ids[2], .kill)

@@ -1,4 +1,5 @@
-// A disk that fills up under a running log: noticed early, survived by the reserve, and left again when there is room.
+// Tests a disk that fills up under a running log: low space is detected early, the reserve keeps the log writable, and
+// normal operation resumes when space is freed.
 
 import Simulator
 import Synchronization
@@ -6,12 +7,12 @@ import Testing
 
 @testable import Raft
 
-/// Runs what is submitted when the test says so.
+/// A serial queue that runs its work only when the test calls `run()`.
 private final class ManualLane: Lane {
     private let waiting = Mutex<[@Sendable () -> Void]>([])
     func submit(_ work: @escaping @Sendable () -> Void) { waiting.withLock { $0.append(work) } }
     func assertCurrent() {}
-    /// Whether there was anything to do.
+    /// Runs the pending work and returns whether there was any.
     func run() -> Bool {
         let work = waiting.withLock { waiting in
             let work = waiting
@@ -23,7 +24,7 @@ private final class ManualLane: Lane {
     }
 }
 
-/// A log writer on a small disk, with everything it reports.
+/// Runs a log writer on a small disk and records its reports.
 private final class Harness {
     static let segmentBytes = 8_192
     let disk: MemoryDisk
@@ -65,7 +66,7 @@ private final class Harness {
         }
     }
 
-    /// Appends entries, as many requests of one each, without waiting.
+    /// Submits `count` requests of one entry each, without running background work.
     func append(_ count: Int, bytes: Int = 200, term: Int = 1) {
         for _ in 0..<count {
             sequence += 1
@@ -88,7 +89,7 @@ private final class Harness {
         settle()
     }
 
-    /// The changes of the low state since the last call.
+    /// Returns the `storageLow` values reported since the last call.
     func changes() -> [Bool] {
         let all = sink.reports.withLock { reports in
             reports.compactMap { if case .storageLow(let isLow) = $0 { isLow } else { nil } }
@@ -120,34 +121,37 @@ private final class Harness {
         return names.reduce(0) { $0 + (disk.content(of: $1)?.count ?? 0) }
     }
 
-    // MARK: the decision
+    // MARK: DiskSpaceMonitor
 
-    @Test func `space is low below the low mark and enough again only at the upper one, with all files ready`() {
+    @Test func `space is low below the low mark, until it reaches the resume mark with all spares ready`() {
         var options = LogOptions()
         options.storageLowBytes = 100
         options.storageRoomBytes = 150
-        var watch = StorageWatch(options: options)
+        var monitor = StorageWatch(options: options)
         func see(_ free: UInt64?, ready: Bool = true, refused: Bool = false) -> Bool? {
-            watch.observe(freeBytes: free, sparesReady: ready, spareRefused: refused)
+            monitor.observe(freeBytes: free, sparesReady: ready, spareRefused: refused)
         }
         #expect(see(100) == nil)
-        #expect(see(nil) == nil, "not told: nothing changes")
+        #expect(see(nil) == nil, "unknown free space changes nothing")
         #expect(see(99) == true)
         #expect(see(100) == nil && see(149) == nil, "hysteresis")
-        #expect(!watch.mayPrepareSpare(freeBytes: 149) && watch.mayPrepareSpare(freeBytes: 150))
+        #expect(!monitor.mayPrepareSpare(freeBytes: 149) && monitor.mayPrepareSpare(freeBytes: 150))
         #expect(see(150, ready: false) == nil)
-        #expect(see(nil, ready: false) == nil && watch.isLow, "not told, and not tried")
-        #expect(watch.mayPrepareSpare(freeBytes: nil), "trying is the only way to find out")
-        #expect(see(nil) == false, "not told, but the disk took every spare")
+        #expect(
+            see(nil, ready: false) == nil && monitor.isLow, "the free space is unknown and the spares are not ready")
+        #expect(monitor.mayPrepareSpare(freeBytes: nil), "with unknown free space, preparing a spare is the only test")
+        #expect(see(nil) == false, "the free space is unknown, but all spares were created")
         #expect(see(nil, ready: false, refused: true) == true && see(nil, refused: true) == nil)
         #expect(see(150) == false)
-        #expect(see(1_000, ready: false, refused: true) == true, "a quota may refuse what the file system offers")
+        #expect(
+            see(1_000, ready: false, refused: true) == true,
+            "a quota can refuse space that the file system reports as free")
         #expect(see(1_000, ready: true, refused: false) == false)
     }
 
-    @Test func `the marks follow the segment size unless they are set`() {
-        let standard = LogOptions()
-        #expect(standard.lowMarkBytes == 256 << 20 && standard.roomMarkBytes == 384 << 20)
+    @Test func `the marks default to multiples of the segment size`() {
+        let defaults = LogOptions()
+        #expect(defaults.lowMarkBytes == 256 << 20 && defaults.roomMarkBytes == 384 << 20)
         var small = LogOptions()
         small.segmentBytes = 1 << 20
         #expect(small.lowMarkBytes == 4 << 20 && small.roomMarkBytes == 6 << 20)
@@ -155,9 +159,9 @@ private final class Harness {
         #expect(small.roomMarkBytes == 15)
     }
 
-    // MARK: the writer
+    // MARK: LogWriter
 
-    @Test func `what the disk has, and what it must have for new entries, can be read at any time`() throws {
+    @Test func `the gauges report the free space and the space needed to accept entries`() throws {
         let disk = MemoryDisk()
         let harness = try Harness(disk: disk, options: options())
         let (segment, start) = (UInt64(Self.segment), harness.gauges.current.storage)
@@ -167,52 +171,52 @@ private final class Harness {
         #expect(
             harness.gauges.current.storage == StorageRoom(freeBytes: 2 * segment, wantedBytes: 5 * segment, isLow: true)
         )
-        // A spare that was used up has to be made again, and takes of what is free.
+        // A used spare must be recreated, which needs additional free space.
         while harness.wal.spareCount == 2 { harness.append(1) }
         harness.tick(2)
         #expect(harness.gauges.current.storage?.wantedBytes == 6 * segment)
         disk.setCapacity(bytes: try used(disk) + 6 * Self.segment)
         harness.tick(3)
-        #expect(harness.gauges.current.storage?.isLow == false, "what was wanted is enough")
-        #expect(StorageRoom(freeBytes: 3 << 20, wantedBytes: 5 << 20, isLow: true).words == "3 MiB free, 5 MiB wanted")
+        #expect(harness.gauges.current.storage?.isLow == false, "the reported amount is enough")
+        #expect(StorageRoom(freeBytes: 3 << 20, wantedBytes: 5 << 20, isLow: true).words == "3 MiB free, 5 MiB needed")
     }
 
-    @Test func `a disk that fills up is reported before it is full, and again when there is room`() throws {
+    @Test func `low space is reported before the disk is full, and again when space is freed`() throws {
         let disk = MemoryDisk()
         let harness = try Harness(disk: disk, options: options())
         #expect(harness.changes() == [] && harness.wal.spareCount == 2)
-        // Someone else leaves less than the low mark: noticed by what is written, not only by time.
+        // Another program leaves less than the low mark. Writing triggers the check, without waiting for the timer.
         disk.setCapacity(bytes: try used(disk) + 3 * Self.segment - 1)
         harness.append(3)
         #expect(harness.changes() == [true])
         harness.append(3)
         harness.tick(1)
-        #expect(harness.changes() == [], "said once")
+        #expect(harness.changes() == [], "low space is reported only once")
         disk.setCapacity(bytes: try used(disk) + 5 * Self.segment - 1)
         harness.tick(2)
         #expect(harness.changes() == [], "between the marks nothing changes")
         disk.setCapacity(bytes: try used(disk) + 5 * Self.segment)
         harness.tick(2)
-        #expect(harness.changes() == [], "it is looked at once a second")
+        #expect(harness.changes() == [], "free space is checked once a second")
         harness.tick(3)
         #expect(harness.changes() == [false])
         #expect(harness.failure == nil)
     }
 
-    @Test func `with a full disk votes and accepted entries are still written, from the reserve, and survive`() throws {
+    @Test func `on a full disk, votes and accepted entries are written durably to the reserve`() throws {
         let disk = MemoryDisk()
         let harness = try Harness(disk: disk, options: options())
         harness.append(5)
-        // Not a byte is left; nobody asked the disk in between.
+        // The disk fills up completely between two checks.
         disk.setCapacity(bytes: try used(disk))
-        // What was accepted before fills the current segment and the spare.
+        // Entries that were already accepted fill the current segment and the spare.
         harness.append(20)
         #expect(harness.wal.segmentCount >= 2)
         #expect(harness.changes() == [true])
         let ready = harness.wal.spareCount
         harness.settle()
         #expect(harness.wal.spareCount == ready, "nothing is prepared while the space is low")
-        // From here on only votes: a term each.
+        // From here on, write only votes, one per term.
         for term in 2...31 { harness.vote(term: term, for: term % 3 + 1) }
         #expect(harness.failure == nil)
         #expect(harness.lastPersisted() == harness.sequenceGiven)
@@ -223,15 +227,15 @@ private final class Harness {
         #expect(try allEntries(log).count == entries && entries == 25)
     }
 
-    @Test func `a log that has used up its reserve waits for room, reports nothing meanwhile, and then goes on`() throws
-    {
+    @Test func `a log without reserve waits for disk space, acknowledges nothing, then resumes`() throws {
         func segmentsWritten(reserve: Int) throws -> Int {
             let disk = MemoryDisk()
             let harness = try Harness(disk: disk, options: options(reserve: reserve))
             disk.setCapacity(bytes: try used(disk))
             harness.append(200)
-            let said = try #require(harness.gauges.problems.current.first).text
-            #expect(said.contains("no room for log file memory/") && said.contains("8192 bytes are needed, 0 bytes"))
+            let problem = try #require(harness.gauges.problems.current.first).text
+            #expect(
+                problem.contains("no room for log file memory/") && problem.contains("8192 bytes are needed, 0 bytes"))
             #expect(harness.lastPersisted() == harness.wal.lastIndex.rawValue && harness.wal.lastIndex < LogIndex(200))
             let count = harness.wal.segmentCount
             disk.setCapacity(bytes: nil)
@@ -245,7 +249,7 @@ private final class Harness {
         #expect(try segmentsWritten(reserve: 3) == 5)
     }
 
-    @Test func `the log is cut to its budget in bytes, but not beyond what is held or for another term`() throws {
+    @Test func `compaction keeps the byte budget, but respects its limit and the checkpoint's term`() throws {
         var options = options()
         options.keepBytesMax = 6_000
         let harness = try Harness(disk: MemoryDisk(), options: options)
@@ -261,14 +265,14 @@ private final class Harness {
         #expect((170...180).contains(base(limit: 200)), "an entry takes 288 bytes")
     }
 
-    @Test func `when the spare itself is refused the space is low, and the files are made once there is room`() throws {
+    @Test func `space is low if a spare cannot be created, and spares are created once it is freed`() throws {
         let disk = MemoryDisk()
         let harness = try Harness(disk: disk, options: options(low: 0, room: 0))
         disk.setCapacity(bytes: try used(disk) + 100)
         while harness.wal.spareCount == 2 { harness.append(1) }
         harness.settle()
-        #expect(harness.changes() == [true], "with marks of zero only the refusal tells")
-        #expect(try disk.list().filter { $0.hasSuffix(".tmp") }.count == 1, "nothing half-made is left")
+        #expect(harness.changes() == [true], "with marks of zero, only the failed spare signals low space")
+        #expect(try disk.list().filter { $0.hasSuffix(".tmp") }.count == 1, "no partial file is left")
         harness.tick(1)
         #expect(harness.changes() == [])
         disk.setCapacity(bytes: nil)
@@ -278,14 +282,14 @@ private final class Harness {
         #expect(harness.failure == nil)
     }
 
-    @Test func `a start on a full disk says so at once and still takes votes`() throws {
+    @Test func `a start on a full disk reports low space immediately and still accepts votes`() throws {
         let disk = MemoryDisk()
         do {
             let first = try Harness(disk: disk, options: options())
             first.append(3)
         }
         disk.processKill()
-        // The files that were ready are gone with the restart; somebody else takes their place.
+        // The restart deletes the spare files, and another program takes their space.
         disk.setCapacity(bytes: try used(disk) - 2 * Self.segment)
         let again = try Harness(disk: disk, options: options())
         #expect(again.changes() == [true])
@@ -297,7 +301,7 @@ private final class Harness {
         #expect(again.changes() == [false] && again.wal.spareCount == 2)
     }
 
-    @Test func `bug 68: a failed sync of a spare ends the node like any other`() throws {
+    @Test func `bug 68: a failed sync of a spare stops the node like any other failed sync`() throws {
         let disk = MemoryDisk()
         let harness = try Harness(disk: disk, options: options())
         disk.inject(DiskFault(.error(DiskFault.inputOutputError), on: .sync, namePrefix: "segment-"))
@@ -311,7 +315,7 @@ private final class Harness {
 }
 
 extension WriteAheadLog {
-    /// What a restart finds.
+    /// Cuts the power and returns the log that a restart recovers.
     fileprivate func reopened(_ disk: MemoryDisk, _ options: LogOptions) throws -> WriteAheadLog {
         disk.powerLoss(.lost)
         disk.setCapacity(bytes: nil)

@@ -1,8 +1,8 @@
 import Raft
 import Simulator
 
-/// One seeded run of many kinds of trouble. Each seed first draws which kinds it has at all, so that some runs are all
-/// disk and others all network, and rare combinations are not drowned in the common ones.
+/// One seeded swarm test. Each seed first selects a subset of the fault kinds, so that some runs have only disk faults
+/// and others only network faults, and rare combinations are not masked by common ones.
 struct SwarmRun {
     enum Trouble: CaseIterable {
         case roughNetwork, isolation, oneWayCut, crash, kill, restartStorm, diskError, powerCutInOperation, fullDisk
@@ -25,7 +25,7 @@ struct SwarmRun {
         var options = ListCluster.Options()
         options.nodeCount = nodeCount
         var random = SplitMix64(seed: seed &* 104_729)
-        // Small limits make edges common.
+        // Small limits make edge cases common.
         options.node.checkpointBytes = random.next(below: 2) == 0 ? 2 << 10 : 16 << 10
         options.node.compactionKeepEntries = random.next(below: 2) == 0 ? 3 : 20
         options.core.inflightMessagesMax = random.next(below: 2) == 0 ? 2 : 64
@@ -33,14 +33,14 @@ struct SwarmRun {
         options.core.tailBytesMax = random.next(below: 2) == 0 ? 1 << 10 : 32 << 20
         options.node.snapshotChunkBytes = random.next(below: 2) == 0 ? 64 : 1 << 10
         let cluster = try ListCluster(seed: seed, options: options)
-        var troubles = Trouble.allCases.filter { _ in random.next(below: 2) == 0 }
-        if troubles.isEmpty { troubles = [.crash] }
+        var faults = Trouble.allCases.filter { _ in random.next(below: 2) == 0 }
+        if faults.isEmpty { faults = [.crash] }
         var number = 0
         var snapshots: UInt64 = 0
         for _ in 0..<steps {
-            let trouble = troubles[random.next(below: troubles.count)]
+            let fault = faults[random.next(below: faults.count)]
             for id in cluster.ids { snapshots += cluster.gauges(id)?.snapshotsInstalled ?? 0 }
-            let writes = try cause(trouble, in: cluster, &random)
+            let writes = try cause(fault, in: cluster, &random)
             for id in cluster.ids {
                 for _ in 0..<random.next(below: writes + 1) {
                     number += 1
@@ -64,19 +64,19 @@ struct SwarmRun {
         }
     }
 
-    /// A full or faulty disk may keep a node from starting; it is tried again later.
+    /// A full or faulty disk may prevent a node from starting. The start is retried later.
     private func restart(_ id: NodeID, in cluster: ListCluster) {
         do { try cluster.start(id) } catch { cluster.disk(id)?.powerLoss(.lost) }
     }
 
-    /// Returns how many writes each node gets at most in this step.
+    /// Injects the fault and returns the maximum number of writes per node in this step.
     private func cause(
-        _ trouble: Trouble, in cluster: ListCluster, _ random: inout SplitMix64
+        _ fault: Trouble, in cluster: ListCluster, _ random: inout SplitMix64
     ) throws -> Int {
-        func anyone() -> NodeID { cluster.ids[random.next(below: cluster.ids.count)] }
-        let leader = cluster.leader ?? anyone()
-        let node = random.next(below: 2) == 0 ? leader : anyone()
-        switch trouble {
+        func randomNode() -> NodeID { cluster.ids[random.next(below: cluster.ids.count)] }
+        let leader = cluster.leader ?? randomNode()
+        let node = random.next(below: 2) == 0 ? leader : randomNode()
+        switch fault {
         case .roughNetwork:
             if random.next(below: 2) == 0 { cluster.network.model = .rough } else { cluster.network.healAll() }
         case .isolation:
@@ -86,7 +86,7 @@ struct SwarmRun {
                 cluster.network.healAll()
             }
         case .oneWayCut:
-            let other = anyone()
+            let other = randomNode()
             if node != other { cluster.network.cut(from: node, to: other) }
             if random.next(below: 4) == 0 { cluster.network.healAll() }
         case .crash: cluster.crash(node)

@@ -1,11 +1,11 @@
-// Who is told what, and when: the table of waiting proposals and reads.
+// Tests the table of waiting proposals and reads: which result each waiter gets, and when.
 
 import Synchronization
 import Testing
 
 @testable import Raft
 
-/// Collects how waiters ended, in order.
+/// Records the results of waiters, in order.
 final class Ends<Value: Sendable>: Sendable {
     private let list = Mutex<[(name: String, value: Value)]>([])
     func note(_ name: String) -> @Sendable (Value) -> Void {
@@ -35,7 +35,7 @@ final class Ends<Value: Sendable>: Sendable {
         waiters.applied(entries: entries[...], outcomes: entries.map { [UInt8(truncatingIfNeeded: $0.index.rawValue)] })
     }
 
-    @Test func `an applied entry completes exactly the one who proposed it, with its outcome`() throws {
+    @Test func `an applied entry completes only its own proposal, with its outcome`() throws {
         let waiters = waiters()
         let first = try #require(add("a", to: waiters, term: 2))
         _ = try #require(add("b", to: waiters, term: 2))
@@ -46,16 +46,17 @@ final class Ends<Value: Sendable>: Sendable {
         #expect(waiters.count == 1)
     }
 
-    @Test func `another node's entry with the same nonce completes nobody`() throws {
+    @Test func `another node's entry with the same nonce completes no waiter`() throws {
         let waiters = waiters()
         let id = try #require(add("a", to: waiters, term: 2))
         apply([entry(1, 2, ProposalID(origin: NodeID(2), nonce: id.nonce))], to: waiters)
         #expect(ends.names.isEmpty)
     }
 
-    @Test func `an entry of another term than the proposal was handed on in is not its entry`() throws {
-        // A proposal can only be appended in the term it was handed on in. An older entry with its nonce comes from a
-        // run whose number was lost with a data directory; taking it for an answer would acknowledge what never was.
+    @Test func `an entry completes a proposal only if it has the term of the submission`() throws {
+        // A proposal can be appended only in the term in which it was submitted. An older entry with the same nonce
+        // comes from a run whose number was lost with a data directory. Matching it would acknowledge a write that
+        // never happened.
         let waiters = waiters()
         let id = try #require(add("a", to: waiters, term: 5))
         apply([entry(1, 3, id)], to: waiters)
@@ -64,22 +65,22 @@ final class Ends<Value: Sendable>: Sendable {
         #expect(ends.all.first?.value == .applied(index: LogIndex(2), outcome: [2]))
     }
 
-    @Test func `the first applied entry of a later term refuses what was handed on before and is not in it`() throws {
+    @Test func `applying an entry of a later term refuses unapplied proposals of earlier terms`() throws {
         let waiters = waiters()
         let early = try #require(add("applied", to: waiters, term: 2))
         _ = try #require(add("lost", to: waiters, term: 2))
         _ = try #require(add("same term", to: waiters, term: 3))
         _ = try #require(add("not handed on", to: waiters, term: nil))
-        // One batch holds the end of term 2 and the beginning of term 3: what is in it is applied, not refused.
+        // One batch spans the end of term 2 and the start of term 3. The proposals in it are applied, not refused.
         apply([entry(5, 2, early), entry(6, 3)], to: waiters)
         #expect(ends.names == ["applied", "lost"])
         #expect(ends.all.last?.value == .refused(.notLeader))
         #expect(waiters.count == 2)
         apply([entry(7, 3)], to: waiters)
-        #expect(ends.names.count == 2, "only a later term settles")
+        #expect(ends.names.count == 2, "only an entry of a later term refuses a proposal")
     }
 
-    @Test func `a snapshot leaves open what it may contain, and only that`() throws {
+    @Test func `a snapshot makes the result unknown only for proposals that it may contain`() throws {
         let waiters = waiters()
         _ = try #require(add("in or out", to: waiters, term: 4))
         let later = try #require(add("later", to: waiters, term: 5))
@@ -93,7 +94,7 @@ final class Ends<Value: Sendable>: Sendable {
         #expect(ends.names == ["in or out", "later"])
     }
 
-    @Test func `reads leave in the order of their index, never before it is applied`() throws {
+    @Test func `reads complete in index order, and only once their index is applied`() throws {
         let waiters = waiters(applied: 10)
         var ids: [ReadID] = []
         for name in ["late", "early", "now"] {
@@ -114,7 +115,7 @@ final class Ends<Value: Sendable>: Sendable {
         #expect(!waiters.urgency.hasParkedRead)
     }
 
-    @Test func `a deadline ends a waiter once, and its entry finds nobody afterwards`() throws {
+    @Test func `a waiter times out once, and its entry completes nothing afterwards`() throws {
         let waiters = waiters()
         let id = try #require(add("a", to: waiters, term: 1, deadline: 50))
         let read = try #require(waiters.addRead(deadlineNanoseconds: 60, reads.note("r")))
@@ -129,7 +130,7 @@ final class Ends<Value: Sendable>: Sendable {
         #expect(!waiters.urgency.hasParkedRead)
     }
 
-    @Test func `beyond the bound a waiter is turned away at once, and there is room again when one ends`() throws {
+    @Test func `a waiter beyond the count limit is refused immediately, until another one completes`() throws {
         let waiters = waiters(countMax: 1)
         let id = try #require(add("a", to: waiters, term: 1))
         #expect(add("b", to: waiters, term: 1) == nil)
@@ -138,9 +139,7 @@ final class Ends<Value: Sendable>: Sendable {
         #expect(add("c", to: waiters, term: 1) != nil)
     }
 
-    @Test func `beyond the bytes a proposal is turned away, but the only one always fits, and each end gives room`()
-        throws
-    {
+    @Test func `the byte limit refuses proposals until others complete, but always admits one`() throws {
         let waiters = Waiters(node: Self.node, run: 1, countMax: 100, bytesMax: 100, applied: .zero)
         func add(_ name: String, bytes: Int) -> ProposalID? {
             waiters.addProposal(costBytes: bytes, deadlineNanoseconds: 50, ends.note(name))
@@ -162,7 +161,7 @@ final class Ends<Value: Sendable>: Sendable {
         #expect(waiters.count == 1)
     }
 
-    @Test func `bug 43: after the end nobody waits any more: whoever comes is told so at once`() throws {
+    @Test func `bug 43: stopping completes all waiters and refuses new ones immediately`() throws {
         let waiters = waiters()
         _ = try #require(add("before", to: waiters, term: 1))
         waiters.stop()
@@ -173,14 +172,14 @@ final class Ends<Value: Sendable>: Sendable {
         #expect(waiters.count == 0)
     }
 
-    @Test func `nonces grow with every proposal and with every run, and reads do not use them up`() throws {
+    @Test func `nonces increase with every proposal and run, and reads do not consume them`() throws {
         let first = waiters(run: 1)
         let a = try #require(add("a", to: first, term: 1))
         for _ in 0..<50 { _ = first.addRead(deadlineNanoseconds: 1, reads.note("r")) }
         let b = try #require(add("b", to: first, term: 1))
         #expect(b.nonce == a.nonce + 1)
         let second = try #require(add("c", to: waiters(run: 2), term: 1))
-        // Room for thirty years of a hundred writes a second, or four months of a hundred thousand.
+        // Enough for thirty years at a hundred writes a second, or four months at a hundred thousand.
         #expect(second.nonce - a.nonce == 1 << 40)
     }
 }

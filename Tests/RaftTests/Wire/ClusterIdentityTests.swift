@@ -2,9 +2,10 @@ import Raft
 import Simulator
 import Testing
 
-/// Clusters of one name are told apart at every stage of their lives, and the nodes of one cluster never are.
+/// Clusters with the same name are distinguished at every stage, while nodes of one cluster always recognize each
+/// other.
 @Suite struct ClusterIdentityTests {
-    /// The directories of cluster 100 are 101, 102 and so on.
+    /// The nodes of cluster 100 have the incarnations 101, 102 and so on.
     private func node(
         _ id: UInt64, of cluster: UInt64, members: [UInt64] = [1, 2, 3], isBound: Bool = true, hasIdentity: Bool = true
     ) -> PeerAdmission {
@@ -31,7 +32,7 @@ import Testing
     }
 
     @Test(arguments: [true, false], [true, false])
-    func `members of two clusters neither connect nor end each other`(ours: Bool, theirs: Bool) {
+    func `members of different clusters neither connect nor stop each other`(ours: Bool, theirs: Bool) {
         let lists: [[UInt64]] = [[1], [1, 2, 3], [2, 3, 4], [4], [7, 8, 9]]
         let all = { (cluster: UInt64, has: Bool) -> [PeerAdmission] in
             lists.flatMap { list in list.map { node($0, of: cluster, members: list, hasIdentity: has) } }
@@ -41,14 +42,14 @@ import Testing
         }
     }
 
-    @Test func `an empty directory that joins or founds another cluster is not taken over`() {
+    @Test func `an empty directory that joins or bootstraps another cluster is not taken over`() {
         #expect(dial(node(1, of: 100), node(4, of: 200, members: [])) == .refused)
         #expect(dial(node(4, of: 200, members: []), node(1, of: 100, members: [1, 5])) == .refused)
         #expect(dial(node(1, of: 100), node(4, of: 200, members: [1, 4], isBound: false)) == .refused)
     }
 
     @Test(arguments: [true, false])
-    func `nodes of one cluster connect however far behind one is`(hasIdentity: Bool) {
+    func `nodes of one cluster connect even if one is far behind`(hasIdentity: Bool) {
         let leader = node(4, of: 100, members: [1, 2, 4], hasIdentity: hasIdentity)
         for behind in [node(1, of: 100, hasIdentity: false), node(1, of: 100, isBound: false)] {
             #expect(dial(leader, behind) == .connected && dial(behind, leader) == .connected)
@@ -56,12 +57,12 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `a removed or wiped node still ends on the word of its own cluster`(hasIdentity: Bool) {
+    func `a removed or wiped node still stops when its own cluster refuses it`(hasIdentity: Bool) {
         #expect(dial(node(2, of: 100, hasIdentity: hasIdentity), node(1, of: 100, members: [1, 3])) == .dismissed)
         #expect(dial(node(2, of: 900, isBound: false), node(1, of: 100, hasIdentity: hasIdentity)) == .dismissed)
     }
 
-    @Test func `a neighbour of an earlier build is neither believed nor told anything final`() {
+    @Test func `final refusals are neither trusted from nor sent to another cluster's older build`() {
         let member = node(1, of: 100)
         #expect(!member.isDismissed(by: HandshakeRefusal(reason: .removed, from: NodeID(2)), proof: nil))
         for id: UInt64 in [2, 9] {
@@ -71,7 +72,7 @@ import Testing
         }
     }
 
-    @Test func `the identity survives every change, and a configuration without one keeps its bytes`() throws {
+    @Test func `the identity survives changes, and the encoding without one is unchanged`() throws {
         let changed = try node(1, of: 100).configuration.applying(MembershipChange(remove: [NodeID(1)]))
             .leavingJoint().refining(incarnations: [], featureLevel: 9)
         #expect(try Configuration.decode(changed.encode()).identity == 100)
@@ -79,7 +80,7 @@ import Testing
     }
 
     @Test(arguments: ["neighbours", "early-neighbours"])
-    func `simulated neighbours leave each other alone through crashes`(name: String) throws {
+    func `simulated neighbouring clusters do not interfere despite crashes`(name: String) throws {
         let scenario = try #require(Scenario.all.first { $0.name == name })
         #expect(scenario.run(seed: 1).findings.first == nil)
     }

@@ -1,10 +1,10 @@
 import Raft
 import Testing
 
-/// Frames in every way a network can cut and damage them.
+/// Tests framing with streams that are split or corrupted in every way.
 @Suite("Frames")
 struct FrameTests {
-    /// Feeds `bytes` in pieces and returns the bodies.
+    /// Feeds `bytes` to the decoder in chunks and returns the frame bodies.
     static func bodies(
         _ bytes: [UInt8], pieceBytes: Int, decoder: inout FrameDecoder
     ) throws -> [[UInt8]] {
@@ -12,22 +12,22 @@ struct FrameTests {
         var offset = 0
         while offset < bytes.count {
             let end = min(bytes.count, offset + pieceBytes)
-            try bytes[offset..<end].withUnsafeBytes { piece in
-                try decoder.feed(piece) { body throws(WireError) in bodies.append([UInt8](body)) }
+            try bytes[offset..<end].withUnsafeBytes { chunk in
+                try decoder.feed(chunk) { body throws(WireError) in bodies.append([UInt8](body)) }
             }
             offset = end
         }
         return bodies
     }
 
-    @Test("frames come out the same whether they arrive byte by byte, in odd pieces or at once")
+    @Test("frames decode the same whether they arrive byte by byte, in odd chunks or all at once")
     func chopping() throws {
         var random = WireRandom(seed: 11)
         let messages = (0..<60).map { WireSamples.message(kind: $0 % WireSamples.kinds, random: &random) }
         let stream = try messages.flatMap { try MessageCodec.frame($0) }
-        for piece in [1, 2, 3, 7, 8, 9, 64, 1_000, stream.count] {
+        for size in [1, 2, 3, 7, 8, 9, 64, 1_000, stream.count] {
             var decoder = FrameDecoder()
-            let bodies = try FrameTests.bodies(stream, pieceBytes: piece, decoder: &decoder)
+            let bodies = try FrameTests.bodies(stream, pieceBytes: size, decoder: &decoder)
             #expect(try bodies.map { try MessageCodec.decode($0) } == messages)
             #expect(decoder.unfinishedBytes == 0)
         }
@@ -47,7 +47,7 @@ struct FrameTests {
         #expect(Array(frame[..<8]) == [9, 0, 0, 0, 0x83, 0x92, 0x06, 0xE3])
     }
 
-    @Test("every single flipped bit of a frame is noticed")
+    @Test("every flipped bit in a frame is detected")
     func bitFlips() throws {
         var random = WireRandom(seed: 13)
         for kind in 0..<WireSamples.kinds {
@@ -59,7 +59,7 @@ struct FrameTests {
                 var decoder = FrameDecoder(bodyBytesMax: 1 << 20)
                 do {
                     let bodies = try FrameTests.bodies(damaged, pieceBytes: damaged.count, decoder: &decoder)
-                    // A length that grew waits for more bytes; whatever follows will not match the checksum.
+                    // With an increased length the decoder waits for more bytes, which cannot match the checksum.
                     #expect(bodies.isEmpty && decoder.unfinishedBytes == damaged.count)
                 } catch let error as WireError {
                     switch error {
@@ -71,7 +71,7 @@ struct FrameTests {
         }
     }
 
-    @Test("a length beyond the limit is refused at its header, and the decoder stays refused")
+    @Test("a length beyond the limit is rejected at the header, and the decoder stays failed")
     func tooLong() throws {
         var decoder = FrameDecoder(bodyBytesMax: 1_024)
         let expected = WireError.frameTooLarge(bytes: 1_025, bytesMax: 1_024)
@@ -92,7 +92,7 @@ struct FrameTests {
         #expect(throws: WireError.emptyFrame) { try Frame.encode([]) }
     }
 
-    @Test("an error of the receiver of a body stops the stream")
+    @Test("an error thrown by the body handler stops the stream")
     func receiverError() throws {
         let stream = try Frame.encode([9]) + Frame.encode([8])
         var decoder = FrameDecoder()

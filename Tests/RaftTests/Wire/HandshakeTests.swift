@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-/// The handshake: its bytes and who is refused for what.
+/// Tests the encoding of handshake frames and version negotiation.
 @Suite("Handshake")
 struct HandshakeTests {
     static let cluster = [UInt8](1...16)
@@ -47,7 +47,7 @@ struct HandshakeTests {
         }
     }
 
-    @Test("another protocol, another magic and a message are no handshake")
+    @Test("another protocol, a wrong magic number and a Raft message are rejected as handshakes")
     func notAHandshake() throws {
         var wrongMagic = ControlFrame.hello(HandshakeTests.hello).encode()
         wrongMagic[3] ^= 1
@@ -80,7 +80,7 @@ struct HandshakeTests {
         #expect(ControlFrame.hello(HandshakeTests.hello).encode() == expected)
     }
 
-    @Test("who speaks nothing newer than version 3 neither tells of runs nor is told")
+    @Test("handshake frames of protocol version 3 carry no runs")
     func withoutRuns() throws {
         var older = HandshakeTests.hello
         older.versions = 2...3
@@ -92,7 +92,7 @@ struct HandshakeTests {
         #expect(ControlFrame.welcome(Welcome(from: NodeID(1), protocolVersion: 3)).encode().count == 19)
     }
 
-    @Test("the first release is spoken to in version 3, and a build before it is not")
+    @Test("the first release is reached with protocol version 3, and earlier builds are not supported")
     func firstRelease() {
         var older = HandshakeTests.hello
         older.versions = 2...3
@@ -102,7 +102,7 @@ struct HandshakeTests {
         #expect(older.commonVersion(Hello.protocolVersions) == nil)
     }
 
-    @Test("a later build may say more at the end of its hello, and the newest common version is used")
+    @Test("a later build may append fields to its hello, and the newest common version is used")
     func laterVersion() throws {
         var later = HandshakeTests.hello
         later.versions = 2...9
@@ -118,7 +118,7 @@ struct HandshakeTests {
         #expect(later.commonVersion(Hello.protocolVersions) == nil)
     }
 
-    @Test("versions that go backwards, addresses that are too long or no text are errors that name the field")
+    @Test("an inverted version range and an oversized or non-UTF-8 address are errors that name the field")
     func badFields() {
         var bytes = ControlFrame.hello(HandshakeTests.hello).encode()
         bytes[11] = 7

@@ -1,4 +1,4 @@
-// Transports against peers that do not behave: they read nothing, say nothing, lie about who they are, or send noise.
+// Tests the transport against misbehaving peers that do not read, do not send, claim a false identity or send garbage.
 
 import NIOCore
 import NIOPosix
@@ -6,21 +6,21 @@ import Raft
 import RaftTCP
 import Testing
 
-/// A raw connection or listener whose bytes the test decides.
+/// A raw connection or listener whose bytes are controlled by the test.
 final class WirePuppet: ChannelInboundHandler, Sendable {
     typealias InboundIn = ByteBuffer
     let received = WireRecorder<UInt8>()
     let closed = WireRecorder<Bool>()
-    /// Sent at the first bytes that arrive; after it nothing more is read.
-    let answer: [UInt8]?
+    /// Sent when the first bytes arrive. Nothing is read afterwards.
+    let response: [UInt8]?
 
-    init(answer: [UInt8]? = nil) { self.answer = answer }
+    init(response: [UInt8]? = nil) { self.response = response }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         received.record(Array(unwrapInboundIn(data).readableBytesView))
-        guard let answer else { return }
+        guard let response else { return }
         context.channel.setOption(.autoRead, value: false).assumeIsolated().whenComplete { _ in
-            context.writeAndFlush(NIOAny(ByteBuffer(bytes: answer)), promise: nil)
+            context.writeAndFlush(NIOAny(ByteBuffer(bytes: response)), promise: nil)
         }
     }
 
@@ -52,12 +52,12 @@ struct HostilePeerTests {
         channel.writeAndFlush(ByteBuffer(bytes: bytes), promise: nil)
     }
 
-    @Test("messages for a peer that reads nothing are dropped at the bound and counted")
+    @Test("messages for a peer that does not read are dropped at the buffer limit and counted")
     func boundedQueue() async throws {
         var options = WireNode.quickOptions
         options.writeBufferBytesMax = 256 << 10
-        let puppet = WirePuppet(answer: try Frame.encode(ControlFrame.welcome(Welcome(from: NodeID(2))).encode()))
-        let listener = try await puppet.listen()
+        let scripted = WirePuppet(response: try Frame.encode(ControlFrame.welcome(Welcome(from: NodeID(2))).encode()))
+        let listener = try await scripted.listen()
         let node = try await WireNode(1, peers: [2: try #require(listener.localAddress?.port)], options: options)
         try await node.event(.connected(NodeID(2)))
         let payload = WireRandom.pattern(64 << 10)
@@ -65,7 +65,7 @@ struct HostilePeerTests {
             from: NodeID(1), to: NodeID(2), term: Term(1),
             body: .forward(ForwardRequest(proposals: [Proposal(id: .none, payload: payload)])))
         var statistics = try #require(try await node.transport.statistics.first)
-        // The kernel's own buffers take some megabytes first.
+        // The kernel's socket buffers absorb a few megabytes first.
         var offered: UInt64 = 0
         while statistics.messagesDropped == 0, offered < 4_000 {
             for _ in 0..<4 { node.transport.send(message) }
@@ -73,7 +73,7 @@ struct HostilePeerTests {
             statistics = try #require(try await node.transport.statistics.first)
             #expect(statistics.bytesQueued <= options.writeBufferBytesMax)
         }
-        // Read again: the first reading may have come between a message and the end of its turn.
+        // Read again, because the last reading may have been taken before a queued message was processed.
         statistics = try #require(try await node.transport.statistics.first)
         #expect(statistics.messagesDropped > 0 && statistics.isConnected)
         #expect(statistics.messagesSent + statistics.messagesDropped == offered)
@@ -81,33 +81,33 @@ struct HostilePeerTests {
         try await listener.close()
     }
 
-    @Test("a stranger who says nothing is disconnected after the handshake's time")
+    @Test("a silent connection is closed after the handshake timeout")
     func silence() async throws {
         var options = WireNode.quickOptions
         options.handshakeTimeoutMilliseconds = 50
         let node = try await WireNode(1, peers: [:], options: options)
-        let puppet = WirePuppet()
-        _ = try await puppet.dial(port: node.port)
-        try await puppet.closed.wait(for: "end of the connection") { !$0.isEmpty }
+        let scripted = WirePuppet()
+        _ = try await scripted.dial(port: node.port)
+        try await scripted.closed.wait(for: "end of the connection") { !$0.isEmpty }
         await node.transport.stop()
     }
 
-    @Test("a listener that never answers the handshake is dialled again")
+    @Test("a listener that never responds to the hello is dialled again")
     func unansweredHello() async throws {
         var options = WireNode.quickOptions
         options.handshakeTimeoutMilliseconds = 50
-        let puppet = WirePuppet()
-        let listener = try await puppet.listen()
+        let scripted = WirePuppet()
+        let listener = try await scripted.listen()
         let node = try await WireNode(1, peers: [2: try #require(listener.localAddress?.port)], options: options)
         let size = try WirePuppet.hello(from: 1, to: 2).count
-        let bytes = try await puppet.received.wait(for: "two hellos") { $0.count >= 2 * size }
+        let bytes = try await scripted.received.wait(for: "two hellos") { $0.count >= 2 * size }
         let hello = try WirePuppet.hello(from: 1, to: 2)
         #expect(Array(bytes[..<(2 * size)]) == hello + hello)
         await node.transport.stop()
         try await listener.close()
     }
 
-    @Test("more strangers than allowed are disconnected at once, the node goes on")
+    @Test("unidentified connections beyond the limit are closed immediately, and the node keeps working")
     func tooManyStrangers() async throws {
         var options = WireNode.quickOptions
         options.unidentifiedConnectionsMax = 2
@@ -128,17 +128,17 @@ struct HostilePeerTests {
     }
 
     @Test(
-        "noise, messages before the handshake and frames beyond the limit end the connection",
+        "garbage and oversized frames before the handshake close the connection",
         arguments: [
             Array("GET / HTTP/1.1\r\nHost: x\r\n\r\n".utf8), [UInt8](repeating: 0, count: 64),
             [UInt8](repeating: 0xFF, count: 64),
         ])
     func noise(bytes: [UInt8]) async throws {
         let node = try await WireNode(1, peers: [2: 1])
-        let puppet = WirePuppet()
-        send(bytes, on: try await puppet.dial(port: node.port))
-        try await puppet.closed.wait(for: "end of the connection") { !$0.isEmpty }
-        #expect(puppet.received.elements.isEmpty && node.messages.elements.isEmpty)
+        let scripted = WirePuppet()
+        send(bytes, on: try await scripted.dial(port: node.port))
+        try await scripted.closed.wait(for: "end of the connection") { !$0.isEmpty }
+        #expect(scripted.received.elements.isEmpty && node.messages.elements.isEmpty)
         await node.transport.stop()
     }
 
@@ -149,37 +149,37 @@ struct HostilePeerTests {
             Hello(clusterID: WireNode.cluster, from: NodeID(2), to: NodeID(1))
         ).encode()
         hello[9] = 1
-        let puppet = WirePuppet()
-        send(try Frame.encode(hello), on: try await puppet.dial(port: node.port))
-        try await puppet.closed.wait(for: "end of the connection") { !$0.isEmpty }
+        let scripted = WirePuppet()
+        send(try Frame.encode(hello), on: try await scripted.dial(port: node.port))
+        try await scripted.closed.wait(for: "end of the connection") { !$0.isEmpty }
         let refusal = ControlFrame.refusal(
             HandshakeRefusal(reason: .otherVersion, from: NodeID(1), protocolVersion: Hello.protocolVersion))
-        #expect(puppet.received.elements == (try Frame.encode(refusal.encode())))
+        #expect(scripted.received.elements == (try Frame.encode(refusal.encode())))
         await node.transport.stop()
     }
 
-    @Test("a peer that speaks for another node, or to another node, is disconnected; what it said before counts")
+    @Test("a message with a false sender or recipient closes the connection, but earlier ones are delivered")
     func falseSender() async throws {
         for (from, to) in [(UInt64(3), UInt64(1)), (2, 4)] {
             let node = try await WireNode(1, peers: [2: 1, 3: 1])
-            let puppet = WirePuppet()
-            let channel = try await puppet.dial(port: node.port)
+            let scripted = WirePuppet()
+            let channel = try await scripted.dial(port: node.port)
             send(try WirePuppet.hello(from: 2, to: 1), on: channel)
             try await node.event(.inboundConnected(NodeID(2)))
             let good = WireNode.beat(2, 1, 1)
             send(try MessageCodec.frame(good) + MessageCodec.frame(WireNode.beat(from, to, 2)), on: channel)
-            try await puppet.closed.wait(for: "end of the connection") { !$0.isEmpty }
+            try await scripted.closed.wait(for: "end of the connection") { !$0.isEmpty }
             try await node.event(.inboundDisconnected(NodeID(2)))
             #expect(node.messages.elements == [good])
             await node.transport.stop()
         }
     }
 
-    @Test("a damaged frame ends the connection and is not delivered")
+    @Test("a corrupt frame closes the connection and is not delivered")
     func damagedFrame() async throws {
         let node = try await WireNode(1, peers: [2: 1])
-        let puppet = WirePuppet()
-        let channel = try await puppet.dial(port: node.port)
+        let scripted = WirePuppet()
+        let channel = try await scripted.dial(port: node.port)
         send(try WirePuppet.hello(from: 2, to: 1), on: channel)
         try await node.event(.inboundConnected(NodeID(2)))
         var frame = try MessageCodec.frame(WireNode.beat(2, 1, 1))

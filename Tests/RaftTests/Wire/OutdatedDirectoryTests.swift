@@ -4,19 +4,20 @@ import Testing
 
 @testable import RaftTCP
 
-/// Transports that tell runs apart: an older copy of a directory finds out before it says anything, others are not held up.
-@Suite("Directories put back from older copies, over TCP")
+/// Tests the run check in the handshake. An older copy of a directory is detected before it sends a message, and other
+/// nodes are not delayed.
+@Suite("Directories restored from older copies, over TCP")
 struct OutdatedDirectoryTests {
-    private let kept = WireRecorder<PeerMarks>()
+    private let persisted = WireRecorder<PeerMarks>()
 
-    /// Another start on `disk`.
+    /// Starts a new run on `disk`.
     private func runs(_ disk: MemoryDisk, _ met: PeerMarks = PeerMarks()) throws -> PeerRuns {
-        PeerRuns(own: try RunHistory.begin(disk: disk) { UInt64.random(in: 1 ... .max) }, met: met) { [kept] in
-            kept.record($0)
+        PeerRuns(own: try RunHistory.begin(disk: disk) { UInt64.random(in: 1 ... .max) }, met: met) { [persisted] in
+            persisted.record($0)
         }
     }
 
-    /// Raft repeats what was lost.
+    /// Sends heartbeats until one arrives, as Raft retries lost messages.
     private func talk(_ node: WireNode, _ id: UInt64, to peer: WireNode, _ peerID: UInt64) async throws {
         for round in 1...2_000 as ClosedRange<UInt64> where peer.messages.elements.isEmpty {
             node.transport.send(WireNode.beat(id, peerID, round))
@@ -25,7 +26,7 @@ struct OutdatedDirectoryTests {
         #expect(!peer.messages.elements.isEmpty)
     }
 
-    @Test("a restart is taken, and a copy from before it falls silent, whoever it is connected with")
+    @Test("a restarted node is accepted, but a copy from before the restart sends nothing to any peer")
     func putBack() async throws {
         let disk = MemoryDisk()
         let knowing = try await WireNode(1, peers: [:], runs: try runs(MemoryDisk()))
@@ -35,8 +36,10 @@ struct OutdatedDirectoryTests {
         await first.transport.stop()
         let copy = disk.copy()
         let second = try await WireNode(2, incarnation: 5, peers: [1: knowing.port], runs: try runs(disk))
-        // It is known by being connected: followers have nothing to tell each other.
-        try await kept.wait(for: "the second run") { $0.last?.runs(of: NodeID(2), incarnation: 5).first?.number == 2 }
+        // Connecting is enough to record the run, because followers send each other no messages.
+        try await persisted.wait(for: "the second run") {
+            $0.last?.runs(of: NodeID(2), incarnation: 5).first?.number == 2
+        }
         await second.transport.stop()
 
         disk.putBack(copy)
@@ -54,16 +57,16 @@ struct OutdatedDirectoryTests {
         guard case .outdated(let finding)? = events.first(where: { if case .outdated = $0 { true } else { false } })
         else { return }
         #expect(finding.peer == NodeID(1) && finding.known.number == 2)
-        for words in ["older copy", "mneme recover --from-peers", "mneme restore"] {
-            #expect("\(finding)".contains(words))
+        for fragment in ["older copy", "mneme recover --from-peers", "mneme restore"] {
+            #expect("\(finding)".contains(fragment))
         }
-        // Node 3 knows nothing of node 2, and must not have been talked to while node 1 was still being asked.
+        // Node 3 has no record of node 2, so it must get no message while the check with node 1 is pending.
         #expect(ignorant.messages.elements.isEmpty)
         #expect(knowing.messages.elements.count == heard)
         for node in [outdated, knowing, ignorant] { await node.transport.stop() }
     }
 
-    @Test("a node that joined later, and knows the copy alone, is told by the others and lets it in no longer")
+    @Test("a node that has seen only the copy learns the original's runs from its peers and then rejects it")
     func joinedLater() async throws {
         let disk = MemoryDisk()
         let knowing = try await WireNode(1, peers: [:], runs: try runs(MemoryDisk()))
@@ -75,7 +78,7 @@ struct OutdatedDirectoryTests {
         let joined = try await WireNode(4, peers: [:], runs: try runs(MemoryDisk()))
         let outdated = try await WireNode(2, incarnation: 5, peers: [4: joined.port], runs: try runs(disk))
         try await talk(outdated, 2, to: joined, 4)
-        // The leader finds the new node; the copy is never connected with the leader.
+        // The leader connects to the new node. The copy never connects to the leader.
         knowing.transport.updatePeers(WireNode.addresses([4: joined.port]))
         let events = try await outdated.events.wait(for: "the finding") { all in
             all.contains { if case .outdated = $0 { true } else { false } }
@@ -85,7 +88,7 @@ struct OutdatedDirectoryTests {
         for node in [outdated, joined, knowing] { await node.transport.stop() }
     }
 
-    @Test("a peer that is down holds up nobody, nor does a build that knows no runs")
+    @Test("neither a peer that is down nor a build without run histories blocks a node")
     func peersThatCannotAnswer() async throws {
         var older = WireNode.quickOptions
         older.protocolVersions = 2...3
@@ -97,7 +100,7 @@ struct OutdatedDirectoryTests {
         try await talk(node, 2, to: host, 1)
         let back = try await WireNode(3, peers: [2: node.port], options: older)
         try await talk(back, 3, to: node, 2)
-        #expect(kept.elements.isEmpty)
+        #expect(persisted.elements.isEmpty)
         for node in [host, node, back] { await node.transport.stop() }
     }
 }

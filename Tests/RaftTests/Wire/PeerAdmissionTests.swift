@@ -1,11 +1,11 @@
 import Raft
 import Testing
 
-/// Who is let in: every row of the decision.
+/// Tests every case of the decision whether to accept a peer's connection.
 @Suite("Peer admission")
 struct PeerAdmissionTests {
     private static let cluster = [UInt8](1...16)
-    /// Node 1 of a cluster of 1, 2 (directory 22) and 5, in which 3 and 4 were removed.
+    /// Node 1 of a cluster with members 1, 2 (incarnation 22) and 5, from which 3 and 4 were removed.
     private static let settled = PeerAdmission(
         nodeID: NodeID(1), clusterID: cluster,
         configuration: Configuration(
@@ -20,7 +20,7 @@ struct PeerAdmissionTests {
             of: Hello(clusterID: cluster, from: NodeID(from), to: NodeID(to), incarnation: incarnation))
     }
 
-    @Test("other clusters, wrong targets, doubles and impossible ids are refused, in this order")
+    @Test("another cluster, a wrong target, the node's own id and id zero are refused, in this order")
     func strangers() {
         let other = [UInt8](2...17)
         #expect(reason(from: 1, to: 9, cluster: other) == .otherCluster)
@@ -29,15 +29,15 @@ struct PeerAdmissionTests {
         #expect(reason(from: 0) == .unknownNode)
     }
 
-    @Test("bug 9: a member with a bound directory speaks from that one only, also when it tells none")
+    @Test("bug 9: a member with a recorded incarnation is refused if it sends a different one or none")
     func boundDirectory() {
         #expect(reason(from: 2, incarnation: 22) == nil)
         #expect(reason(from: 2, incarnation: 23) == .otherDirectory)
         #expect(reason(from: 2, incarnation: 0) == .otherDirectory)
-        #expect(reason(from: 5, incarnation: 99) == nil, "nothing is bound yet")
+        #expect(reason(from: 5, incarnation: 99) == nil, "no incarnation is recorded yet")
     }
 
-    @Test("an id that was used and is no member's is refused as removed, a greater one is let in")
+    @Test("a used id that is not a member is refused as removed, and a higher id is accepted")
     func removed() {
         #expect(reason(from: 3) == .removed)
         #expect(reason(from: 4, incarnation: 44) == .removed)
@@ -45,7 +45,7 @@ struct PeerAdmissionTests {
         #expect(reason(from: .max) == nil)
     }
 
-    @Test("a node without a configuration lets every id of its cluster in, but not its own")
+    @Test("a node without a configuration accepts every id of its cluster except its own")
     func withoutConfiguration() {
         let joining = PeerAdmission(nodeID: NodeID(7), clusterID: Self.cluster)
         for id in [UInt64(1), 3, 8] { #expect(reason(from: id, to: 7, incarnation: 5, by: joining) == nil) }
@@ -53,7 +53,7 @@ struct PeerAdmissionTests {
         #expect(reason(from: 0, to: 7, by: joining) == .unknownNode)
     }
 
-    @Test("only refusals that no later try can change are final")
+    @Test("only refusals that a retry cannot change are final")
     func finality() {
         #expect(HandshakeRefusal.Reason.allCases.filter(\.isFinal) == [.otherDirectory, .removed])
         for reason in HandshakeRefusal.Reason.allCases {

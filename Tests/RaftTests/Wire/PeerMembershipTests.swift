@@ -2,17 +2,18 @@ import Raft
 import RaftTCP
 import Testing
 
-/// Transports while the membership changes: who is refused, who is still talked to, who is answered before he is known.
+/// Tests the transport during membership changes: which peers are refused, which stay connected, and how peers that are
+/// not yet in the configuration are reached.
 @Suite("Transport and membership")
 struct PeerMembershipTests {
-    /// Voters 1 and 2, the latter bound to `directory`; 3 was removed.
+    /// Returns a configuration with voters 1 and 2, where node 2 has the incarnation `directory`. Node 3 was removed.
     private static func members(directory: UInt64 = 22) -> Configuration {
         Configuration(
             members: [Member(id: NodeID(1)), Member(id: NodeID(2), incarnation: directory)],
             voters: [NodeID(1), NodeID(2)], usedThrough: NodeID(3))
     }
 
-    @Test("bug 9: a wiped directory under a member's id is refused, and both sides hear why")
+    @Test("bug 9: a wiped directory with a member's id is refused, and both sides report the reason")
     func wipedDirectory() async throws {
         let host = try await WireNode(1, committed: Self.members(), peers: [:])
         let wiped = try await WireNode(2, incarnation: 23, peers: [1: host.port])
@@ -27,7 +28,7 @@ struct PeerMembershipTests {
         await host.transport.stop()
     }
 
-    @Test("a removed node is refused and hears that it is final")
+    @Test("a removed node gets a final refusal")
     func removedNode() async throws {
         let host = try await WireNode(1, committed: Self.members(), peers: [:])
         let gone = try await WireNode(3, peers: [1: host.port])
@@ -36,7 +37,7 @@ struct PeerMembershipTests {
         await host.transport.stop()
     }
 
-    @Test("bug 9: a wiped directory is not sent to either, whoever dials")
+    @Test("bug 9: an outbound connection to a wiped directory is rejected too")
     func dialledDirectory() async throws {
         let wiped = try await WireNode(2, incarnation: 23, peers: [:])
         let node = try await WireNode(1, committed: Self.members(), peers: [2: wiped.port])
@@ -48,7 +49,7 @@ struct PeerMembershipTests {
         await wiped.transport.stop()
     }
 
-    @Test("a directory that is bound while connected ends the connections of another one")
+    @Test("recording a member's incarnation closes open connections with a different incarnation")
     func boundMeanwhile() async throws {
         let host = try await WireNode(1, committed: Self.members(directory: 0), peers: [:])
         let other = try await WireNode(2, incarnation: 23, peers: [1: host.port])
@@ -62,7 +63,7 @@ struct PeerMembershipTests {
         await host.transport.stop()
     }
 
-    @Test("a node that nobody was told of yet is let in and answered at the address that it tells")
+    @Test("a node that is not yet in the configuration is accepted and dialled at its advertised address")
     func newerNode() async throws {
         let lagging = try await WireNode(1, committed: Self.members(), peers: [:])
         let newer = try await WireNode(9, isAdvertised: true, peers: [1: lagging.port])
@@ -72,7 +73,7 @@ struct PeerMembershipTests {
         #expect(try await lagging.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.beat(9, 1, 4)])
         lagging.transport.send(WireNode.beat(1, 9, 5))
         #expect(try await newer.messages.wait(for: "an answer") { !$0.isEmpty } == [WireNode.beat(1, 9, 5)])
-        // Once the configuration names it there, the link stays the same.
+        // The link is reused when the configuration lists the same address.
         lagging.transport.updatePeers(WireNode.addresses([9: newer.port]))
         lagging.transport.send(WireNode.beat(1, 9, 6))
         #expect(try await newer.messages.wait(for: "both") { $0.count == 2 }.last == WireNode.beat(1, 9, 6))
@@ -81,7 +82,7 @@ struct PeerMembershipTests {
         await lagging.transport.stop()
     }
 
-    @Test("a node that tells no address is heard; what is for it is dropped until its address is known")
+    @Test("a node without an advertised address can send, but messages to it are dropped until it has one")
     func withoutAddress() async throws {
         let host = try await WireNode(1, peers: [:])
         let silent = try await WireNode(9, peers: [1: host.port])
@@ -99,7 +100,7 @@ struct PeerMembershipTests {
         await host.transport.stop()
     }
 
-    @Test("seeds stand in for members without an address and for nodes not known yet, not for removed ones")
+    @Test("seed addresses are used for members without an address and for unknown nodes, but not removed ones")
     func seeds() async throws {
         let second = try await WireNode(2, peers: [:])
         let third = try await WireNode(3, peers: [:])
@@ -114,7 +115,7 @@ struct PeerMembershipTests {
         for each in [second, third, ninth, node] { await each.transport.stop() }
     }
 
-    @Test("a change of peers leaves the links alone whose address stays, and redials who moved")
+    @Test("a peer update keeps the links whose address is unchanged and redials peers that moved")
     func unchangedLinks() async throws {
         let (first, second) = try await WireNode.pair()
         let third = try await WireNode(3, peers: [:])
@@ -129,7 +130,7 @@ struct PeerMembershipTests {
         for each in [first, second, third, moved] { await each.transport.stop() }
     }
 
-    @Test("a peer that comes back at another address is answered there, as soon as it connects")
+    @Test("a peer that returns at a new address is dialled there as soon as it connects")
     func movedPeer() async throws {
         let (first, second) = try await WireNode.pair()
         await second.transport.stop()
@@ -139,7 +140,7 @@ struct PeerMembershipTests {
         first.transport.send(WireNode.beat(1, 2, 7))
         #expect(try await moved.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.beat(1, 2, 7)])
         #expect(try await first.transport.reached == WireNode.addresses([2: moved.port]))
-        // Once the configuration names it there, the link stays the same.
+        // The link is reused when the configuration lists the same address.
         first.transport.updatePeers(WireNode.addresses([2: moved.port]))
         first.transport.send(WireNode.beat(1, 2, 8))
         #expect(try await moved.messages.wait(for: "both") { $0.count == 2 }.last == WireNode.beat(1, 2, 8))
@@ -147,7 +148,7 @@ struct PeerMembershipTests {
         for each in [first, moved] { await each.transport.stop() }
     }
 
-    @Test("a peer that answers where the cluster knows it is dialled there, whatever it says of itself")
+    @Test("a working configured address takes precedence over the advertised one")
     func knownAddressFirst() async throws {
         let second = try await WireNode(2, isAdvertised: true, peers: [:])
         let first = try await WireNode(1, peers: [2: second.port])
@@ -156,7 +157,7 @@ struct PeerMembershipTests {
         for each in [first, second] { await each.transport.stop() }
     }
 
-    @Test("a node that leaves the peers is still talked to for a while, then cut off and refused")
+    @Test("a removed peer stays connected for a grace period, and is then disconnected and refused")
     func leaving() async throws {
         var options = WireNode.quickOptions
         options.leavingMilliseconds = 300
@@ -164,7 +165,7 @@ struct PeerMembershipTests {
         first.transport.updatePeers([:])
         first.transport.updateAdmission(
             committed: Configuration(members: [Member(id: NodeID(1))], voters: [NodeID(1)], usedThrough: NodeID(2)))
-        // It has to hear that it was removed, and what it answers has to be heard.
+        // The node must learn of its removal, and its reply must arrive.
         first.transport.send(WireNode.beat(1, 2, 1))
         #expect(try await second.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.beat(1, 2, 1)])
         second.transport.send(WireNode.beat(2, 1, 2))
@@ -176,7 +177,7 @@ struct PeerMembershipTests {
         await first.transport.stop()
     }
 
-    @Test("a node that leaves and comes back in time keeps its link")
+    @Test("a peer that is removed and added again within the grace period keeps its link")
     func backInTime() async throws {
         let (first, second) = try await WireNode.pair()
         first.transport.updatePeers([:])
@@ -188,7 +189,7 @@ struct PeerMembershipTests {
         await first.transport.stop()
     }
 
-    @Test("two builds use the newest version that both speak, and refuse each other when there is none")
+    @Test("two builds use their newest common protocol version, and refuse each other if there is none")
     func versions() async throws {
         var later = WireNode.quickOptions
         later.protocolVersions = 2...7

@@ -3,7 +3,7 @@ import Raft
 import RaftTCP
 import Testing
 
-/// The real clock and the event-loop lane.
+/// Tests the system clock and the serial queue that runs on an event loop.
 @Suite("System clock")
 struct SystemClockTests {
     @Test("monotonic time never goes back and wall time is in this century")
@@ -18,17 +18,17 @@ struct SystemClockTests {
         #expect(clock.wallNanoseconds() > 1_700_000_000_000_000_000)
     }
 
-    @Test("delayed work runs on its lane, and not before its time")
+    @Test("delayed work runs on its queue, and not before its deadline")
     func delays() async throws {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let clock = SystemClock(timerLoop: loop)
         let thread = try ThreadLane(name: "clock")
-        let lanes: [any Lane] = [EventLoopLane(eventLoop: loop), thread]
-        for lane in lanes {
+        let queues: [any Lane] = [EventLoopLane(eventLoop: loop), thread]
+        for queue in queues {
             let recorder = WireRecorder<UInt64>()
             let start = clock.monotonicNanoseconds()
-            clock.after(nanoseconds: 5_000_000, on: lane) {
-                lane.assertCurrent()
+            clock.after(nanoseconds: 5_000_000, on: queue) {
+                queue.assertCurrent()
                 recorder.record(clock.monotonicNanoseconds())
             }
             let end = try #require(try await recorder.wait(for: "the delayed work") { !$0.isEmpty }.first)
@@ -37,13 +37,13 @@ struct SystemClockTests {
         thread.stop()
     }
 
-    @Test("an event-loop lane runs work in order and not inline")
+    @Test("an event loop queue runs work in order and not inline")
     func order() async throws {
-        let lane = EventLoopLane(eventLoop: MultiThreadedEventLoopGroup.singleton.next())
+        let queue = EventLoopLane(eventLoop: MultiThreadedEventLoopGroup.singleton.next())
         let recorder = WireRecorder<Int>()
-        lane.submit {
-            lane.submit { recorder.record(2) }
-            lane.submit { recorder.record(3) }
+        queue.submit {
+            queue.submit { recorder.record(2) }
+            queue.submit { recorder.record(3) }
             recorder.record(1)
         }
         #expect(try await recorder.wait(for: "three records") { $0.count == 3 } == [1, 2, 3])

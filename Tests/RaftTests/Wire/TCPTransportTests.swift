@@ -1,4 +1,4 @@
-// Transports over loopback: both ways, restarts, refusals, full queues, ports in use.
+// Tests the transport over loopback: both directions, restarts, refusals, large frames and ports in use.
 
 import Logging
 import NIOCore
@@ -7,7 +7,7 @@ import Raft
 import RaftTCP
 import Testing
 
-/// One transport with everything it heard.
+/// One transport with a record of the messages and events that it received.
 struct WireNode {
     let transport: TCPTransport
     let messages = WireRecorder<RaftMessage>()
@@ -16,7 +16,7 @@ struct WireNode {
 
     static let cluster = [UInt8](1...16)
 
-    /// Short pauses, and time limits that a busy machine does not run into.
+    /// Short backoffs, and timeouts long enough for a busy machine.
     static var quickOptions: TCPOptions {
         var options = TCPOptions()
         options.connectTimeoutMilliseconds = 20_000
@@ -26,7 +26,7 @@ struct WireNode {
         return options
     }
 
-    /// A transport that listens on loopback, on a port of the system's choice unless told otherwise.
+    /// Starts a transport on loopback. The system chooses the port unless one is given.
     init(
         _ id: UInt64, cluster: [UInt8] = WireNode.cluster, incarnation: UInt64 = 0, isAdvertised: Bool = false,
         committed: Configuration = .none, peers: [UInt64: Int], port: Int = 0, runs: PeerRuns? = nil,
@@ -54,7 +54,7 @@ struct WireNode {
         try await events.wait(for: "\(times) × \(event)") { all in all.count(where: { $0 == event }) >= times }
     }
 
-    /// Two nodes, 1 and 2, connected both ways.
+    /// Returns nodes 1 and 2, connected in both directions.
     static func pair(options: TCPOptions = quickOptions) async throws -> (WireNode, WireNode) {
         let first = try await WireNode(1, peers: [:], options: options)
         let second = try await WireNode(2, peers: [1: first.port], options: options)
@@ -82,9 +82,11 @@ struct TCPTransportTests {
         for round in 0..<320 {
             var message = WireSamples.message(
                 kind: round % WireSamples.kinds, payloadBytesMax: 2_000, random: &random)
-            (message.from, message.to) = (NodeID(1), NodeID(2))
+            message.from = NodeID(1)
+            message.to = NodeID(2)
             toSecond.append(message)
-            (message.from, message.to) = (NodeID(2), NodeID(1))
+            message.from = NodeID(2)
+            message.to = NodeID(1)
             toFirst.append(message)
         }
         for message in toSecond { first.transport.send(message) }
@@ -114,7 +116,7 @@ struct TCPTransportTests {
         await second.transport.stop()
     }
 
-    @Test("after a peer restarts on its port both directions come back by themselves")
+    @Test("both directions reconnect automatically after a peer restarts on its port")
     func restart() async throws {
         let (first, second) = try await WireNode.pair()
         await second.transport.stop()
@@ -146,7 +148,7 @@ struct TCPTransportTests {
         await first.transport.stop()
     }
 
-    @Test("nodes of another cluster and wrong addresses are refused, and the dialler hears why")
+    @Test("another cluster and a wrong address are refused, and the dialler gets the reason")
     func refusals() async throws {
         let host = try await WireNode(1, peers: [2: 1])
         let other = try await WireNode(2, cluster: [UInt8](repeating: 9, count: 16), peers: [1: host.port])
@@ -171,21 +173,21 @@ struct TCPTransportTests {
         let port = first.port
         let error = await #expect(throws: TransportError.self) { _ = try await WireNode(2, peers: [:], port: port) }
         #expect(error == .addressInUse(PeerAddress(host: "127.0.0.1", port: port)))
-        let words = error?.description ?? ""
-        #expect(words.contains("127.0.0.1:\(port)") && words.contains("choose another port"))
+        let message = error?.description ?? ""
+        #expect(message.contains("127.0.0.1:\(port)") && message.contains("choose another port"))
         await first.transport.stop()
     }
 
-    @Test("a cluster id of another length, a senseless option and a second start are errors, not crashes")
+    @Test("a cluster id of the wrong length, an invalid option and a second start are errors, not crashes")
     func badStart() async throws {
         await #expect(throws: TransportError.clusterIDLength(bytes: 3)) {
             _ = try await WireNode(1, cluster: [1, 2, 3], peers: [:])
         }
         var options = TCPOptions()
         options.frameBytesMax = 10
-        let senseless = options
+        let invalid = options
         let error = await #expect(throws: TransportError.self) {
-            _ = try await WireNode(1, peers: [:], options: senseless)
+            _ = try await WireNode(1, peers: [:], options: invalid)
         }
         #expect(error?.description.contains("frameBytesMax is 10") == true)
         let node = try await WireNode(1, peers: [:])
@@ -200,7 +202,7 @@ struct TCPTransportTests {
 }
 
 extension WireRandom {
-    /// Many bytes that are cheap to make in a debug build.
+    /// Returns a repeating byte pattern that is cheap to build in a debug build.
     static func pattern(_ count: Int) -> [UInt8] {
         let block = (0..<251).map { UInt8($0) }
         var result: [UInt8] = []

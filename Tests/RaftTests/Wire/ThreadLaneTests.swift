@@ -1,25 +1,25 @@
 import Raft
 import Testing
 
-/// The thread lane: order, identity, stopping.
-@Suite("Thread lane")
+/// Tests the serial queue that runs on its own thread: ordering, identity and stopping.
+@Suite("Thread queue")
 struct ThreadLaneTests {
     @Test("work of one submitter runs in order and never inline")
     func order() async throws {
-        let lane = try ThreadLane(name: "order")
+        let queue = try ThreadLane(name: "order")
         let recorder = WireRecorder<Int>()
         for number in 0..<5_000 {
-            lane.submit {
-                lane.assertCurrent()
+            queue.submit {
+                queue.assertCurrent()
                 recorder.record(number)
                 if number % 1_000 == 0 {
-                    lane.submit { recorder.record(1_000_000 + number) }
+                    queue.submit { recorder.record(1_000_000 + number) }
                     recorder.record(2_000_000 + number)
                 }
             }
         }
         let all = try await recorder.wait(for: "5 010 records") { $0.count == 5_010 }
-        lane.stop()
+        queue.stop()
         #expect(all.filter { $0 < 1_000_000 } == Array(0..<5_000))
         for number in [0, 1_000, 4_000] {
             let nested = try #require(all.firstIndex(of: 1_000_000 + number))
@@ -30,73 +30,73 @@ struct ThreadLaneTests {
 
     @Test("submissions of many threads all run, each thread's in order")
     func manySubmitters() async throws {
-        let lane = try ThreadLane(name: "many")
+        let queue = try ThreadLane(name: "many")
         let recorder = WireRecorder<[Int]>()
         await withTaskGroup(of: Void.self) { group in
             for submitter in 0..<8 {
                 group.addTask {
                     for number in 0..<200 {
-                        lane.submit { recorder.record([submitter, number]) }
+                        queue.submit { recorder.record([submitter, number]) }
                     }
                 }
             }
         }
-        lane.stop()
+        queue.stop()
         let all = recorder.elements
         for submitter in 0..<8 {
             #expect(all.filter { $0[0] == submitter }.map { $0[1] } == Array(0..<200))
         }
     }
 
-    @Test("stop runs everything that waits, ends the thread, and drops what comes later")
+    @Test("stop runs all pending work, ends the thread and drops later submissions")
     func stop() throws {
-        let lane = try ThreadLane(name: "stop")
+        let queue = try ThreadLane(name: "stop")
         let recorder = WireRecorder<Int>()
-        for number in 0..<1_000 { lane.submit { recorder.record(number) } }
-        lane.stop()
+        for number in 0..<1_000 { queue.submit { recorder.record(number) } }
+        queue.stop()
         #expect(recorder.elements.count == 1_000)
         weak var captured: WireRecorder<Int>?
         do {
             let late = WireRecorder<Int>()
             captured = late
-            lane.submit { late.record(-1) }
+            queue.submit { late.record(-1) }
         }
-        lane.stop()
+        queue.stop()
         #expect(captured == nil, "work that will never run must not keep what it captured")
     }
 
-    @Test("an idle lane wakes for every lone submission")
+    @Test("an idle queue wakes up for every single submission")
     func wakeUps() async throws {
-        let lane = try ThreadLane(name: "wake")
+        let queue = try ThreadLane(name: "wake")
         let recorder = WireRecorder<Int>()
         for number in 1...300 {
-            lane.submit { recorder.record(number) }
+            queue.submit { recorder.record(number) }
             try await recorder.wait(for: "record \(number)") { $0.count == number }
         }
-        lane.stop()
+        queue.stop()
     }
 
-    @Test("a lane that is stopped is freed with its thread")
+    @Test("a stopped queue is freed with its thread")
     func freed() throws {
         weak var observed: ThreadLane?
         do {
-            let lane = try ThreadLane(name: "freed")
-            observed = lane
-            lane.submit {}
-            lane.stop()
+            let queue = try ThreadLane(name: "freed")
+            observed = queue
+            queue.submit {}
+            queue.stop()
         }
         #expect(observed == nil)
     }
 
-    @Test("only the lane itself is current")
+    @Test("isCurrent is true only on the queue's own thread")
     func identity() async throws {
-        let lane = try ThreadLane(name: "identity")
+        let queue = try ThreadLane(name: "identity")
         let other = try ThreadLane(name: "other")
         let recorder = WireRecorder<Bool>()
-        lane.submit { recorder.record([lane.isCurrent, other.isCurrent]) }
+        queue.submit { recorder.record([queue.isCurrent, other.isCurrent]) }
         #expect(try await recorder.wait(for: "answer") { $0.count == 2 } == [true, false])
-        #expect(!lane.isCurrent)
-        lane.stop()
+        #expect(!queue.isCurrent)
+        queue.stop()
         other.stop()
     }
 }

@@ -1,4 +1,4 @@
-// Collects what callbacks report and lets a test wait for it, with a deadline.
+// Records values from callbacks and lets a test wait for them with a deadline.
 
 import Synchronization
 
@@ -34,7 +34,7 @@ final class WireRecorder<Element: Sendable>: Sendable {
 
     func record(_ new: Element) { record([new]) }
 
-    /// Everything recorded, as soon as `condition` holds for it.
+    /// Waits until `condition` holds and returns everything recorded so far.
     @discardableResult
     func wait(
         for what: String, seconds: Int = 20, until condition: @escaping @Sendable ([Element]) -> Bool

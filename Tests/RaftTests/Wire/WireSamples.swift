@@ -1,8 +1,8 @@
-// Seeded messages of every kind, for the tests of the wire.
+// Seeded sample messages of every kind, for the wire format tests.
 
 import Raft
 
-/// SplitMix64: small, seeded, the same everywhere.
+/// SplitMix64, a small seeded generator that gives the same sequence on every platform.
 struct WireRandom: RandomNumberGenerator {
     private var state: UInt64
     init(seed: UInt64) { state = seed }
@@ -16,7 +16,7 @@ struct WireRandom: RandomNumberGenerator {
     mutating func bytes(_ count: Int) -> [UInt8] {
         (0..<count).map { _ in UInt8(truncatingIfNeeded: next()) }
     }
-    /// Small, large and extreme numbers alike.
+    /// Returns a number that is about equally likely to be small, large or near the maximum.
     mutating func number() -> UInt64 {
         switch next() % 4 {
         case 0: next() % 8
@@ -28,7 +28,7 @@ struct WireRandom: RandomNumberGenerator {
 }
 
 enum WireSamples {
-    /// Number of different shapes that `message` makes.
+    /// The number of message variants that `message` can produce.
     static let kinds = 19
 
     static func message(kind: Int, payloadBytesMax: Int = 40, random: inout WireRandom) -> RaftMessage {
