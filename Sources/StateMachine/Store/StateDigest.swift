@@ -1,5 +1,5 @@
-/// The rolling digest of the replicated state: after eni it is SHA-256 over the digest after i-1, i, the state
-/// machine's time, and every row that eni wrote.
+/// The rolling digest of the replicated state: after entry i it is SHA-256 over the digest after i-1, i, the state
+/// machine's time, and every row that entry i wrote.
 ///
 /// Batch and transaction boundaries differ between nodes, so they must never affect the digest.
 struct StateDigest {
