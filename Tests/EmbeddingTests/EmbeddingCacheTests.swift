@@ -1,4 +1,4 @@
-// The cache: what it remembers, what it forgets first, and that it stays whole under many callers.
+// The embedding cache: hits, eviction order and consistency under concurrent callers.
 
 import Synchronization
 import Testing
@@ -11,7 +11,7 @@ private final class Counter: Sendable {
 
 @Suite("Embedding cache")
 struct EmbeddingCacheTests {
-    @Test("computes a text once and counts")
+    @Test("computes each text once and counts hits and misses")
     func hits() {
         let cache = EmbeddingCache(capacity: 4)
         var computed: [String] = []
@@ -23,12 +23,12 @@ struct EmbeddingCacheTests {
         }
         #expect(vector("a") == [1] && vector("bb") == [2] && vector("a") == [1] && vector("") == [0])
         #expect(computed == ["a", "bb", ""])
-        // Canonically equal, but other bytes: another text.
+        // Canonically equivalent strings with different bytes are cached separately.
         #expect(vector("\u{e9}") == [2] && vector("e\u{301}") == [3])
         #expect(cache.statistics.hits == 1 && cache.statistics.misses == 5 && cache.statistics.count == 4)
     }
 
-    @Test("never holds more than its capacity, and what was used lately survives")
+    @Test("stays within its capacity and keeps recently used entries")
     func eviction() {
         let cache = EmbeddingCache(capacity: 8)
         for round in 0..<100 {
@@ -44,11 +44,11 @@ struct EmbeddingCacheTests {
                 return [3]
             }
         }
-        // Seven of the last eight single uses were still there when asked in order.
+        // The cache holds only seven of the last eight single-use texts, so at least one is recomputed.
         #expect(again >= 1)
     }
 
-    @Test("a capacity of one works, a capacity of none turns it off", arguments: [1, 0, -3])
+    @Test("a capacity of one works, and zero or less disables the cache", arguments: [1, 0, -3])
     func small(_ capacity: Int) {
         let cache = EmbeddingCache(capacity: capacity)
         for _ in 0..<3 {
@@ -58,7 +58,7 @@ struct EmbeddingCacheTests {
         #expect(cache.statistics.hits == (capacity == 1 ? 3 : 0))
     }
 
-    @Test("many callers at once: always the right vector, always within bounds")
+    @Test("concurrent callers get the right vectors and the size stays bounded")
     func concurrency() async {
         let cache = EmbeddingCache(capacity: 16)
         let computed = Counter()

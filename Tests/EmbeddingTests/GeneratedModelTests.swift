@@ -1,4 +1,4 @@
-// The network with weights that are made up, so that it is tested where no model was fetched.
+// Runs the network with generated weights, so that it is tested even when no model has been downloaded.
 
 import CTensorKernels
 import Foundation
@@ -25,7 +25,7 @@ extension TextReranker {
         try Array(vocabulary.joined(separator: "\n").utf8).withUnsafeBytes { try WordPiece(vocabulary: $0, file: "") }
     }
 
-    /// A file of one layer, whose numbers lie at an odd address.
+    /// Returns a one-layer model file whose tensor data starts at an odd offset.
     private static func file(prefix: String, family: Encoder.Family = .bert) throws -> ModelFile {
         let (width, inner, layer) = (family.width, family.innerWidth, "encoder.layer.0.")
         var shapes = [
@@ -41,7 +41,7 @@ extension TextReranker {
         steps = (steps + [("pooler.dense", [width, width])]).map { (prefix + $0, $1) }
         if !prefix.isEmpty { steps.append(("classifier", [1, width])) }
         for (name, shape) in steps { shapes += [(name + ".weight", shape), (name + ".bias", [shape[0]])] }
-        // Tensors may overlap, so all are cut from one run of numbers. The gains, which are ones, come first.
+        // Tensors may overlap, so all are slices of one array. The layer norm gains, which are all 1, come first.
         let numbers =
             repeatElement(Float(1), count: width) + KernelTests.numbers(inner * width + 100, seed: 7).map { $0 / 16 }
         let entries = shapes.enumerated().map { index, tensor in
@@ -61,14 +61,14 @@ extension TextReranker {
     private static let rerankerFile = Result { try file(prefix: "bert.") }
     private static let embedderFile = Result { try file(prefix: "") }
 
-    @Test func `a logit is the same alone and in company, and reading stops when it is told to`() throws {
+    @Test func `a logit is the same alone and in a batch, and the callback can stop scoring`() throws {
         let reranker = try TextReranker(
             file: Self.rerankerFile.get(), tokenizer: Self.tokenizer(), integers: IntegerKernels.available.first)
         let together = reranker.logits(Self.texts, "sea")
         #expect(Set(together).count == Self.texts.count)
         #expect(together == Self.texts.flatMap { reranker.logits([$0], "sea") })
         #expect(reranker.logits([], "sea") == [])
-        // Question and text are both too long, and together they fill a pass.
+        // The query and the text are both too long, so one pair fills a whole pass.
         let long = String(repeating: "hill ", count: 300)
         var passes: [Int] = []
         reranker.score(["sea", long, long], for: long) {
@@ -76,7 +76,7 @@ extension TextReranker {
             return passes.count < 2
         }
         #expect(passes == [1, 1])
-        // Short pairs share a pass only until it is large enough: these have 24 tokens.
+        // Short pairs are batched only until the pass is large enough. Each of these has 24 tokens.
         passes = []
         reranker.score(Array(repeating: String(repeating: "hill ", count: 20), count: 3), for: "sea") {
             passes.append($0.count)
@@ -86,7 +86,7 @@ extension TextReranker {
     }
 
     @Test(arguments: [false, true])
-    func `vectors of 8-bit weights have a cosine of at least 0.999 to those of floats`(isWide: Bool) throws {
+    func `8-bit weights give vectors with a cosine of at least 0.999 to float weights`(isWide: Bool) throws {
         let family: Encoder.Family = isWide ? .robertaBase : .bert
         let file = try isWide ? Self.file(prefix: "", family: family) : Self.embedderFile.get()
         let tokenizer = try Self.tokenizer()
@@ -107,7 +107,7 @@ extension TextReranker {
         }
     }
 
-    @Test func `questions and texts get the prefixes of their model`() throws {
+    @Test func `queries and passages get the model's prefixes`() throws {
         var known = KnownModel.e5Small
         known.hasCommonDirection = false
         let embedder = try TextEmbedder(
@@ -122,6 +122,6 @@ extension TextReranker {
         let error = #expect(throws: EmbeddingError.self) {
             try TextReranker(file: Self.embedderFile.get(), tokenizer: Self.tokenizer(), integers: nil)
         }
-        #expect(error?.message.contains("is no reranker") == true)
+        #expect(error?.message.contains("is not a reranker") == true)
     }
 }

@@ -1,4 +1,4 @@
-// The product in 8-bit integers, in every variant that this processor can run.
+// The 8-bit integer matrix product, in every kernel variant that this CPU can run.
 
 import CTensorKernels
 import Testing
@@ -6,7 +6,7 @@ import Testing
 @testable import Embedding
 
 extension IntegerKernels {
-    /// The coarse ones too.
+    /// The available kernels and their coarse variants.
     static var all: [IntegerKernels] { available + available.filter { $0.table.coarser != nil }.map(\.coarse) }
 
     fileprivate func rotated(_ rows: [Float]) -> [Float] {
@@ -15,10 +15,11 @@ extension IntegerKernels {
         return output
     }
 
-    /// What the rotation turns into `rows`. Its matrix is a symmetric one times signs, and the signs are its first row.
+    /// Inverts the rotation. Its matrix is a symmetric matrix times a vector of signs, and those signs form its first
+    /// row.
     fileprivate func unrotated(_ rows: [Float]) -> [Float] {
         let width = Int(MNEME_ROTATION_WIDTH)
-        let signs = (0..<width).map { place in rotated((0..<width).map { $0 == place ? 1 : 0 })[0] }
+        let signs = (0..<width).map { index in rotated((0..<width).map { $0 == index ? 1 : 0 })[0] }
         func signed(_ values: [Float]) -> [Float] { values.indices.map { values[$0] * signs[$0 % width] } }
         return signed(rotated(signed(rows))).map { $0 / Float(width) }
     }
@@ -43,8 +44,8 @@ extension IntegerKernels {
     private static let (inputs, outputs) = (256, 64)
 
     private static func exactProduct(_ input: [Float], _ weights: [Float]) -> [Double] {
-        (0..<input.count / inputs * outputs).map { place in
-            let (row, column) = place.quotientAndRemainder(dividingBy: outputs)
+        (0..<input.count / inputs * outputs).map { index in
+            let (row, column) = index.quotientAndRemainder(dividingBy: outputs)
             var sum = 0.0
             for step in 0..<inputs { sum += Double(input[row * inputs + step] * weights[column * inputs + step]) }
             return sum
@@ -59,7 +60,7 @@ extension IntegerKernels {
             index % inputs < 2 ? [-100, 155][index % inputs] : (value * 100).rounded()
         }
         for kernels in IntegerKernels.all {
-            // One weight of each column fills a sum of 16 bits by itself, which makes the unit 1.
+            // One weight per column fills a 16-bit sum by itself, which makes the quantization step 1.
             let top = Float(128 - (kernels.table.narrow_count + 1) / 2)
             let integers = KernelTests.numbers(outputs * inputs, seed: 1).enumerated().map { index, value -> Float in
                 index % inputs == 0 ? top : index % inputs < 16 ? 0 : (value * 15).rounded()
@@ -76,7 +77,7 @@ extension IntegerKernels {
         }
     }
 
-    @Test func `the highest levels times equal weights overflow no sum`() {
+    @Test func `maximum input levels with equal weights do not overflow the sums`() {
         let levels = (0..<Self.inputs).map { $0 == 0 ? Float(0) : 255 }
         let integers = (0..<Self.outputs * Self.inputs).map { $0 / Self.inputs % 2 == 0 ? Float(1) : -1 }
         let expected = Self.exactProduct(levels, integers).map { $0 / 128 }
@@ -87,18 +88,18 @@ extension IntegerKernels {
         }
     }
 
-    @Test func `GELU is within 3e-5, also far out`() {
-        let places = Array((0..<1_020).map { Float($0 - 510) / 64 }) + [-1e30, -100, 100, 1e30]
+    @Test func `GELU is accurate to 3e-5, including extreme inputs`() {
+        let points = Array((0..<1_020).map { Float($0 - 510) / 64 }) + [-1e30, -100, 100, 1e30]
         for kernels in IntegerKernels.all {
-            let zeros = [Float](repeating: 0, count: 128 * places.count)
-            let values = kernels.product(Array(zeros.prefix(128)), zeros, bias: places, MNEME_ACTIVATION_GELU)
-            for (x, y) in zip(places, values) {
+            let zeros = [Float](repeating: 0, count: 128 * points.count)
+            let values = kernels.product(Array(zeros.prefix(128)), zeros, bias: points, MNEME_ACTIVATION_GELU)
+            for (x, y) in zip(points, values) {
                 #expect(abs(Double(y) - KernelTests.gelu(Double(x))) <= 3e-5, "\(kernels.name) \(x)")
             }
         }
     }
 
-    @Test func `kernels are chosen by their name as people type it, and a wrong name lists the right ones`() throws {
+    @Test func `kernel names are matched leniently, and an unknown name lists the valid ones`() throws {
         #expect(try IntegerKernels.named(" ")?.name == IntegerKernels.available.first?.name)
         #expect(try IntegerKernels.named("Floats\n") == nil)
         for kernels in IntegerKernels.available {
@@ -106,6 +107,8 @@ extension IntegerKernels {
             #expect(try IntegerKernels.named(typed)?.name == kernels.name)
         }
         let error = #expect(throws: EmbeddingError.self) { try IntegerKernels.named("mmx") }
-        #expect(error?.description.hasPrefix("MNEME_KERNELS: is 'mmx'; unset it, or choose among ") == true)
+        #expect(
+            error?.description.hasPrefix("MNEME_KERNELS: has the unsupported value 'mmx'; unset it, or choose one of ")
+                == true)
     }
 }

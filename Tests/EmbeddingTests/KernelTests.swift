@@ -4,10 +4,10 @@ import Testing
 
 @testable import Embedding
 
-/// The kernels of every instruction set against the same formulas in double precision.
+/// Compares the kernels of every instruction set with the same formulas in double precision.
 @Suite("Tensor kernels")
 struct KernelTests {
-    /// Numbers between -1 and 1 that only look random.
+    /// Returns deterministic pseudorandom numbers between -1 and 1.
     static func numbers(_ count: Int, seed: UInt64) -> [Float] {
         var state = seed
         return (0..<count).map { _ in
@@ -18,30 +18,30 @@ struct KernelTests {
 
     static func gelu(_ x: Double) -> Double { 0.5 * x * erfc(-x / 2.squareRoot()) }
 
-    @Test("there is a variant, and the last one is portable")
+    @Test("the fastest variant is listed first and the portable one last")
     func variants() {
         #expect(Kernels.available.last?.name == "portable")
         #expect(Kernels.fastest.name == Kernels.available.first?.name)
         print("kernels: \(Kernels.available.map(\.name).joined(separator: ", "))")
     }
 
-    @Test("GELU within 1e-6, the exponential within 1e-6, also far out")
+    @Test("GELU and the exponential are accurate to 1e-6, including extreme inputs")
     func functions() {
-        let places = Array(stride(from: Float(-20), through: 20, by: 0.003)) + [-1e30, 1e30, -0.0, 1e-30, -1e-38]
+        let points = Array(stride(from: Float(-20), through: 20, by: 0.003)) + [-1e30, 1e30, -0.0, 1e-30, -1e-38]
         for kernels in Kernels.available {
-            var values = places
+            var values = points
             kernels.table.gelu(&values, values.count)
-            for (x, y) in zip(places, values) {
+            for (x, y) in zip(points, values) {
                 #expect(abs(Double(y) - KernelTests.gelu(Double(x))) <= max(1e-6, abs(Double(x)) * 1e-7), "\(x)")
             }
-            let negative = places.filter { $0 <= 0 }
+            let negative = points.filter { $0 <= 0 }
             values = negative
             kernels.table.exponential(&values, values.count)
             for (x, y) in zip(negative, values) { #expect(abs(Double(y) - exp(Double(x))) <= 1e-6, "\(x)") }
         }
     }
 
-    @Test("the product for every number of rows, with and without GELU", arguments: [32, 384])
+    @Test("the product is correct for any row count, with and without GELU", arguments: [32, 384])
     func product(_ inputs: Int) {
         let outputs = 64
         let weights = KernelTests.numbers(outputs * inputs, seed: 1)
@@ -50,9 +50,9 @@ struct KernelTests {
         mneme_pack_weights(weights, outputs, inputs, &packed)
         for rows in Array(1...26) + [97] {
             let input = KernelTests.numbers(rows * inputs, seed: 100 + UInt64(rows))
-            // What is computed is looked at sparsely; that nothing is written beside the output, everywhere.
-            let places = (0..<rows).map { ($0, $0 * 7 % outputs) }
-            let expected = places.map { row, column in
+            // Check one value per row, and check that nothing is written past the end of the output.
+            let samples = (0..<rows).map { ($0, $0 * 7 % outputs) }
+            let expected = samples.map { row, column in
                 (0..<inputs).reduce(Double(bias[column])) {
                     $0 + Double(input[row * inputs + $1]) * Double(weights[column * inputs + $1])
                 }
@@ -61,7 +61,7 @@ struct KernelTests {
                 for activation in [MNEME_ACTIVATION_NONE, MNEME_ACTIVATION_GELU] {
                     var output = [Float](repeating: 77, count: rows * outputs + 64)
                     kernels.table.linear(input, rows, inputs, packed, bias, outputs, activation, &output)
-                    for ((row, column), sum) in zip(places, expected) {
+                    for ((row, column), sum) in zip(samples, expected) {
                         let wanted = activation == MNEME_ACTIVATION_GELU ? KernelTests.gelu(sum) : sum
                         #expect(abs(Double(output[row * outputs + column]) - wanted) < 2e-5, "\(kernels.name) \(rows)")
                     }
@@ -72,7 +72,7 @@ struct KernelTests {
     }
 
     @Test(
-        "attention for every number of tokens around the panel width", arguments: [1, 2, 5, 31, 32, 33, 65], [32, 64])
+        "attention is correct for token counts around the panel width", arguments: [1, 2, 5, 31, 32, 33, 65], [32, 64])
     func attention(_ tokens: Int, headWidth width: Int) {
         let heads = 2
         let joined = KernelTests.numbers(tokens * 3 * heads * width, seed: 3).map { $0 * 3 }
@@ -105,7 +105,7 @@ struct KernelTests {
         }
     }
 
-    @Test("layer norm in place, and the mean of length one, also of nothing but zeros")
+    @Test("layer norm works in place, and mean pooling gives a unit vector or keeps zeros")
     func norms() {
         let left = KernelTests.numbers(3 * 384, seed: 4)
         let right = KernelTests.numbers(3 * 384, seed: 5)

@@ -3,14 +3,15 @@ import Testing
 
 @testable import Embedding
 
-/// Files that are truncated, damaged or made to deceive: each is refused with the name of what is wrong, none crashes.
+/// Truncated, corrupt and malicious model files are rejected with an error that names the file or tensor, and never
+/// crash.
 @Suite("Model file")
 struct ModelFileTests {
-    /// Runs `body` with a file of these bytes.
+    /// Calls `body` with the path of a temporary file that contains `bytes`.
     static func with(_ bytes: [UInt8], _ body: (String) throws -> Void) throws {
         let url = FileManager.default.temporaryDirectory.appendingPathComponent("mneme-tensors-\(UUID().uuidString)")
         try Data(bytes).write(to: url)
-        // Left-overs in the temporary directory do no harm.
+        // A leftover file in the temporary directory is harmless.
         defer { try? FileManager.default.removeItem(at: url) }
         try body(url.path)
     }
@@ -21,7 +22,7 @@ struct ModelFileTests {
             + (0..<data).map { UInt8($0) }
     }
 
-    @Test("hands out what is there")
+    @Test("reads a tensor from a valid file")
     func tensor() throws {
         let header = #"{"__metadata__":{"format":"pt"},"t":{"dtype":"F32","shape":[2,2],"data_offsets":[0,16]}}"#
         try ModelFileTests.with(ModelFileTests.file(header: header.padding(toLength: 96, withPad: " ", startingAt: 0)))
@@ -34,7 +35,7 @@ struct ModelFileTests {
     }
 
     @Test(
-        "refuses what is no safetensors file",
+        "rejects a file that is not in safetensors format",
         arguments: [
             [], [1, 2, 3], file(header: ""), file(header: "{", data: 0), file(header: "[]"),
             file(header: "{}", length: 1 << 40),
@@ -49,7 +50,7 @@ struct ModelFileTests {
     }
 
     @Test(
-        "refuses a tensor that is not what the model needs",
+        "rejects a tensor with the wrong type, shape or offsets",
         arguments: [
             "{}", #"{"t":1}"#, #"{"t":{}}"#, #"{"t":{"dtype":"F16","shape":[4],"data_offsets":[0,16]}}"#,
             #"{"t":{"dtype":"F32","shape":[2,2],"data_offsets":[0,16]}}"#,
@@ -72,7 +73,7 @@ struct ModelFileTests {
         }
     }
 
-    @Test("reads numbers at an odd address")
+    @Test("reads a tensor at an unaligned address")
     func alignment() throws {
         let header = #"{"t":{"dtype":"F32","shape":[3],"data_offsets":[0,12]}}"#
         let padded = header + String(repeating: " ", count: (5 - header.utf8.count % 4) % 4)
@@ -95,14 +96,14 @@ struct ModelFileTests {
         }
     }
 
-    @Test("300 files with random damage: an error or a tensor inside the file, never a crash")
+    @Test("300 randomly corrupted files give an error or a tensor, never a crash")
     func damage() throws {
         var generator = SystemRandomNumberGenerator()
         let header = #"{"t":{"dtype":"F32","shape":[4],"data_offsets":[0,16]}}"#
         let whole = ModelFileTests.file(header: header + " ")
         let directory = FileManager.default.temporaryDirectory
         let path = directory.appendingPathComponent("mneme-damage-\(UUID().uuidString)").path
-        // Left-overs in the temporary directory do no harm.
+        // A leftover file in the temporary directory is harmless.
         defer { try? FileManager.default.removeItem(atPath: path) }
         for _ in 0..<300 {
             var bytes = whole

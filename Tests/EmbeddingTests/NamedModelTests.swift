@@ -4,8 +4,8 @@ import Testing
 
 @testable import Embedding
 
-/// The published models against PyTorch, each only where `mneme model fetch` has put it. The fixture is written by
-/// `scripts/model-parity.py`.
+/// Compares the published models with PyTorch output. A model is tested only if `mneme model fetch` has installed it.
+/// `scripts/model-parity.py` writes the fixture.
 @Suite struct NamedModelTests {
     private static func folder(_ model: KnownModel) -> String? {
         ModelDirectory.folders.installed(model)
@@ -21,7 +21,7 @@ import Testing
     }
     private static let rerankers = [KnownModel.defaultReranker, .multilingualReranker].filter { folder($0) != nil }
 
-    @Test func `a model is found by its name as people type or paste it`() {
+    @Test func `model names match regardless of case, whitespace, owner or URL prefix`() {
         for text in [
             "e5-small-v2", " E5-Small-V2\n", "intfloat/e5-small-v2", "https://huggingface.co/intfloat/e5-small-v2/",
         ] {
@@ -31,8 +31,7 @@ import Testing
     }
 
     @Test(.enabled(if: !rerankers.isEmpty, ModelDirectory.explanation), .serialized, arguments: rerankers)
-    func `a reranker's logits are those of PyTorch: within 0.001 in floats, close in integers`(model: KnownModel) throws
-    {
+    func `reranker logits match PyTorch within 0.001 in floats and closely in integers`(model: KnownModel) throws {
         let folder = try #require(Self.folder(model))
         let file = try ModelFile(path: folder + "/model.safetensors")
         let tokenizer: any Tokenizer =
@@ -48,13 +47,13 @@ import Testing
                 let logit = reranker.logits([row["text"]?.stringValue ?? ""], row["question"]?.stringValue ?? "")[0]
                 worst = max(worst, abs(Double(logit) - (try #require(row["logit"]?.doubleValue))))
             }
-            print("greatest error of a logit: \(worst), with \(integers?.name ?? "floats")")
+            print("maximum logit error: \(worst), with \(integers?.name ?? "floats")")
             #expect(worst < (integers == nil ? 0.001 : model.isMultilingual ? 0.5 : 0.2))
         }
     }
 
     @Test(.enabled(if: !embedders.isEmpty, ModelDirectory.explanation), .serialized, arguments: embedders)
-    func `an embedder has the ids of its tokeniser and the vectors of PyTorch`(model: KnownModel) throws {
+    func `an embedder matches the token IDs and vectors of PyTorch`(model: KnownModel) throws {
         let embedder = try TextEmbedder(directory: #require(Self.folder(model)), kernels: .fastest)
         #expect(embedder.modelTag == "\(model.name)@\(model.weights.sha256.prefix(8))")
         let rows = try Self.rows(model)
@@ -67,7 +66,7 @@ import Testing
             guard let vector = try row["vector"]?.stringValue.map(Reference.vector) else { continue }
             #expect(cosine(embedder.plainVectors(of: [text])[0], vector) >= 0.99999, "\(text)")
         }
-        // Recall and the check for duplicates rely on cosines of this size, whatever the model.
+        // Recall and the duplicate check rely on cosines in these ranges for every model.
         let question = embedder.embed(question: "When do we deploy?")
         #expect(cosine(question, embedder.embed("We deploy on Tuesdays")) > 0.4)
         #expect(cosine(question, embedder.embed("Lentil soup needs cumin")) < 0.3)

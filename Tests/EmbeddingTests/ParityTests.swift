@@ -4,11 +4,12 @@ import Testing
 
 @testable import Embedding
 
-/// The vectors: equal to those of an independent implementation, of every instruction set, alone, in company and at once.
+/// Embeddings match an independent implementation on every instruction set, and do not depend on batching or
+/// concurrency.
 @Suite("Embedding parity", .enabled(if: ModelDirectory.isPresent, ModelDirectory.explanation))
 struct ParityTests {
-    /// All of them in a release build. Without optimisation the kernels take ten times as long, so a debug build leaves out
-    /// most of the long ones.
+    /// Returns all references in a release build. A debug build skips most of the long ones, because unoptimized
+    /// kernels are ten times slower.
     static func references() throws -> [Reference] {
         let all = try Reference.all.get()
         #if DEBUG
@@ -18,7 +19,7 @@ struct ParityTests {
         #endif
     }
 
-    @Test("in floats a cosine of at least 0.99999 to the reference, and length one, for every sentence")
+    @Test("float vectors have unit length and a cosine of at least 0.99999 to the reference")
     func reference() throws {
         let embedder = try TextEmbedder(directory: ModelDirectory.path, kernels: .fastest)
         let references = try ParityTests.references()
@@ -32,10 +33,10 @@ struct ParityTests {
             let length = vector.reduce(0) { $0 + Double($1) * Double($1) }.squareRoot()
             #expect(abs(length - 1) < 1e-6)
         }
-        print("least cosine to the reference: \(least), with \(embedder.kernelName)")
+        print("minimum cosine to the reference: \(least), with \(embedder.kernelName)")
     }
 
-    @Test("every variant agrees with the reference; those with fused multiply-add agree in every bit")
+    @Test("every variant matches the reference, and those with fused multiply-add are bit-identical")
     func variants() throws {
         let references = Array(try Reference.all.get().filter { (3...24).contains($0.ids.count) }.prefix(12))
         let texts = references.map(\.text)
@@ -52,7 +53,7 @@ struct ParityTests {
         }
     }
 
-    @Test("a text has the same bits alone and in any company")
+    @Test("a text's vector is bit-identical alone and in any batch")
     func batches() throws {
         let embedder = try ModelDirectory.embedder()
         let texts = try Reference.all.get().map(\.text).filter { $0.utf8.count < 60 }.prefix(30)
@@ -65,7 +66,7 @@ struct ParityTests {
         #expect(embedder.embed([long, "b", long]) == [alone, embedder.embed("b"), alone])
     }
 
-    @Test("many callers at once get the same bits as one")
+    @Test("concurrent callers get bit-identical vectors")
     func concurrency() async throws {
         let embedder = try ModelDirectory.embedder()
         let texts = ["one", "two words", "three short words", String(repeating: "long ", count: 40)]
@@ -78,7 +79,7 @@ struct ParityTests {
         }
     }
 
-    @Test("near in meaning is near in space")
+    @Test("related texts have a higher cosine than unrelated ones")
     func meaning() throws {
         let embedder = try ModelDirectory.embedder()
         let question = embedder.embed("how do I restart the cluster")
@@ -87,17 +88,17 @@ struct ParityTests {
         #expect(cosine(question, answer) > cosine(question, recipe) + 0.2)
     }
 
-    @Test("the tag names the model by its content")
+    @Test("the model tag includes a hash of the weights")
     func tag() throws {
         #expect(try ModelDirectory.embedder().modelTag == "all-MiniLM-L6-v2@53aa5117")
     }
 
-    @Test("a wrong directory, weights that end early and a foreign vocabulary are refused by name")
+    @Test("missing files, truncated weights and a wrong vocabulary are reported by file name")
     func refusals() throws {
         let files = FileManager.default
         let directory = files.temporaryDirectory.appendingPathComponent("mneme-model-\(UUID().uuidString)")
         try files.createDirectory(at: directory, withIntermediateDirectories: true)
-        // Left-overs in the temporary directory do no harm.
+        // Leftover files in the temporary directory are harmless.
         defer { try? files.removeItem(at: directory) }
         func refusal() throws -> EmbeddingError {
             try #require(throws: EmbeddingError.self) { try TextEmbedder(directory: directory.path) }
@@ -109,7 +110,7 @@ struct ParityTests {
         try whole.write(to: weights)
         #expect(try refusal().file == vocabulary.path)
         try Data("[UNK]\n[CLS]\n[SEP]\n".utf8).write(to: vocabulary)
-        #expect(try refusal().message.contains("not the vocabulary"))
+        #expect(try refusal().message.contains("does not match the model's vocabulary"))
         try files.removeItem(at: vocabulary)
         try files.copyItem(atPath: "\(ModelDirectory.path)/\(TextEmbedder.vocabularyName)", toPath: vocabulary.path)
         for count in [0, 7, 8, 5000, 12_000, whole.count / 2, whole.count - 1] {

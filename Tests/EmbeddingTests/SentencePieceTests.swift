@@ -2,7 +2,7 @@ import Testing
 
 @testable import Embedding
 
-/// The multilingual tokeniser on a vocabulary of a few pieces.
+/// The multilingual tokenizer, tested with a vocabulary of a few pieces.
 @Suite struct SentencePieceTests {
     private static func field(_ number: UInt8, _ bytes: [UInt8]) -> [UInt8] {
         [number << 3 | 2, UInt8(bytes.count)] + bytes
@@ -12,7 +12,7 @@ import Testing
         words.flatMap { word in (0..<4).map { UInt8(truncatingIfNeeded: word >> (8 * $0)) } }
     }
 
-    /// The ids of the ordinary pieces begin at 4. The one rule makes a blank of a tab.
+    /// A minimal model. The IDs of ordinary pieces start at 4, and the only normalization rule maps a tab to a space.
     private static let model: [UInt8] = {
         let special = ["<unk>", "<s>", "</s>"].flatMap { field(1, field(1, Array($0.utf8)) + [3 << 3, 3]) }
         let pieces: [(String, Float)] = [
@@ -23,7 +23,7 @@ import Testing
         return special + ordinary + field(3, field(2, words([12]) + trie + [0x20, 0]))
     }()
 
-    @Test func `the best sum wins over the longest piece, blanks are one, and what is unknown is one token`() throws {
+    @Test func `the best total score wins, whitespace collapses, and unknown text is one token`() throws {
         let pieces = try SentencePiece(model: Self.model, file: "")
         #expect(pieces.ids(of: "ab") == [0, 8, 2])
         #expect(pieces.ids(of: "abc") == [0, 10, 9, 2])
@@ -33,7 +33,7 @@ import Testing
         #expect(pieces.ids(of: String(repeating: "ab ", count: 5_000)) == [0] + repeatElement(8, count: 254) + [2])
     }
 
-    @Test func `a damaged model is refused or gives ids that it has, and never crashes`() {
+    @Test func `a corrupt model is rejected or yields valid IDs, and never crashes`() {
         let noise = KernelTests.numbers(1_000, seed: 3).map { Int(abs($0) * 1_000_000) }
         var refusedCount = 0
         for round in 0..<200 {

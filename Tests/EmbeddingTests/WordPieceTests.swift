@@ -2,7 +2,7 @@ import Testing
 
 @testable import Embedding
 
-/// The tokeniser: with a small vocabulary what each rule does, with the real one the ids of the reference.
+/// The WordPiece tokenizer: each rule with a small vocabulary, and the reference IDs with the real vocabulary.
 @Suite("WordPiece")
 struct WordPieceTests {
     static let pieces = [
@@ -21,7 +21,7 @@ struct WordPieceTests {
     }
 
     @Test(
-        "cuts, cleans, folds and matches the longest piece",
+        "splits, cleans and folds text, then matches the longest piece",
         arguments: [
             ("unaffable", "un ##aff ##able"), ("wanted, wanted!", "want ##ed , want ##ed !"), ("abb", "ab ##b"),
             ("WANT", "want"), ("café CAFE\u{301}", "cafe cafe"), ("a世b", "a 世 [UNK]"), ("世世", "世 世"),
@@ -44,7 +44,7 @@ struct WordPieceTests {
             #expect(ids.count == min(count, 254) + 2)
             #expect(ids.first == 2 && ids.last == 3 && ids.filter { $0 == 7 }.count == ids.count - 2)
         }
-        // The last word is cut in its middle.
+        // The limit truncates the last word in the middle.
         let cut = tokeniser.ids(of: String(repeating: "a ", count: 253) + "unaffable")
         #expect(cut.suffix(3) == [7, 4, 3])
     }
@@ -58,24 +58,25 @@ struct WordPieceTests {
         #expect(tokeniser.ids(of: String(repeating: "b", count: 100_000) + " a") == [2, 1, 7, 3])
     }
 
-    @Test("what is left of a word after accents were taken out stands in canonical order")
+    @Test("marks that remain after accent removal are put in canonical order")
     func canonicalOrder() throws {
-        // U+302E (class 224) is no nonspacing mark, so it stays; U+1D16D (class 226) too.
+        // U+302E (class 224) and U+1D16D (class 226) are not nonspacing marks, so both are kept.
         let tokeniser = try WordPieceTests.tokeniser(["[UNK]", "[CLS]", "[SEP]", "a\u{302e}\u{1d16d}", "a"])
         #expect(tokeniser.ids(of: "a\u{1d16d}\u{302e}") == [1, 3, 2])
         #expect(tokeniser.ids(of: "a\u{1d16d}\u{301}\u{302e}") == [1, 3, 2])
-        // A letter in between, or an accent of class 0, keeps them apart.
+        // A letter or a class 0 accent between them prevents reordering.
         #expect(tokeniser.ids(of: "a\u{1d16d}\u{20dd}\u{302e}") == [1, 0, 2])
         #expect(tokeniser.ids(of: "a\u{1d16d}\u{903}\u{302e}") == [1, 0, 2])
     }
 
-    @Test("does with every character of Unicode what the reference does")
+    @Test("treats every Unicode scalar as the reference does")
     func everyScalar() throws {
         let tokeniser = try WordPieceTests.tokeniser(["[UNK]", "ab", "a", "b", "[CLS]", "[SEP]"])
         let names: [[Int32]: String] = [[1]: "dropped", [2, 3]: "space", [2, 0, 3]: "apart"]
         var runs: [String] = []
         var last = ""
-        // Beyond: nothing but private use and the unassigned, whose ends the fixture pins as well.
+        // The gaps hold only private-use and unassigned code points. The fixture also pins the boundaries of those
+        // ranges.
         let parts: [ClosedRange<UInt32>] = [
             1...0x33480, 0xe0000...0xe0200, 0xefff0...0xf0001, 0xffff0...0x100001, 0x10fff0...0x10ffff,
         ]
@@ -90,7 +91,7 @@ struct WordPieceTests {
         #expect(expected.filter { !runs.contains($0) } == [])
     }
 
-    @Test("vocabularies with Windows line ends or without an end; without the special pieces none")
+    @Test("accepts a vocabulary with Windows line endings and rejects one without special tokens")
     func vocabularyFiles() throws {
         let windows = try WordPieceTests.tokeniser(["[UNK]", "[CLS]", "[SEP]", "a"], separator: "\r\n")
         #expect(windows.ids(of: "a") == [1, 3, 2])
@@ -115,7 +116,8 @@ struct WordPieceTests {
         #expect(duration < .seconds(10))
     }
 
-    @Test("ids of the reference for every sentence", .enabled(if: ModelDirectory.isPresent, ModelDirectory.explanation))
+    @Test(
+        "IDs match the reference for each sentence", .enabled(if: ModelDirectory.isPresent, ModelDirectory.explanation))
     func reference() throws {
         let embedder = try ModelDirectory.embedder()
         let references = try Reference.all.get()

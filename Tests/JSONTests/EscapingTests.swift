@@ -3,7 +3,7 @@ import Testing
 
 /// The escaping of control characters in output.
 @Suite struct EscapingTests {
-    @Test func `control characters are escaped, and other text is left alone`() {
+    @Test func `control characters are escaped, and other text is unchanged`() {
         let text = "a\u{1b}[2J\r\n\t\u{7f}\u{9b}\u{2028}\u{202e}\u{2066}\u{301}"
         #expect(text.escapedLine == #"a\u001b[2J\r\n\t\u007f\u009b\u2028\u202e\u2066"# + "\u{301}")
         #expect(text.escapedBlock == #"a\u001b[2J\r"# + "\n\t" + #"\u007f\u009b\u2028\u202e\u2066"# + "\u{301}")

@@ -1,10 +1,10 @@
 import JSON
 import Testing
 
-/// What the parser accepts and refuses, and where it says the fault is.
+/// Input that the parser accepts and rejects, and the error positions that it reports.
 @Suite("JSON parser")
 struct JSONParserTests {
-    @Test("keeps integers, wide integers and fractions apart")
+    @Test("distinguishes signed integers, unsigned integers and doubles")
     func numbers() throws {
         #expect(try JSONValue.parse("0") == .integer(0))
         #expect(try JSONValue.parse("-9223372036854775808") == .integer(.min))
@@ -25,7 +25,7 @@ struct JSONParserTests {
     }
 
     @Test(
-        "refuses what RFC 8259 refuses, naming kind and place",
+        "rejects invalid JSON and reports the error kind and position",
         arguments: [
             ("", JSONError.Kind.unexpectedEnd, 1, 1), ("  \n ", .unexpectedEnd, 2, 2), ("[1,", .unexpectedEnd, 1, 4),
             ("{\"a\"", .unexpectedEnd, 1, 5), ("\"abc", .unexpectedEnd, 1, 5), ("tru", .unexpectedEnd, 1, 4),
@@ -47,7 +47,7 @@ struct JSONParserTests {
         #expect(throws: JSONError(kind: kind, line: line, column: column)) { try JSONValue.parse(text) }
     }
 
-    @Test("refuses invalid UTF-8 and points at the byte")
+    @Test("rejects invalid UTF-8 and reports the position of the byte")
     func invalidUTF8() {
         let overlong: [UInt8] = [0x22, 0x61, 0xc0, 0xaf, 0x22]
         #expect(throws: JSONError(kind: .invalidUTF8, line: 1, column: 3)) { try JSONValue.parse(overlong) }

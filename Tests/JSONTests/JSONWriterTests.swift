@@ -1,10 +1,10 @@
 import JSON
 import Testing
 
-/// The canonical encoding, and that parsing it gives the value back whatever the value is.
+/// The canonical encoding, and round trips of arbitrary values.
 @Suite("JSON writer")
 struct JSONWriterTests {
-    @Test("compact, sorted bytewise at every level, slashes and non-ASCII as they are")
+    @Test("output is compact, sorted bytewise at every level, and leaves slashes and non-ASCII unescaped")
     func canonical() throws {
         let text = #"{ "b" : [ 1 , {"z":1,"a":2} ], "B": "a\/b é \ud83d\ude00", "aa": "\u0001\u001f\"\\", "a": {} }"#
         let expected = #"{"B":"a/b é 😀","a":{},"aa":"\u0001\u001f\"\\","b":[1,{"a":2,"z":1}]}"#
@@ -12,7 +12,7 @@ struct JSONWriterTests {
     }
 
     @Test(
-        "doubles: shortest digits, a fraction always, exponents without plus or padding",
+        "doubles use the shortest digits, a fraction or exponent, and no plus sign or padding",
         arguments: [
             (1.0, "1.0"), (0.0, "0.0"), (-0.0, "-0.0"), (0.1, "0.1"), (7.512, "7.512"), (100, "100.0"),
             (0.85, "0.85"), (Double(Float(0.85)), "0.8500000238418579"), (1e15, "1000000000000000.0"),
@@ -26,13 +26,13 @@ struct JSONWriterTests {
         #expect(JSONValue.double(value).text == expected)
     }
 
-    @Test("what JSON cannot say becomes null")
+    @Test("non-finite numbers are written as null")
     func notFinite() {
         #expect(JSONValue.double(.infinity).text == "null")
         #expect(JSONValue.double(.nan).text == "null")
     }
 
-    @Test("the streaming form puts commas where they belong")
+    @Test("the streaming writer inserts commas between values")
     func streaming() {
         var writer = JSONWriter()
         writer.beginObject()
@@ -51,7 +51,7 @@ struct JSONWriterTests {
         #expect(String(decoding: writer.bytes, as: UTF8.self) == #"{"a":[1,{},true],"b":{"raw":1},"c":null}"#)
     }
 
-    @Test("seeded values survive writing and parsing", arguments: 1...40)
+    @Test("random values round-trip", arguments: 1...40)
     func roundTrip(_ seed: UInt64) throws {
         var random = SplitMix(state: seed)
         for _ in 0..<25 {
@@ -63,7 +63,7 @@ struct JSONWriterTests {
         }
     }
 
-    @Test("seeded damage never traps, and what still parses is canonical after one round", arguments: 1...40)
+    @Test("corrupted input never traps, and any that parses re-encodes canonically", arguments: 1...40)
     func fuzz(_ seed: UInt64) throws {
         var random = SplitMix(state: seed &* 7919)
         for _ in 0..<40 {

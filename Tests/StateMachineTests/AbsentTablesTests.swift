@@ -2,11 +2,11 @@ import Testing
 
 @testable import StateMachine
 
-/// A node is read and written before its log has brought the tables beside the memories.
+/// A node serves reads and writes before its log raises the feature level that creates the auxiliary tables.
 @Suite struct AbsentTablesTests {
     private let key = LinkKey(sourceID: "a", targetID: "b", relation: "related_to")
 
-    /// Asks every question that looks into such a table, and tells for each whether nothing was there.
+    /// Runs every query that reads an auxiliary table and returns, for each query, whether it found nothing.
     private func emptiness(_ reader: StoreReader) throws(StoreError) -> [Bool] {
         let now = time(0)
         var found: [Bool] = []
@@ -40,7 +40,7 @@ import Testing
         return found
     }
 
-    @Test func `reads find nothing before the level is raised, and the same connections see the tables after`() throws {
+    @Test func `reads are empty before the level is raised, and open connections see the new tables`() throws {
         let test = try TestStore()
         try test.apply(.storeBatch([storing("a"), storing("b"), storing("c")]))
         #expect(try test.apply(.delete(DeleteCommand(id: "c"))) == .deleted(id: "c"))
@@ -54,7 +54,7 @@ import Testing
         #expect(try !test.read(emptiness).contains(false))
     }
 
-    @Test func `a vector that comes before its table is left out`() throws {
+    @Test func `a vector that arrives before its table exists is ignored`() throws {
         var options = StoreOptions()
         options.vectorModel = VectorModel(tag: "m", dimension: 1)
         let (offered, plain) = (try TestStore(options: options), try TestStore())

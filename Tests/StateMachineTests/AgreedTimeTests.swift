@@ -2,7 +2,7 @@ import Testing
 
 @testable import StateMachine
 
-/// The time of the store: what a majority of clocks agrees on moves it, and no single clock does.
+/// The agreed time advances only when a majority of clocks agree. A single clock cannot move it.
 @Suite struct AgreedTimeTests {
     private static let day: Int64 = 86_400
 
@@ -14,14 +14,14 @@ import Testing
         return test
     }
 
-    /// One round: who answers what, in seconds.
+    /// Runs one clock round. `clocks` holds each voter's reading in seconds, or nil if it does not report.
     private static func compare(_ test: TestStore, _ clocks: [Int64?]) throws {
         try test.apply(.askTime(AskTimeCommand(voters: (1...clocks.count).map { UInt64($0) })))
         let round = test.store.applied().index
-        for (place, seconds) in clocks.enumerated() {
+        for (offset, seconds) in clocks.enumerated() {
             guard let seconds else { continue }
             let answer = TellTimeCommand(
-                node: UInt64(place + 1), round: round, nanoseconds: baseNanoseconds + seconds * 1_000_000_000)
+                node: UInt64(offset + 1), round: round, nanoseconds: baseNanoseconds + seconds * 1_000_000_000)
             try test.apply(.tellTime(answer))
         }
     }
@@ -30,7 +30,7 @@ import Testing
         (test.store.applied().logTimeNanoseconds - baseNanoseconds) / 1_000_000_000
     }
 
-    @Test func `two of three clocks that agree are the time, whoever answers first`() throws {
+    @Test func `two agreeing clocks out of three set the time, in any reporting order`() throws {
         for clocks: [Int64?] in [[100, 101, 900_000], [900_000, 100, 101], [100, 900_000, 102], [nil, 100, 102]] {
             let test = try Self.store()
             try Self.compare(test, clocks)
@@ -39,20 +39,20 @@ import Testing
         }
     }
 
-    @Test func `without a majority that agrees the time stays, and it is said`() throws {
+    @Test func `without an agreeing majority the time is unchanged and marked as disputed`() throws {
         let test = try Self.store()
         try Self.compare(test, [100, 100, 100])
         try Self.compare(test, [200, 5_000, 900_000])
         #expect(Self.seconds(test) == 100)
         #expect(test.store.agreedTime().isDisputed)
         try Self.compare(test, [300, nil, nil])
-        #expect(Self.seconds(test) == 100 && !test.store.agreedTime().isDisputed, "one answer is no dispute yet")
+        #expect(Self.seconds(test) == 100 && !test.store.agreedTime().isDisputed, "a single reading is not a dispute")
         try test.reopen()
         try Self.compare(test, [400, 400, 400])
         #expect(Self.seconds(test) == 400)
     }
 
-    @Test func `one node two days ahead forgets no idempotency key and moves nothing for good`() throws {
+    @Test func `a node two days ahead neither expires idempotency keys nor moves the agreed time`() throws {
         let test = try Self.store()
         try Self.compare(test, [10, 10, 10])
         let first = try test.apply(.store(storing("m", title: "t", content: "one")), at: 11, key: "k")
@@ -63,7 +63,7 @@ import Testing
         #expect(Self.seconds(test) == 10)
     }
 
-    @Test func `a time in the future that an earlier build believed heals`() throws {
+    @Test func `a clock round corrects a future time that an earlier build accepted`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m")), at: 900 * Self.day)
         #expect(Self.seconds(test) == 900 * Self.day)
@@ -89,7 +89,7 @@ import Testing
         #expect(try (test.memory("new") != nil) == isArchived)
     }
 
-    @Test func `nothing is collected or purged by a cut-off that lies ahead of the agreed time`() throws {
+    @Test func `collect and purge ignore a cutoff that is later than the agreed time`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", tier: .mid, expiresAt: time(7 * Self.day))))
         try test.apply(.store(storing("old", tier: .mid, expiresAt: time(5))))
@@ -101,6 +101,7 @@ import Testing
         #expect(try test.memory("m") != nil)
         #expect(try test.read { reader throws(StoreError) in try reader.isArchived("old") })
         #expect(
-            try test.apply(.purge(PurgeCommand(archivedBefore: nil))) == .counted(1), "whoever asks for all gets it")
+            try test.apply(.purge(PurgeCommand(archivedBefore: nil))) == .counted(1),
+            "a purge without a cutoff removes everything")
     }
 }

@@ -2,7 +2,8 @@ import Testing
 
 @testable import StateMachine
 
-/// Commands at and beyond what apply allows: refused before the first change, and never more memory than bounds say.
+/// Commands at and beyond the limits of apply. Oversized commands are refused before any change, and memory use stays
+/// bounded.
 @Suite struct ApplyLimitTests {
     private static func store(level: UInt16 = FeatureLevel.max) throws -> TestStore {
         let test = try TestStore()
@@ -12,7 +13,7 @@ import Testing
         return test
     }
 
-    @Test func `a digest of many effects is the one of their bytes in one piece`() throws {
+    @Test func `a digest of many effects equals the hash of their concatenated bytes`() throws {
         var whole = ByteWriter(capacity: 1 << 20)
         whole.blob(StateDigest.initial)
         whole.fixed64(7)
@@ -37,8 +38,7 @@ import Testing
         }
     }
 
-    @Test func `one command over more text than is gathered leaves the index equal to the rows, in any batches`() throws
-    {
+    @Test func `a command that overflows the text buffer keeps the index consistent in any batching`() throws {
         let word = String(repeating: "lantern ", count: 120_000)
         let count = 2 * TextIndexChanges.gatheredBytesMax / word.utf8.count
         let commands =
@@ -56,7 +56,7 @@ import Testing
         #expect(try once.store.problems() == [] && one.store.problems() == [])
     }
 
-    @Test func `a policy that does not fit beside what the standard holds is refused and changes nothing`() throws {
+    @Test func `a policy that would exceed the standard's metadata limit is refused without changes`() throws {
         let test = try Self.store()
         let agent = String(repeating: "a", count: ApplyLimits.metadataBytesMax - 100)
         try test.apply(
@@ -74,7 +74,7 @@ import Testing
         }
         for id in [nil, "standing"] {
             guard case .refused(.metadataTooLarge, _) = try set(id) else {
-                Issue.record("a policy was taken that does not fit")
+                Issue.record("an oversized policy was accepted")
                 return
             }
         }
@@ -82,14 +82,14 @@ import Testing
         #expect(try test.read { reader throws(StoreError) in try reader.standard(of: "n") } == nil)
     }
 
-    @Test func `the tagged standard is found in its namespace, live, by the order of lists`() throws {
+    @Test func `the tagged standard is the first unexpired match of its namespace in list order`() throws {
         let test = try Self.store()
         let tag = StandardRow.tag
         try test.apply(.store(storing("other", namespace: "else", tags: [tag])))
         try test.apply(.store(storing("words", namespace: "n", tags: ["namespace standard"], priority: 9)))
         try test.apply(.store(storing("old", namespace: "n", tags: [tag], priority: 8, expiresAt: time(1))))
         try test.apply(.store(storing("low", namespace: "n", tags: [tag], priority: 3)))
-        // In one batch with the command that looks for it.
+        // Stored in the same batch as the command that looks it up.
         let outcomes = try test.apply([
             envelope(.store(storing("high", namespace: "n", tags: ["x", tag], priority: 6))),
             envelope(
@@ -100,7 +100,7 @@ import Testing
         #expect(outcomes.last == .standardSet(id: "high", parent: nil))
     }
 
-    @Test func `a union of more tags than a command may carry is refused, and the sources stay`() throws {
+    @Test func `consolidating into too many tags is refused and keeps the source memories`() throws {
         let test = try Self.store(level: FeatureLevel.changes)
         for part in 0..<3 {
             let tags = (0..<400).map { "t\(part)-\($0)" }
@@ -122,7 +122,7 @@ import Testing
         }
     }
 
-    @Test func `an entity has a bounded number of aliases, however often it is registered`() throws {
+    @Test func `an entity's aliases stay bounded across repeated registrations`() throws {
         let test = try Self.store()
         func register(_ aliases: [String]) throws -> Outcome {
             try test.apply(
@@ -141,13 +141,13 @@ import Testing
         let more = ImportCommand(
             aliases: [ImportedAlias(entityID: "e", alias: "imported", createdAt: time(2))], at: time(2))
         guard case .imported(_, _, let errors, _) = try test.apply(.importRows(more)) else {
-            Issue.record("an import gave no report")
+            Issue.record("the import returned no report")
             return
         }
         #expect(errors == ["alias imported of e: it has \(ApplyLimits.aliasesMax) already"])
     }
 
-    @Test func `an import's rows follow a memory that was merged, and what leads nowhere is named`() throws {
+    @Test func `imported rows follow a merged memory, and dangling links are reported`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("here", title: "same", namespace: "n")))
         func memory(_ id: String, _ title: String) -> ImportedMemory {
@@ -174,8 +174,7 @@ import Testing
                 == "here")
     }
 
-    @Test func `a purge with a limit takes so many and no more, and an id under which an action waits is taken`() throws
-    {
+    @Test func `a purge respects its limit, and the ID of a pending action cannot be reused`() throws {
         let test = try Self.store()
         for number in 0..<5 { try test.apply(.store(storing("m\(number)"))) }
         try test.apply(.archive(ArchiveCommand(ids: (0..<5).map { "m\($0)" }, reason: "r", at: time(1))))

@@ -4,7 +4,7 @@ import struct RaftCore.SplitMix64
 
 @testable import StateMachine
 
-/// Which times are read from questions and from memories, and which texts only look like times.
+/// Parsing of time expressions in queries and memories, including text that only resembles a time.
 @Suite struct AskedTimeTests {
     /// A Wednesday.
     private static let today = CalendarDate(year: 2026, month: 3, day: 11).number
@@ -47,11 +47,11 @@ import struct RaftCore.SplitMix64
         "between 2020 and 2022": "2020-01-01..2022-12-31", "from 2020 to 2022": "2020-01-01..2022-12-31",
     ]
 
-    @Test func `times are read as people write them`() {
+    @Test func `common time expressions are parsed`() {
         for (time, days) in Self.examples { #expect(Self.periods("What did we ship \(time)?") == [days], "\(time)") }
     }
 
-    @Test func `a month without a year is that of any year`() {
+    @Test func `a month without a year matches that month in every year`() {
         let periods = Self.periods("Where was she in November?")
         #expect(periods.prefix(2) == ["2025-11-01..2025-11-30", "2024-11-01..2024-11-30"])
     }
@@ -63,7 +63,7 @@ import struct RaftCore.SplitMix64
         "What was the last day of the trip like?", "Which was the last week of the course?", "",
         String(repeating: "log line ", count: 50) + "yesterday",
     ])
-    func `what only looks like a time is none`(question: String) {
+    func `text that only resembles a time is not a time constraint`(question: String) {
         #expect(AskedTime(question, today: Self.today) == nil)
     }
 
@@ -74,7 +74,7 @@ import struct RaftCore.SplitMix64
         }
     }
 
-    @Test func `events and open questions are told apart`() {
+    @Test func `queries relative to an event are distinguished from queries that ask when`() {
         #expect(AskedTime("When did Ana move?", today: 0) == .unknown)
         #expect(AskedTime("What did I drive before the move?", today: 0) == .beside(event: "the move", isBefore: true))
         #expect(
@@ -82,7 +82,7 @@ import struct RaftCore.SplitMix64
         )
     }
 
-    @Test func `a text counts from the day it was made, and from the date it is headed by`() {
+    @Test func `relative times are resolved from both the creation day and a leading date`() {
         let times = MemoryTimes(title: "Ana", content: "[1:56 pm on 8 May, 2023] I went yesterday", created: Self.today)
         let seventh = CalendarDate(year: 2023, month: 5, day: 7).number
         #expect(times.fit([seventh...seventh]) == 1)
@@ -91,7 +91,7 @@ import struct RaftCore.SplitMix64
         #expect(MemoryTimes(title: "8 May 2023", content: "Nothing", created: Self.today).mentioned.isEmpty)
     }
 
-    @Test func `every day is found again in every form that it is written in`() {
+    @Test func `random dates are parsed in every supported format`() {
         var random = SplitMix64(seed: 30)
         let names = "January February March April May June July August September October November December"
             .split(separator: " ")
@@ -107,7 +107,7 @@ import struct RaftCore.SplitMix64
         }
     }
 
-    @Test func `any jumble of time words is read without a crash, in order and within its tokens`() {
+    @Test func `random time words parse without a crash into ordered, in-bounds mentions`() {
         var random = SplitMix64(seed: 31)
         let words =
             Self.examples.keys.sorted().flatMap { $0.split(separator: " ").map(String.init) }

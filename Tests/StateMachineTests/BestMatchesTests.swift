@@ -4,11 +4,12 @@ import struct RaftCore.SplitMix64
 
 @testable import StateMachine
 
-/// Search and `compat` pass over rows by what is in memory of them, and answer as if they had scored them all.
+/// Search and `compat` recall skip rows based on in-memory score bounds, yet return the same results as scoring every
+/// row.
 @Suite struct BestMatchesTests {
     private static let day: Int64 = 86_400
 
-    /// Every match is scored, with FTS5's own rank.
+    /// The reference result: scores every match with FTS5's built-in rank.
     private static func scoringAll(
         _ reader: StoreReader, _ match: String, standing: String, limit: Int
     ) throws(StoreError) -> [Int64] {
@@ -24,7 +25,8 @@ import struct RaftCore.SplitMix64
     private static let recallStanding =
         "\(StoreReader.weights) + \(StoreReader.tierBonus) + coalesce(\(StoreReader.recency), 0.0)"
 
-    /// Rows that were stored, changed and recalled; some are dated ahead, and many differ in nothing but their id.
+    /// Builds a store of rows that were stored, updated and recalled. Some have future dates, and many differ only in
+    /// their ID.
     private static func store(_ seed: UInt64) throws -> TestStore {
         let test = try DefaultRecallTests.store()
         var random = SplitMix64(seed: seed)
@@ -53,7 +55,7 @@ import struct RaftCore.SplitMix64
     }
 
     @Test(arguments: 1...6 as ClosedRange<UInt64>)
-    func `the best matches are those of scoring every row, also after a restart`(seed: UInt64) throws {
+    func `the best matches equal those from scoring every row, also after a restart`(seed: UInt64) throws {
         let test = try Self.store(seed)
         for _ in 0..<2 {
             try test.read { (reader) throws(StoreError) in
@@ -76,7 +78,7 @@ import struct RaftCore.SplitMix64
         }
     }
 
-    @Test func `rows that cannot lead are not read`() throws {
+    @Test func `rows that cannot reach the top results are not read`() throws {
         let test = try DefaultRecallTests.store()
         try test.apply(
             (0..<1_000).map { envelope(.store(storing("m\($0)", content: "sea", at: 60 * Int64($0 - 1_000)))) })
@@ -88,7 +90,7 @@ import struct RaftCore.SplitMix64
         }
     }
 
-    @Test func `a row that changes during a search counts as the snapshot has it`() throws {
+    @Test func `a row that changes during a search is scored from the reader's snapshot`() throws {
         let test = try DefaultRecallTests.store()
         try test.apply((0..<20).map { envelope(.store(storing("m\($0)", content: "sea", priority: $0 == 0 ? 9 : 5))) })
         let found = try test.read { (reader) throws(StoreError) in

@@ -4,7 +4,7 @@ import Testing
 
 @testable import StateMachine
 
-/// The files of the store beside readers, a full disk, and damage that nobody reads.
+/// The store's files under concurrent readers, a full disk, and corruption in pages that no query reads.
 @Suite struct BusyFilesTests {
     private static let allowance: Int64 = 256 << 10
     private let test: TestStore
@@ -21,7 +21,7 @@ import Testing
     }
     private func walBytes() throws -> Int64 { Int64(try PosixStoreFiles().size(path + "-wal")) }
 
-    /// Two readers, of which each ends its read only when the other has begun a newer one.
+    /// Keeps two readers overlapping: each ends its read only after the other has begun a newer one.
     private final class Relay: Sendable {
         let isOver = Atomic<Bool>(false)
         let turns = [DispatchSemaphore(value: 0), DispatchSemaphore(value: 0)]
@@ -35,7 +35,7 @@ import Testing
                     let number = count.add(1, ordering: .relaxed).oldValue
                     (number == 0 ? begun : turns[1 - own]).signal()
                     _ = turns[own].wait(timeout: .now() + 5)
-                    // A read takes a while; nothing ever signals this.
+                    // Simulates a slow read. This semaphore is never signalled.
                     _ = DispatchSemaphore(value: 0).wait(timeout: .now() + .milliseconds(20))
                 }
             }
@@ -43,7 +43,7 @@ import Testing
         }
     }
 
-    @Test func `the write-ahead file stays bounded beside reads that always overlap`() throws {
+    @Test func `the write-ahead file stays bounded while reads overlap continuously`() throws {
         let (relay, group, store) = (Relay(), DispatchGroup(), test.store)
         for own in 0..<2 {
             group.enter()
@@ -65,7 +65,7 @@ import Testing
         #expect(largest < 10 * Self.allowance)
     }
 
-    @Test func `a write-ahead file that a snapshot let grow says so, and shrinks without a further write`() throws {
+    @Test func `write-ahead file growth during a snapshot is reported and reclaimed without a write`() throws {
         let copy = try test.store.prepareSnapshot()
         for number in 0..<100 { try write(number) }
         #expect(try walBytes() > 10 * Self.allowance)
@@ -75,7 +75,7 @@ import Testing
         #expect(try walBytes() <= 2 * Self.allowance && test.store.room().problem == nil)
     }
 
-    @Test func `a batch that found no room is applied later as if nothing had happened`() throws {
+    @Test func `a batch that failed on a full disk can be applied later with the same result`() throws {
         try write(0)
         try #require(test.store.writerForTests).database.execute("PRAGMA max_page_count = 1")
         let commands = (1..<20).map {
@@ -83,14 +83,14 @@ import Testing
         }
         let error = #expect(throws: StoreError.self) { try test.apply(commands) }
         #expect(error?.isWantOfRoom == true && test.store.applied().index == 1)
-        // The limit went with the connection that failed.
+        // The page limit belonged to the failed connection, which has been replaced.
         _ = try test.store.apply(Array(test.log.dropFirst()))
         let other = try TestStore()
         _ = try other.store.apply(test.log)
         #expect(try other.dump() == test.dump() && test.store.problems() == [])
     }
 
-    @Test func `a damaged page whose sum is not known is named by the node that copies it`() throws {
+    @Test func `taking a snapshot reports a corrupt page that has no stored checksum`() throws {
         for number in 0..<20 { try write(number) }
         let page = try test.store.examine { database throws(StoreError) in
             try database.execute("PRAGMA wal_checkpoint(TRUNCATE)")
@@ -107,7 +107,7 @@ import Testing
         #expect(try PosixStoreFiles().names(in: test.directory.path) == ["CURRENT", "generation-1"])
     }
 
-    @Test func `the room that a checkpoint will take is known while a reader holds it back`() throws {
+    @Test func `the disk space a checkpoint needs is known while a reader blocks it`() throws {
         let copy = try test.store.prepareSnapshot()
         for number in 0..<100 { try write(number) }
         #expect(test.store.directory.growth.pendingBytes > 450_000)
@@ -116,7 +116,7 @@ import Testing
         #expect(test.store.directory.growth.pendingBytes == 0)
     }
 
-    @Test func `small commands that write much do not share one transaction`() throws {
+    @Test func `small commands that write many pages are split across transactions`() throws {
         let level = LogCommand(index: 1, term: 1, kind: .configuration(featureLevel: FeatureLevel.max), command: [1])
         var commands: [Command] = (0..<20).map {
             .store(storing("m\($0)", content: String(repeating: ".", count: 50_000)))
@@ -130,7 +130,7 @@ import Testing
         #expect(test.store.applied().index == 27)
     }
 
-    @Test func `a store that somebody else is writing to does not open`() throws {
+    @Test func `opening fails while another program is writing to the database`() throws {
         let other = try Database(path: path, mode: .readWrite, cacheBytes: 0)
         try other.execute("BEGIN IMMEDIATE")
         let error = #expect(throws: StoreError.self) { try test.reopen() }

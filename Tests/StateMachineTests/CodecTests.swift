@@ -4,7 +4,7 @@ import struct RaftCore.SplitMix64
 
 @testable import StateMachine
 
-/// The bytes of commands and outcomes.
+/// Encoding and decoding of commands and outcomes.
 @Suite struct CodecTests {
     static let memory = Memory(
         id: "a", tier: .long, namespace: "n", title: "t", content: "c\u{1F600}", tags: ["x", ""], priority: -3,
@@ -39,12 +39,12 @@ import struct RaftCore.SplitMix64
         .idempotencyMismatch,
     ]
 
-    @Test func `every command and outcome survives its bytes`() throws {
+    @Test func `every command and outcome round-trips`() throws {
         for command in CodecTests.commands { #expect(try CommandCodec.decode(CommandCodec.encode(command)) == command) }
         for outcome in CodecTests.outcomes { #expect(try OutcomeCodec.decode(OutcomeCodec.encode(outcome)) == outcome) }
     }
 
-    @Test func `the bytes of version 1 are what they were`() {
+    @Test func `the version 1 encoding is unchanged`() {
         let bytes = CommandCodec.encode(
             CommandEnvelope(
                 timeNanoseconds: 258,
@@ -54,7 +54,7 @@ import struct RaftCore.SplitMix64
         #expect(bytes == [1, 2, 1, 0, 0, 0, 0, 0, 0, 1, 1, 107, 32] + digest + [4, 2, 97, 98, 1, 0xAC, 2])
     }
 
-    @Test func `every cut of every command is refused`() {
+    @Test func `truncated commands and trailing bytes are rejected`() {
         for command in CodecTests.commands.dropLast() {
             let bytes = CommandCodec.encode(command)
             for length in bytes.indices {
@@ -65,7 +65,7 @@ import struct RaftCore.SplitMix64
     }
 
     @Test func `limits are checked before anything is allocated`() {
-        // A text of 2^62 bytes, and a batch of a million, in a handful of bytes.
+        // A few bytes that declare a string of 2^62 bytes or a batch of a million items.
         let head: [UInt8] = [1, 0, 0, 0, 0, 0, 0, 0, 0, 0]
         let huge: [UInt8] = [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0x3F]
         for kind in [1, 3, 4, 6] as [UInt8] {
@@ -75,7 +75,7 @@ import struct RaftCore.SplitMix64
         #expect(throws: CodecError.self) { try OutcomeCodec.decode([1, 2, 1, 2, 1, 2, 1, 2, 1]) }
     }
 
-    @Test func `what no node could apply is refused before it is proposed`() {
+    @Test func `a command that no node could apply is rejected before it is proposed`() {
         var nan = storing("a")
         nan.confidence = .nan
         let bad: [CommandEnvelope] = [
@@ -89,7 +89,7 @@ import struct RaftCore.SplitMix64
         for command in bad { #expect(throws: CodecError.self) { try CommandCodec.check(command) } }
     }
 
-    @Test func `a hundred thousand damaged inputs are decoded to their own bytes or refused`() throws {
+    @Test func `a hundred thousand corrupted inputs are rejected or re-encode to the same bytes`() throws {
         var random = SplitMix64(seed: 2026)
         let commands = CodecTests.commands.dropLast().map { CommandCodec.encode($0) }
         let outcomes = CodecTests.outcomes.map { OutcomeCodec.encode($0) }
@@ -107,7 +107,7 @@ import struct RaftCore.SplitMix64
                 CodecTests.damage(&command, &random)
                 CodecTests.damage(&outcome, &random)
             }
-            // What is accepted has exactly one encoding, so that equal commands are equal bytes.
+            // Every accepted input must be the canonical encoding, so that equal commands have equal bytes.
             if let decoded = CodecTests.orNil({ () throws(CodecError) in try CommandCodec.decode(command) }) {
                 accepted += 1
                 #expect(CommandCodec.encode(decoded) == command)

@@ -3,9 +3,9 @@ import Testing
 
 @testable import StateMachine
 
-/// The compiler demands a case for every command, but not its decoder; these tests do.
+/// The compiler enforces an enum case for every command, but not a decoder. These tests check the decoders.
 @Suite struct CommandListTests {
-    @Test func `every file of a command has a decoder under a number of its own`() throws {
+    @Test func `every command file has a decoder with a unique number`() throws {
         let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path
         let files = try FileManager.default.contentsOfDirectory(
             atPath: folder + "/../../Sources/StateMachine/Apply/Commands")
@@ -13,7 +13,7 @@ import Testing
         #expect(Set(Command.decoders.map(\.number)).count == Command.decoders.count)
     }
 
-    @Test func `numbers that have been in a log keep their level`() {
+    @Test func `released command numbers keep their feature level`() {
         let numbers: [UInt16: [Int]] = [
             0: Array(1...6), 2: Array(16...35), 3: [48, 49, 50, 51, 56, 57], 4: [64], 5: [65, 66, 67, 68],
             6: [69, 70, 71], 8: [80],

@@ -3,8 +3,8 @@ import Testing
 
 @testable import StateMachine
 
-/// The hybrid formula of `ranking=compat`, computed here a second time from its parts: what words give (`RecallTests` holds
-/// that to its formula), the cosine, the length of the content, the age and the tier.
+/// Recomputes the hybrid score of `ranking=compat` from its inputs: the keyword score (which `RecallTests` verifies),
+/// the cosine, the content length, the age and the tier.
 @Suite struct CompatHybridTests {
     private static let model = VectorModel(tag: "test", dimension: 4)
     private static let day: Int64 = 86_400
@@ -56,7 +56,7 @@ import Testing
         return Dictionary(hits.map { ($0.memory.id, $0.score) }, uniquingKeysWith: { first, _ in first })
     }
 
-    @Test func `blend, share by length, gate and decay are those of the formula`() throws {
+    @Test func `blending, length weighting, the cosine threshold and decay follow the formula`() throws {
         let now = 400 * Self.day
         let padding = String(repeating: "filler words ", count: 400)
         let rows = [
@@ -80,7 +80,7 @@ import Testing
         for row in rows {
             let cosine = Double(Self.unit(row.vector)[0])
             guard byWords[row.id] != nil || cosine > 0.2 else {
-                #expect(found[row.id] == nil, "\(row.id) is below the gate")
+                #expect(found[row.id] == nil, "\(row.id) is below the cosine threshold")
                 continue
             }
             let bytes = Double(row.content.utf8.count)
@@ -90,7 +90,7 @@ import Testing
             let decay = row.ageDays <= 0 ? 1 : pow(0.5, row.ageDays / halfLife)
             let expected = (share * cosine + (1 - share) * (byWords[row.id] ?? 0) / best) * decay
             let score = try #require(found[row.id], "\(row.id)")
-            #expect(abs(score - expected) < 0.001_5, "\(row.id): \(score), by the formula \(expected)")
+            #expect(abs(score - expected) < 0.001_5, "\(row.id): \(score), expected \(expected)")
         }
     }
 }

@@ -3,7 +3,8 @@ import Testing
 
 @testable import StateMachine
 
-/// The cluster configuration as part of the replicated state: kept with its entry, never looked into.
+/// The cluster configuration is part of the replicated state. The store keeps it as opaque bytes with the index of its
+/// log entry.
 @Suite struct ConfigurationTests {
     private func entry(_ index: UInt64, _ bytes: [UInt8], term: UInt64 = 1) -> LogCommand {
         LogCommand(index: index, term: term, kind: .configuration(featureLevel: 1), command: bytes)
@@ -12,12 +13,12 @@ import Testing
         LogCommand(index: index, term: 1, command: CommandCodec.encode(envelope(.store(storing(id)))))
     }
 
-    @Test func `a store knows no configuration until an entry brings one, and keeps it with the index of its entry`()
+    @Test func `a store has no configuration until an entry sets one, then keeps it with its index`()
         throws
     {
         let test = try TestStore()
         #expect(test.store.applied().configuration == nil)
-        // Bytes that no command has: they must not meet its decoder.
+        // These bytes are not a valid command, so apply fails if they reach the command decoder.
         let outcomes = try test.store.apply([command(1, "a"), entry(2, [0xFF, 0xFF, 0]), command(3, "b")])
         #expect(try OutcomeCodec.decode(outcomes[1]) == .none)
         let expected = StoredConfiguration(index: 2, bytes: [0xFF, 0xFF, 0])
@@ -26,17 +27,17 @@ import Testing
         #expect(test.store.applied().configuration == expected)
         #expect(test.store.applied().index == 3)
         _ = try test.store.apply([command(4, "c")])
-        #expect(test.store.applied().configuration == expected, "other entries leave it alone")
+        #expect(test.store.applied().configuration == expected, "other entries do not change it")
     }
 
-    @Test func `of several in one transaction the last one stays`() throws {
+    @Test func `the last of several configurations in one transaction is kept`() throws {
         let test = try TestStore()
         _ = try test.store.apply([entry(1, [1]), entry(2, [2, 2]), entry(3, [3])])
         try test.reopen()
         #expect(test.store.applied().configuration == StoredConfiguration(index: 3, bytes: [3]))
     }
 
-    @Test func `a batch that fails leaves the configuration of before`() throws {
+    @Test func `a failed batch leaves the previous configuration in place`() throws {
         let test = try TestStore()
         _ = try test.store.apply([entry(1, [1])])
         #expect(throws: StoreError.self) {
@@ -47,7 +48,7 @@ import Testing
         #expect(test.store.applied().configuration == StoredConfiguration(index: 1, bytes: [1]))
     }
 
-    @Test func `the digest sees the bytes of every configuration, not the batches`() throws {
+    @Test func `the digest covers every configuration and does not depend on batching`() throws {
         let together = try TestStore()
         _ = try together.store.apply([entry(1, [1]), entry(2, [2])])
         let apart = try TestStore()
@@ -81,7 +82,7 @@ import Testing
         #expect(target.store.applied().configuration == pinned.configuration)
     }
 
-    @Test func `a directory of the schema before is refused with both versions and what to do`() throws {
+    @Test func `an unsupported old schema is refused with the found and supported versions`() throws {
         let test = try TestStore()
         try test.apply(.store(storing("a")))
         test.store.close()
@@ -91,6 +92,6 @@ import Testing
             try database.execute("UPDATE meta SET schema_version = 1")
         }
         let error = #expect(throws: StoreError.self) { try test.reopen() }
-        #expect(error?.description.contains("schema version 1, this build knows 2 to 13") == true)
+        #expect(error?.description.contains("schema version 1, but this build supports 2 to 13") == true)
     }
 }

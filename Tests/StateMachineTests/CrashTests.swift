@@ -12,7 +12,7 @@ import Testing
         return writer.database
     }
 
-    /// Four commands of different families over an existing state, as one batch.
+    /// Returns a populated store and an unapplied batch with four kinds of commands.
     private static func prepared(options: StoreOptions = StoreOptions()) throws -> (TestStore, [LogCommand]) {
         let test = try TestStore(options: options)
         try test.apply([
@@ -62,12 +62,12 @@ import Testing
                 #expect(test.store.applied() == appliedBefore)
                 #expect(throws: StoreError.self) { try test.store.apply(batch) }
                 try test.reopen()
-                // COMMIT may have taken effect before it was interrupted: then all of it is there.
+                // COMMIT may have taken effect before the interrupt, in which case the whole batch is present.
                 let rows = try test.dump()
                 #expect(rows == before || rows == after, "step \(countdown)")
                 if rows == after { committed += 1 }
             } else {
-                // SQLite went on in spite of the interrupt: then all of it must be there.
+                // SQLite completed despite the interrupt, so the whole batch must be present.
                 #expect(try test.dump() == after, "step \(countdown)")
                 try checkFullText(directory: test.directory.path)
             }
@@ -77,7 +77,7 @@ import Testing
         #expect(failures > 40, "only \(failures) steps were interrupted")
     }
 
-    @Test func `bug 51: files as kill -9 leaves them at every statement hold the batch whole or not at all`() throws {
+    @Test func `bug 51: after kill -9 at any statement the files hold all of the batch or none of it`() throws {
         let (reference, batch) = try CrashTests.prepared()
         let before = try reference.dump()
         _ = try reference.store.apply(batch)
@@ -102,7 +102,7 @@ import Testing
         #expect(sawBefore && sawAfter)
     }
 
-    @Test func `a full disk refuses the batch whole, says so, and loses nothing`() throws {
+    @Test func `a full disk fails the whole batch with a clear error and loses nothing`() throws {
         let (test, batch) = try CrashTests.prepared()
         let before = try test.dump()
         let database = try CrashTests.database(test)
@@ -135,7 +135,7 @@ import Testing
         #expect(throws: StoreError.self) { try test.store.apply([LogCommand(index: 2, term: 3, command: [])]) }
     }
 
-    @Test func `bug 53: where the store stands is read from the database itself`() throws {
+    @Test func `bug 53: the applied index is read from the database itself`() throws {
         let test = try TestStore()
         for number in 0..<20 { try test.apply(.store(storing("a\(number)"))) }
         let work = try test.store.prepareSnapshot()
@@ -144,7 +144,7 @@ import Testing
         let applied = test.store.applied()
         try test.reopen()
         #expect(test.store.applied() == applied)
-        #expect(!FileManager.default.fileExists(atPath: snapshot.path), "a leftover snapshot says nothing at open")
+        #expect(!FileManager.default.fileExists(atPath: snapshot.path), "opening the store removes a leftover snapshot")
     }
 
     @Test func `an entry this build cannot decode stops the store with a clear message`() throws {
@@ -163,7 +163,7 @@ import Testing
         }
     }
 
-    @Test func `a directory without CURRENT that holds data is not started empty`() throws {
+    @Test func `a directory that has data but no CURRENT file is refused`() throws {
         let test = try TestStore()
         try test.apply(.store(storing("a")))
         test.store.close()
@@ -171,14 +171,14 @@ import Testing
         let error = #expect(throws: StoreError.self) {
             try MemoryStore.open(directory: test.directory.path, options: StoreOptions())
         }
-        #expect(error?.description.contains("refusing to start empty") == true)
+        #expect(error?.description.contains("refusing to start with an empty store") == true)
     }
 
-    @Test func `CURRENT that names nothing, or holds nonsense, is refused`() throws {
+    @Test func `a CURRENT file that is malformed or refers to a missing generation is refused`() throws {
         for (text, expected) in [
-            (String(decoding: CheckedLine.encode("7"), as: UTF8.self), "does not exist"), ("7\n", "does not hold"),
-            (String(decoding: CheckedLine.encode("seven"), as: UTF8.self), "does not hold a generation number"),
-            ("", "does not hold"),
+            (String(decoding: CheckedLine.encode("7"), as: UTF8.self), "does not exist"), ("7\n", "does not contain"),
+            (String(decoding: CheckedLine.encode("seven"), as: UTF8.self), "does not contain a generation number"),
+            ("", "does not contain"),
         ] {
             let test = try TestStore()
             test.store.close()
@@ -190,7 +190,7 @@ import Testing
         }
     }
 
-    @Test func `a database that is not ours is refused`() throws {
+    @Test func `a file that is not a Mneme database is refused`() throws {
         let test = try TestStore()
         test.store.close()
         let path = test.directory.path + "/generation-1/state.db"
@@ -202,7 +202,7 @@ import Testing
         }
     }
 
-    @Test func `a crash while the first generation is made is survived`() throws {
+    @Test func `the store opens after a crash during creation of the first generation`() throws {
         let directory = try TemporaryDirectory()
         try FileManager.default.createDirectory(
             atPath: directory.path + "/generation-1", withIntermediateDirectories: true)
@@ -235,8 +235,8 @@ private final class StepCounter {
     }
 }
 
-/// Copies a store's files as they are at the start of every statement, without SQLite's shared memory, which does not
-/// survive either.
+/// Copies a store's files at the start of every SQL statement, as a crash would leave them. SQLite's shared-memory file
+/// is left out because it does not survive a crash.
 private final class FileCopier {
     private let from: String
     private let to: String

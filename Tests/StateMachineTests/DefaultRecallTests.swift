@@ -4,7 +4,8 @@ import struct RaftCore.SplitMix64
 
 @testable import StateMachine
 
-/// The default ranking: words with their forms, meaning, neighbours, filters that act before anything is read.
+/// The default ranking: word forms, semantic similarity, neighbours, and in-memory filters applied before rows are
+/// read.
 @Suite struct DefaultRecallTests {
     private static let model = VectorModel(tag: "test", dimension: 4)
 
@@ -47,7 +48,7 @@ import struct RaftCore.SplitMix64
         try recall(test, query, now: now).hits.map(\.memory.id)
     }
 
-    @Test func `a vector comes with its text, leaves with it, and is found after a restart`() throws {
+    @Test func `a vector is stored and dropped with its text, and survives a restart`() throws {
         let test = try Self.store()
         try test.apply([
             Self.storing(StateMachineTests.storing("a", content: "one"), [1, 0, 0, 0]),
@@ -59,13 +60,13 @@ import struct RaftCore.SplitMix64
         query.ranking = .vector
         #expect(try Self.ids(test, query) == ["b", "a"])
         #expect(test.store.takeRowsWithoutVector(limit: 9) == [3])
-        // The same text again keeps it, another one loses it.
+        // An update keeps the vector unless it changes the text.
         try test.apply(.update(UpdateCommand(id: "b", priority: 9, at: time(1))))
         #expect(try Self.ids(test, query).first == "b")
         try test.apply(.update(UpdateCommand(id: "b", content: "changed", at: time(2))))
         #expect(try Self.ids(test, query) == ["a"])
         #expect(test.store.takeRowsWithoutVector(limit: 9) == [2])
-        // A late vector of the old text is not taken, one of the new text is.
+        // A late vector is ignored if it is for the old text and accepted if it is for the new text.
         func late(_ content: String) throws -> Outcome {
             try test.apply(
                 .setVectors(
@@ -87,11 +88,11 @@ import struct RaftCore.SplitMix64
         #expect(test.store.takeRowsWithoutVector(limit: 9) == [3])
         try test.apply(.delete(DeleteCommand(id: "b")))
         #expect(try Self.ids(test, query) == ["a"])
-        #expect(test.store.takeRowsWithoutVector(limit: 9) == [], "what is gone wants no vector")
+        #expect(test.store.takeRowsWithoutVector(limit: 9) == [], "a deleted row is not queued for embedding")
         #expect(try test.store.problems() == [])
     }
 
-    @Test func `meaning finds what shares no word, words find what has no vector, and explain says which`() throws {
+    @Test func `hybrid recall finds rows by vector alone or by words alone, and explain shows which`() throws {
         let test = try Self.store()
         try test.apply([
             Self.storing(
@@ -113,7 +114,7 @@ import struct RaftCore.SplitMix64
         #expect(try Self.ids(test, query) == ["pet"])
     }
 
-    @Test func `use changes no score`() throws {
+    @Test func `access counts do not affect scores`() throws {
         let test = try Self.store()
         for number in 0..<6 {
             try test.apply([
@@ -137,7 +138,7 @@ import struct RaftCore.SplitMix64
         #expect(before.hits.map(\.score) == after.hits.map(\.score))
     }
 
-    @Test func `what stands beside a good match gets a share, in its namespace only`() throws {
+    @Test func `a neighbour of a good match gets part of its score, only within the same namespace`() throws {
         let test = try Self.store()
         for (id, content, namespace, vector) in [
             ("far", "unrelated words", "talk", [0, 0, 1, 0]),
@@ -152,11 +153,11 @@ import struct RaftCore.SplitMix64
         var query = RecallQuery(context: "lantern", limit: 5)
         query.vector = [1, 0, 0, 0]
         let hits = try Self.recall(test, query).hits
-        #expect(hits.map(\.memory.id) == ["question", "answer", "other"], "what is about something else stays away")
+        #expect(hits.map(\.memory.id) == ["question", "answer", "other"], "the unrelated neighbour is not returned")
         #expect(hits[1].parts.neighbours > 0 && hits[2].parts.neighbours == 0)
     }
 
-    @Test func `a near duplicate of the answer gets nothing from standing beside it`() throws {
+    @Test func `a near duplicate of the best match gets no neighbour score`() throws {
         let test = try Self.store()
         try test.apply((0..<60).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "note \($0)"))) })
         for month in ["March", "April", "May"] {
@@ -170,7 +171,7 @@ import struct RaftCore.SplitMix64
         #expect(hits.count == 3 && hits.allSatisfy { $0.parts.neighbours == 0 })
     }
 
-    @Test func `the parts that explain tells add up to the score`() throws {
+    @Test func `the components reported by explain add up to the score`() throws {
         let test = try Self.store()
         for (number, namespace) in ["a", "a/b", "a/b", "a/b", "a/b/c"].enumerated() {
             var command = StateMachineTests.storing(
@@ -184,7 +185,8 @@ import struct RaftCore.SplitMix64
             (.default, [1, 0, 0, 0]), (.default, nil), (.vector, [1, 0, 0, 0]), (.keyword, nil),
             (.compat, [1, 0, 0, 0]), (.compat, nil),
         ] as [(RecallQuery.Ranking, [Float]?)] {
-            (query.ranking, query.vector) = (ranking, vector)
+            query.ranking = ranking
+            query.vector = vector
             let hits = try Self.recall(test, query, now: 9 * 86_400).hits
             #expect(hits.count >= 4)
             for hit in hits {
@@ -195,9 +197,9 @@ import struct RaftCore.SplitMix64
         }
     }
 
-    /// Conditions drawn at random over rows drawn at random: what the indexes let pass and SQL checks is what SQL alone
-    /// finds.
-    @Test func `filters in memory keep back nothing that SQL lets pass`() throws {
+    /// With random filters over random rows, the in-memory prefilter followed by SQL returns the same rows as SQL
+    /// alone.
+    @Test func `in-memory filters never exclude a row that SQL accepts`() throws {
         var generator = SplitMix64(seed: 11)
         let test = try Self.store()
         let namespaces = ["a", "a/b", "a/b/c", "A/b", "d", "a-b"]
@@ -247,7 +249,7 @@ import struct RaftCore.SplitMix64
         }
     }
 
-    @Test func `the check for duplicates finds only what is visible`() throws {
+    @Test func `the duplicate check finds only visible memories`() throws {
         let test = try Self.store()
         try test.apply([
             Self.storing(StateMachineTests.storing("hidden", namespace: "a"), [1, 0, 0, 0]),
@@ -259,7 +261,7 @@ import struct RaftCore.SplitMix64
         #expect(nearest.found?.memory.id == "own")
     }
 
-    @Test func `what a filter in memory cannot tell apart does not crowd out what SQL lets pass`() throws {
+    @Test func `false positives of the in-memory filter do not crowd out real matches`() throws {
         let test = try Self.store()
         let alike = try tagAlike("wanted")
         try test.apply(
@@ -282,7 +284,7 @@ import struct RaftCore.SplitMix64
         }
     }
 
-    @Test func `a word that stands everywhere is no match`() throws {
+    @Test func `a word that occurs in every row does not count as a match`() throws {
         let test = try Self.store()
         let vectors: [[Float]] = [[1, 0, 0, 0], [0, 1, 0, 0], [0, 0, 1, 0]]
         for (number, vector) in vectors.enumerated() {
@@ -292,8 +294,8 @@ import struct RaftCore.SplitMix64
         var query = RecallQuery(context: "team", limit: 3)
         query.vector = Self.unit([0, 0, 1, 0.1])
         let hits = try Self.recall(test, query).hits
-        #expect(hits.first?.memory.id == "m2", "meaning decides, not the length of the text")
-        #expect(hits.dropFirst().allSatisfy { $0.score < 0.2 }, "a share of the neighbour, no more")
+        #expect(hits.first?.memory.id == "m2", "the vector decides, not the length of the text")
+        #expect(hits.dropFirst().allSatisfy { $0.score < 0.2 }, "the other rows get only a neighbour score")
     }
 
     @Test(
@@ -301,7 +303,7 @@ import struct RaftCore.SplitMix64
             ("2026-02-01", nil, false), ("2026-01-10", nil, true), ("2026", nil, true), (nil, "2026-01", false),
             (nil, "2026-02-01", true), (nil, "2025-12-31T23:59", false), ("no date", "z", true),
         ] as [(String?, String?, Bool)])
-    func `a bound that is a date alone acts in memory already`(
+    func `the in-memory filter applies a bound that is only a date`(
         _ since: String?, _ until: String?, _ passes: Bool
     ) throws {
         var directory = RowDirectory()
@@ -311,7 +313,8 @@ import struct RaftCore.SplitMix64
                 namespace: "n", tier: .mid, scope: "private", createdAt: "2026-01-15T10:00:00+00:00", expiresAt: nil,
                 tags: [], version: 1))
         var query = RecallQuery(context: "x", limit: 1)
-        (query.since, query.until) = (since, until)
+        query.since = since
+        query.until = until
         let filter = RowFilter(query, now: time(0), directory: directory)
         #expect(filter.passes(try #require(directory.packed(1))) == passes)
     }
@@ -320,27 +323,27 @@ import struct RaftCore.SplitMix64
         #expect(EmbeddedText.of(title: "a", content: "b c") == "a b c")
     }
 
-    @Test func `noticed rows come once each, in order, however often they are noticed`() {
-        var noticed = NoticedRows()
-        for row in 1...3_000 { noticed.add(Int64(row)) }
-        noticed.add(5)
-        noticed.remove(2)
-        #expect(noticed.take(3) == [1, 3, 4] && noticed.count == 2_996)
-        noticed.add(2)
+    @Test func `the embedding queue returns each row once and in order, even if added repeatedly`() {
+        var queue = NoticedRows()
+        for row in 1...3_000 { queue.add(Int64(row)) }
+        queue.add(5)
+        queue.remove(2)
+        #expect(queue.take(3) == [1, 3, 4] && queue.count == 2_996)
+        queue.add(2)
         var rest: [Int64] = []
-        while noticed.count > 0 { rest += noticed.take(700) }
+        while queue.count > 0 { rest += queue.take(700) }
         #expect(rest == Array(5...3_000) + [2])
-        noticed.add(9)
-        #expect(noticed.take(9) == [9] && noticed.take(9) == [])
-        // Where nobody takes, what does not wait any more is forgotten; and what is too much is told.
-        noticed.isPartial = false
-        noticed.add(-1)
+        queue.add(9)
+        #expect(queue.take(9) == [9] && queue.take(9) == [])
+        // Without a consumer, stale entries are dropped. An overflow sets `isPartial`.
+        queue.isPartial = false
+        queue.add(-1)
         for row in 1...100_000 {
-            noticed.add(Int64(row))
-            noticed.remove(Int64(row))
+            queue.add(Int64(row))
+            queue.remove(Int64(row))
         }
-        #expect(noticed.take(2) == [-1] && noticed.count == 0 && !noticed.isPartial)
-        for row in 0...NoticedRows.countMax { noticed.add(Int64(row)) }
-        #expect(noticed.isPartial && noticed.count == NoticedRows.countMax)
+        #expect(queue.take(2) == [-1] && queue.count == 0 && !queue.isPartial)
+        for row in 0...NoticedRows.countMax { queue.add(Int64(row)) }
+        #expect(queue.isPartial && queue.count == NoticedRows.countMax)
     }
 }

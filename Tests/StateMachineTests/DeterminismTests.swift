@@ -4,9 +4,10 @@ import struct RaftCore.SplitMix64
 
 @testable import StateMachine
 
-/// The same log gives the same bytes, however it is cut into batches.
+/// The same log produces the same state, however it is split into batches.
 @Suite struct DeterminismTests {
-    /// A log in which commands meet: few titles, few ids, retries, conflicts, gaps of time that expire sessions.
+    /// Generates a log whose commands interact: few titles and IDs, retries, conflicts, and time gaps that expire
+    /// sessions.
     static func log(seed: UInt64, count: Int) -> [LogCommand] {
         var random = SplitMix64(seed: seed)
         var second: Int64 = 0
@@ -57,7 +58,7 @@ import struct RaftCore.SplitMix64
             metadata: #"{"agent_id":"a\#(Int.random(in: 0..<3, using: &random))"}"#)
     }
 
-    /// Small limits, so that sessions both expire and are pushed out.
+    /// Small limits, so that sessions are both expired and evicted.
     static var options: StoreOptions {
         var options = StoreOptions()
         options.outcomeTTLSeconds = 120

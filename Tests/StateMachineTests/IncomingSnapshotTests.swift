@@ -3,7 +3,7 @@ import Testing
 
 @testable import StateMachine
 
-/// Snapshots that arrive piece by piece: what is durable is gone on with, everything else is not believed.
+/// Snapshots received in chunks. A transfer resumes from the synced bytes and discards everything else.
 @Suite struct IncomingSnapshotTests {
     private static let content = SnapshotContent(
         index: 90, term: 3, sizeBytes: 100, sha256: [UInt8](repeating: 0xAB, count: 32))
@@ -30,11 +30,11 @@ import Testing
         try test.store.beginIncoming(identifier: identifier, content: content)
     }
 
-    @Test func `a transfer goes on behind what was synced, in the same process and in the next one`() throws {
+    @Test func `a transfer resumes after the synced bytes, with or without a restart`() throws {
         let test = try store()
         #expect(try begin(test) == 0)
         for start in stride(from: 0, to: 50, by: 10) { try write(test, start..<start + 10) }
-        // 50 bytes are written, 40 are synced: of the rest nothing is promised.
+        // 50 bytes are written but only 40 are synced. The rest is not guaranteed to be durable.
         #expect(try begin(test, 2) == 40)
         #expect(try names(test) == ["incoming-2", "incoming-2.state"])
         try test.reopen()
@@ -42,12 +42,12 @@ import Testing
         #expect(try begin(test, 3) == 40)
         for start in stride(from: 40, to: 100, by: 10) { try write(test, start..<start + 10, identifier: 3) }
         try test.reopen()
-        #expect(try begin(test, 4) == 100, "all of it, synced at the end")
+        #expect(try begin(test, 4) == 100, "the last chunk syncs the whole file")
         let path = test.store.incomingSnapshotPath(identifier: 4)
         #expect(try PosixStoreFiles().read(path, bytesMax: 200) == Self.bytes)
     }
 
-    @Test func `bytes behind the synced ones are written over, whatever they are`() throws {
+    @Test func `unsynced bytes are overwritten when a transfer resumes`() throws {
         let test = try store()
         _ = try begin(test)
         try write(test, 0..<20)
@@ -58,7 +58,7 @@ import Testing
         #expect(try PosixStoreFiles().read(test.store.incomingSnapshotPath(identifier: 1), bytesMax: 200) == Self.bytes)
     }
 
-    @Test func `another snapshot begins at zero and takes the place of what was there`() throws {
+    @Test func `a different snapshot starts at offset zero and replaces the partial one`() throws {
         var digest = Self.content
         digest.sha256[31] ^= 1
         var index = Self.content
@@ -72,13 +72,13 @@ import Testing
             _ = try begin(test)
             try write(test, 0..<40)
             #expect(try begin(test, 2, other) == 0)
-            #expect(try names(test) == [], "one at a time: the space of the old one is free")
+            #expect(try names(test) == [], "only one transfer is kept, so the old files are removed")
             try test.store.writeIncoming(identifier: 2, atBytes: 0, bytes: Array(Self.bytes[0..<40]))
             #expect(try begin(test, 3, Self.content) == 0)
         }
     }
 
-    @Test func `a snapshot begun anew from zero forgets what was synced before`() throws {
+    @Test func `restarting a transfer at offset zero discards the synced progress`() throws {
         let test = try store()
         _ = try begin(test)
         try write(test, 0..<40)
@@ -87,23 +87,23 @@ import Testing
         #expect(try begin(test) == 0)
     }
 
-    @Test func `every flipped bit in the state file only costs sending again`() throws {
+    @Test func `a flipped bit in the state file only restarts the transfer`() throws {
         let test = try store()
         _ = try begin(test)
         try write(test, 0..<40)
         let path = test.store.incomingSnapshotPath(identifier: 1)
         let state = try PosixStoreFiles().read(path + ".state", bytesMax: 1_000)
-        for place in stride(from: 0, to: state.count, by: 3) {
+        for offset in stride(from: 0, to: state.count, by: 3) {
             var damaged = state
-            damaged[place] ^= UInt8(1 << (place % 8))
+            damaged[offset] ^= UInt8(1 << (offset % 8))
             try Data(Self.bytes[0..<40]).write(to: URL(fileURLWithPath: path))
             try Data(damaged).write(to: URL(fileURLWithPath: path + ".state"))
-            #expect(try begin(test) == 0, "bit \(place % 8) of byte \(place)")
+            #expect(try begin(test) == 0, "bit \(offset % 8) of byte \(offset)")
             #expect(try names(test) == [])
         }
     }
 
-    @Test func `a state file without its data, or with less than it says, is not believed`() throws {
+    @Test func `a state file is ignored if its data file is missing or too short`() throws {
         let test = try store()
         _ = try begin(test)
         try write(test, 0..<40)
@@ -116,7 +116,7 @@ import Testing
         #expect(try names(test) == [])
     }
 
-    @Test func `a start removes what is not ahead of the store, what has no state, and all but the newest`() throws {
+    @Test func `opening the store removes stale, unsynced and superseded transfers`() throws {
         let test = try store()
         for number in 0..<5 { try test.apply(.store(storing("a\(number)"))) }
         var stale = Self.content
@@ -129,7 +129,7 @@ import Testing
         try write(test, 0..<10, identifier: 2)
         #expect(try names(test) == ["incoming-2"])
         try test.reopen()
-        #expect(try names(test) == [], "nothing of it was synced")
+        #expect(try names(test) == [], "no bytes were synced")
         _ = try begin(test, 3)
         try write(test, 0..<40, identifier: 3)
         var newer = Self.content
@@ -143,7 +143,7 @@ import Testing
         #expect(try names(test) == [])
     }
 
-    @Test func `an installed snapshot leaves nothing of its transfer behind`() throws {
+    @Test func `installing a snapshot removes its transfer files`() throws {
         let source = try store()
         for number in 0..<8 { try source.apply(.store(storing("b\(number)"))) }
         let snapshot = try source.store.prepareSnapshot()().get()
@@ -158,7 +158,7 @@ import Testing
             try target.store.writeIncoming(
                 identifier: restarts, atBytes: UInt64(offset), bytes: Array(bytes[offset..<end]))
             offset = end
-            // The process ends every now and then, and goes on with what it finds.
+            // Restart occasionally and resume from the state on disk.
             if (offset / 4_000) % 7 == 0, offset < bytes.count, restarts < 4 {
                 try target.reopen()
                 restarts += 1
@@ -174,9 +174,9 @@ import Testing
         #expect(target.store.installed() == (8, 1))
     }
 
-    // MARK: the small files
+    // MARK: The CURRENT and installed files
 
-    @Test func `every flipped bit in CURRENT or installed is refused by name, and changes nothing`() throws {
+    @Test func `a flipped bit in CURRENT or installed is reported by file name and changes nothing`() throws {
         let source = try store()
         for number in 0..<8 { try source.apply(.store(storing("b\(number)"))) }
         let snapshot = try source.store.prepareSnapshot()().get()
@@ -189,13 +189,13 @@ import Testing
         for name in ["CURRENT", "generation-2/installed"] {
             let path = test.directory.path + "/" + name
             let good = try Data(contentsOf: URL(fileURLWithPath: path))
-            for place in good.indices {
-                // `installed` is read after the database, which takes its time.
-                for bit in name == "CURRENT" ? Array(0..<8) : [place % 8] {
+            for offset in good.indices {
+                // Flip only one bit per byte of `installed`: it is read after the database opens, which is slow.
+                for bit in name == "CURRENT" ? Array(0..<8) : [offset % 8] {
                     var damaged = good
-                    damaged[place] ^= UInt8(1 << bit)
+                    damaged[offset] ^= UInt8(1 << bit)
                     try damaged.write(to: URL(fileURLWithPath: path))
-                    let error = #expect(throws: StoreError.self, "bit \(bit) of byte \(place) of \(name)") {
+                    let error = #expect(throws: StoreError.self, "bit \(bit) of byte \(offset) of \(name)") {
                         _ = try MemoryStore.open(directory: test.directory.path, options: StoreOptions())
                     }
                     #expect(error?.description.contains(name) == true)
@@ -214,17 +214,17 @@ import Testing
         #expect(test.store.installed() == (8, 1))
     }
 
-    @Test func `a snapshot with any flipped bit has another digest`() throws {
+    @Test func `any flipped bit changes the digest of a snapshot`() throws {
         let source = try store()
         for number in 0..<4 { try source.apply(.store(storing("b\(number)"))) }
         let snapshot = try source.store.prepareSnapshot()().get()
         var bytes = try PosixStoreFiles().read(snapshot.path, bytesMax: 10 << 20)
         let target = try store()
-        for place in stride(from: 0, to: bytes.count, by: 4_099) {
-            bytes[place] ^= UInt8(1 << (place % 8))
+        for offset in stride(from: 0, to: bytes.count, by: 4_099) {
+            bytes[offset] ^= UInt8(1 << (offset % 8))
             try Data(bytes).write(to: URL(fileURLWithPath: target.store.incomingSnapshotPath(identifier: 5)))
             #expect(try target.store.incomingDigest(identifier: 5) != snapshot.sha256)
-            bytes[place] ^= UInt8(1 << (place % 8))
+            bytes[offset] ^= UInt8(1 << (offset % 8))
         }
         try Data(bytes).write(to: URL(fileURLWithPath: target.store.incomingSnapshotPath(identifier: 5)))
         #expect(try target.store.incomingDigest(identifier: 5) == snapshot.sha256)

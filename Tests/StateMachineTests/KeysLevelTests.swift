@@ -2,7 +2,7 @@ import Testing
 
 @testable import StateMachine
 
-/// The tables of feature level 5 outlast a restart, and stay bounded.
+/// The tables of feature level 5 (access keys) survive a restart and stay bounded.
 @Suite struct KeysLevelTests {
     private let test: TestStore
     private let key = AccessKey(
@@ -11,7 +11,7 @@ import Testing
     init() throws { test = try TestStore() }
 
     @Test(arguments: [FeatureLevel.keys, FeatureLevel.models])
-    func `keys may be required while rows are still migrated, and the nodes' own work goes on`(level: UInt16) throws {
+    func `row migration continues after access keys become required`(level: UInt16) throws {
         try test.raise(to: FeatureLevel.baseline)
         try test.apply((0..<1_001).map { envelope(.store(storing("m\($0)"))) })
         try test.raise(to: level)
@@ -27,7 +27,7 @@ import Testing
         #expect(try test.apply(.store(storing("a"))) == .refused(.notAdmitted, detail: ""))
     }
 
-    @Test func `who asked is forgotten with the changes`() throws {
+    @Test func `audit credentials are trimmed together with the change stream`() throws {
         try test.raise(to: FeatureLevel.keys)
         try test.apply(.key(.create(key, isGradual: false)))
         try test.apply(
@@ -43,7 +43,7 @@ import Testing
                 == 21)
     }
 
-    @Test func `the oldest key that has ended makes room`() {
+    @Test func `the oldest inactive key is chosen for eviction`() {
         var ring = KeyRing()
         for number in UInt8(1)...3 {
             var made = key

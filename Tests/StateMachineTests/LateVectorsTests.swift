@@ -3,7 +3,7 @@ import VectorIndex
 
 @testable import StateMachine
 
-/// Memories whose vectors are not there yet: which a question is asked to bring, and what it may do with them.
+/// Memories that are not embedded yet: which texts a query is asked to embed, and how the vectors it supplies are used.
 @Suite struct LateVectorsTests {
     private static func store() throws -> TestStore {
         var options = StoreOptions()
@@ -36,15 +36,16 @@ import VectorIndex
         var query = RecallQuery(context: "nothing of that", namespace: namespace, limit: 50)
         query.vector = [0, 1, 0, 0]
         query.ranking = ranking
-        (query.late.vectors, query.late.areFinal) = (vectors, final)
+        query.late.vectors = vectors
+        query.late.areFinal = final
         return try test.read { [query] reader throws(StoreError) in try reader.recall(query, now: time(0)) }
     }
 
-    @Test func `exactly the rows that lack a vector are asked for, whatever came and went meanwhile`() throws {
+    @Test func `recall requests exactly the rows without a vector, also after inserts and deletes`() throws {
         let test = try Self.store()
         let many = (0..<AwaitingRows.countMax).map { "late\($0)" }
         try Self.write(test, many)
-        // Its row is written before its vector is: for a moment it lacks one too.
+        // The row is written before its vector, so it briefly counts as unembedded too.
         try Self.write(test, ["whole"], vector: [0, 1, 0, 0])
         #expect(try Self.ask(test).wantedTexts.count == many.count)
         #expect(try Self.ask(test, final: true).hits.map(\.memory.id) == ["whole"])
@@ -62,7 +63,7 @@ import VectorIndex
         }
     }
 
-    @Test func `a question waits for single writes that it may find, and for no import`() throws {
+    @Test func `a query waits for single writes within its filter but not for bulk imports`() throws {
         let test = try Self.store()
         try Self.write(test, (0..<100).map { "single\($0)" })
         try test.apply(.storeBatch((0..<500).map { storing("bulk\($0)") }))
@@ -72,7 +73,7 @@ import VectorIndex
         #expect(try Self.ask(test, namespace: "mine").wantedTexts == ["title own content"])
     }
 
-    @Test func `the backlog gives the newest rows a share, and each row once`() throws {
+    @Test func `the embedding backlog reserves slots for the newest rows and returns each row once`() throws {
         let test = try Self.store()
         try Self.write(test, (1...10).map { "m\($0)" })
         #expect(test.store.takeRowsWithoutVector(limit: 4, newest: 1) == [1, 2, 3, 10])
@@ -80,7 +81,7 @@ import VectorIndex
         #expect(test.store.takeRowsWithoutVector(limit: 8, newest: 4) == [])
     }
 
-    @Test func `a vector speaks for the text that it is of, not for the row that held it`() throws {
+    @Test func `a late vector is matched by text, so it does not apply to an updated row`() throws {
         let test = try Self.store()
         try Self.write(test, ["a"])
         let old = try #require(try Self.ask(test).wantedTexts.first)
@@ -92,8 +93,8 @@ import VectorIndex
         #expect(try Self.ask(test, late.merging([new[0]: [0, 1, 0, 0]]) { $1 }).hits.map(\.memory.id) == ["a"])
     }
 
-    /// The view of a question stands still, the index of vectors behind it goes on.
-    @Test func `a row whose vector comes during a question is found once`() throws {
+    /// A query's view is fixed, but the underlying vector index keeps changing.
+    @Test func `a row whose vector arrives during a query is returned once`() throws {
         let test = try Self.store()
         try Self.write(test, ["a", "b"])
         let wanted = try Self.ask(test).wantedTexts
@@ -102,7 +103,7 @@ import VectorIndex
         let view = try test.read { [late] reader throws(StoreError) in
             try reader.view(late, for: RecallQuery(context: ""), hasPassages: true, now: time(0)).view
         }
-        // As the backlog brings them.
+        // Store the vectors as the embedding backlog would.
         let items = ["a", "b"].map { id in
             SetVectorsCommand.Item(
                 id: id,

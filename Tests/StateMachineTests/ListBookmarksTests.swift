@@ -2,7 +2,7 @@ import Testing
 
 @testable import StateMachine
 
-/// A page at an offset goes on where the page before it ended, and is the same page as without that.
+/// An offset page resumes from a bookmark where the previous page ended, and returns the same rows as without it.
 @Suite struct ListBookmarksTests {
     /// In the list, `m0` comes first and `m999` last. `m3` expires after ten seconds.
     private static func store() throws -> TestStore {
@@ -27,7 +27,7 @@ import Testing
         }
     }
 
-    @Test func `the last of all pages costs no more than the first ones`() throws {
+    @Test func `the last page costs no more than an early page`() throws {
         let test = try Self.store()
         let pages = try stride(from: 0, through: 1_000, by: 50).map { try Self.page(test, at: $0) }
         #expect(pages.flatMap(\.ids) == (0..<1_000).map { "m\($0)" })

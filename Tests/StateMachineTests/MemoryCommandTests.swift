@@ -4,7 +4,7 @@ import Testing
 
 /// The merge rules of store, update and delete.
 @Suite struct MemoryCommandTests {
-    @Test func `a new memory gets its fields, and the log index as its version`() throws {
+    @Test func `a new memory stores its fields and uses the log index as its version`() throws {
         let test = try TestStore()
         let outcome = try test.apply(
             .store(storing("a", tags: ["x", "y z"], priority: 7, metadata: #"{"agent_id":"alice","scope":"team"}"#)))
@@ -64,21 +64,21 @@ import Testing
         #expect(memory.priority == 8 && memory.confidence == 0.9)
         #expect(memory.createdAt == time(0) && memory.updatedAt == time(60))
         #expect(memory.accessCount == 1 && memory.lastAccessedAt == time(5))
-        #expect(memory.expiresAt == time(5 + 3600), "an absent incoming expiry keeps what is there")
+        #expect(memory.expiresAt == time(5 + 3600), "an upsert without an expiry keeps the existing one")
         #expect(memory.metadata == #"{"agent_id":"alice","z":true}"#, "the author is immutable, the rest is replaced")
         #expect(try test.search("old").isEmpty)
         #expect(try test.search("new") == ["a"])
         try checkFullText(directory: test.directory.path)
     }
 
-    @Test func `a null author is no author`() throws {
+    @Test func `a null author is treated as absent`() throws {
         let test = try TestStore()
         try test.apply(.store(storing("a", title: "t", metadata: #"{"agent_id":null}"#)))
         try test.apply(.store(storing("b", title: "t", metadata: #"{"agent_id":"bob"}"#)))
         #expect(try test.memory("a")?.metadata == #"{"agent_id":"bob"}"#)
     }
 
-    @Test func `titles that only look alike are different memories`() throws {
+    @Test func `titles in different Unicode normal forms are different memories`() throws {
         let test = try TestStore()
         try test.apply(.store(storing("a", title: "caf\u{E9}")))
         try test.apply(.store(storing("b", title: "cafe\u{301}")))
@@ -100,7 +100,7 @@ import Testing
         #expect(try test.read { reader throws(StoreError) in try reader.count() } == 1)
     }
 
-    @Test func `ids differ by case although prefixes do not`() throws {
+    @Test func `an exact ID lookup is case-sensitive`() throws {
         let test = try TestStore()
         try test.apply(.store(storing("AB")))
         try test.apply(.store(storing("ab")))
@@ -109,7 +109,7 @@ import Testing
         #expect(try test.memory("Ab") == nil)
     }
 
-    @Test func `a batch gives one outcome per element and merges within itself`() throws {
+    @Test func `a batch returns one outcome per element and merges duplicates within the batch`() throws {
         let test = try TestStore()
         let outcome = try test.apply(
             .storeBatch([
@@ -124,7 +124,7 @@ import Testing
         #expect(try test.memory("a")?.content == "later")
     }
 
-    @Test func `an update keeps what it does not name and always moves updated_at and version`() throws {
+    @Test func `an update keeps omitted fields and always advances updated_at and version`() throws {
         let test = try TestStore()
         try test.apply(
             .store(storing("a", tags: ["k"], expiresAt: "2030-01-01T00:00:00Z", metadata: #"{"agent_id":"alice"}"#)))
@@ -179,7 +179,7 @@ import Testing
         #expect(try test.memory("a")?.expiresAt == nil)
     }
 
-    @Test func `an update onto another row's title is refused with the owner and changes nothing`() throws {
+    @Test func `an update to another row's title is refused with that row's ID and changes nothing`() throws {
         let test = try TestStore()
         try test.apply([envelope(.store(storing("a"))), envelope(.store(storing("b")))])
         let before = try test.memory("b")
@@ -189,7 +189,7 @@ import Testing
         #expect(try test.apply(.update(UpdateCommand(id: "b", title: "title b", at: time(1)))) != outcome)
     }
 
-    @Test func `a wrong expected version is refused with the row, for update and delete`() throws {
+    @Test func `update and delete refuse a wrong expected version and return the current row`() throws {
         let test = try TestStore()
         try test.apply(.store(storing("a")))
         let current = try #require(try test.memory("a"))

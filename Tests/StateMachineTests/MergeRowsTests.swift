@@ -2,7 +2,7 @@ import Testing
 
 @testable import StateMachine
 
-/// What an import does with what is here: nothing goes without a trace, and what is said is true.
+/// Merging an import into existing rows. Replaced content is archived, and the report is accurate.
 @Suite struct MergeRowsTests {
     private static func store() throws -> TestStore {
         let test = try TestStore()
@@ -38,7 +38,7 @@ import Testing
             .map { "\($0.memory.id): \($0.memory.content)" }
     }
 
-    @Test func `a second import changes nothing, and one after a deletion brings back what was deleted`() throws {
+    @Test func `a repeated import changes nothing, except that it restores deleted rows`() throws {
         let test = try Self.store()
         let rows = [Self.row("a"), Self.row("b")]
         #expect(try Self.merge(test, rows).created == 2)
@@ -52,7 +52,7 @@ import Testing
         #expect(try test.memory("a")?.content == "content")
     }
 
-    @Test func `no text that was archived makes room for another one`() throws {
+    @Test func `archiving a new version never overwrites an earlier archived version`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("a", title: "Notes", content: "first", at: 1)))
         _ = try Self.merge(test, [Self.row("a", title: "Notes", "second", at: 10)], at: 20)
@@ -64,7 +64,7 @@ import Testing
         #expect(try test.memory("a")?.content == "third")
     }
 
-    @Test func `the end of a permanent memory comes back with its export`() throws {
+    @Test func `the expiry of a long-tier memory survives export and import`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("a", tier: .long, at: 1, expiresAt: time(9_000))))
         let exported = try #require(try test.memory("a"))
@@ -72,7 +72,7 @@ import Testing
         #expect(try test.memory("a")?.expiresAt == time(9_000))
     }
 
-    @Test func `whoever keeps what is here keeps it deleted and archived as well`() throws {
+    @Test func `the skip rule leaves deleted and archived memories as they are`() throws {
         let test = try Self.store()
         let rows = [Self.row("gone"), Self.row("away"), Self.row("new")]
         _ = try Self.merge(test, Array(rows.prefix(2)))
@@ -85,7 +85,7 @@ import Testing
         #expect(try Self.merge(test, rows).created == 2)
     }
 
-    @Test func `of two the newer stays, and what goes is in the archive and named`() throws {
+    @Test func `the newer row wins a conflict, and the replaced row is archived and reported`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("here", title: "Notes", content: "new", at: 100)))
         let older = Self.row("file", title: "Notes", "old", at: 50)
@@ -106,7 +106,7 @@ import Testing
         #expect(try test.memory("here")?.content == "newest")
     }
 
-    @Test func `two of one title in one file: the newer is there, the other is named`() throws {
+    @Test func `of two imported rows with one title the newer is kept and the other is reported`() throws {
         let test = try Self.store()
         let report = try Self.merge(
             test,
@@ -115,7 +115,7 @@ import Testing
         #expect(try test.memory("monday")?.content == "Tuesday" && Self.archived(test) == ["monday: Monday"])
     }
 
-    @Test func `a memory that got another title here is the same memory`() throws {
+    @Test func `a memory that was renamed locally is matched by its ID`() throws {
         let test = try Self.store()
         #expect(try Self.merge(test, [Self.row("a", title: "before")]).created == 1)
         try test.apply(.update(UpdateCommand(id: "a", title: "after", at: time(10))))
@@ -126,13 +126,13 @@ import Testing
         #expect(try test.store.problems() == [])
     }
 
-    @Test func `what is over is not counted as taken in, and is not lost`() throws {
+    @Test func `an expired row is archived and not counted as created`() throws {
         let test = try Self.store()
         let report = try Self.merge(test, [Self.row("a", expiresAt: time(500)), Self.row("b", expiresAt: time(2_000))])
         #expect(report.created == 1 && report.skipped == 1)
         #expect(report.notes.first?.contains("its life ended at \(time(500)); it is in the archive") == true)
         #expect(try test.memory("a") == nil && Self.archived(test) == ["a: content"])
-        // Being recalled made it longer; the file does not make it shorter.
+        // A recall extends the expiry, and the import must not shorten it again.
         try test.apply(
             .touch(
                 TouchCommand(

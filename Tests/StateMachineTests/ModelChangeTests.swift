@@ -3,13 +3,14 @@ import Testing
 
 @testable import StateMachine
 
-/// Feature level 6 in the store: vectors of two models side by side, the switch, and what is left of earlier levels.
+/// Changing the embedding model (feature level 6): vectors of two models side by side, the switch, and vectors stored
+/// at earlier levels.
 @Suite struct ModelChangeTests {
     private static let old = VectorModel(tag: "old", dimension: 4)
     private static let new = VectorModel(tag: "new", dimension: 4)
     private let test: TestStore
 
-    /// Two memories with the vectors that a build of level 5 gave them.
+    /// Stores two memories with vectors as a level 5 build would, then raises the level to 6.
     init() throws {
         var options = StoreOptions()
         options.vectorModel = Self.old
@@ -33,7 +34,9 @@ import Testing
 
     private func nearest(_ vector: [Float], by model: String) throws -> [String] {
         var query = RecallQuery(context: "nothing")
-        (query.vector, query.ranking, query.late.model) = (vector, .vector, model)
+        query.vector = vector
+        query.ranking = .vector
+        query.late.model = model
         return try test.read { [query] reader throws(StoreError) in try reader.recall(query, now: time(0)) }
             .hits.map(\.memory.id)
     }
@@ -56,7 +59,7 @@ import Testing
         try test.read { reader throws(StoreError) in try reader.tableDigests() }.first { $0.table == table }?.rows
     }
 
-    @Test func `the old vectors answer beside the new ones, and go only after the switch`() throws {
+    @Test func `old vectors are searchable alongside new ones and are dropped only after the switch`() throws {
         #expect(try test.apply(.useModel(UseModelCommand(model: "old"))) == .counted(1))
         try test.apply(.modelStep(.finish(model: "old")))
         try test.apply(.useModel(UseModelCommand(model: "new")))
@@ -69,7 +72,8 @@ import Testing
         }
         #expect(try test.apply(.modelStep(.finish(model: "other"))) == .counted(0))
         #expect(try test.apply(.modelStep(.finish(model: "new"))) == .counted(1))
-        #expect(try set("a", [0, 0, 1, 0], of: "old") == .counted(0), "a former leader's vectors came late")
+        #expect(
+            try set("a", [0, 0, 1, 0], of: "old") == .counted(0), "late vectors from a previous leader are ignored")
         try dropAll(but: ["new"])
         #expect(try count("vectors") == 0 && count("passages") == 2 && test.store.problems() == [])
 
@@ -79,7 +83,7 @@ import Testing
         #expect(try nearest([1, 0, 0, 0], by: "new") == ["b"])
     }
 
-    @Test func `naming the current model calls a change off`() throws {
+    @Test func `selecting the current model cancels a model change`() throws {
         try test.apply(.useModel(UseModelCommand(model: "old")))
         try test.apply(.modelStep(.finish(model: "old")))
         try test.apply(.useModel(UseModelCommand(model: "new")))
@@ -90,20 +94,21 @@ import Testing
         #expect(try count("vectors") == 2 && count("passages") == 0)
     }
 
-    @Test func `a model that is added while writes go on ends with what the database says`() throws {
+    @Test func `a model that is loaded during writes ends up consistent with the database`() throws {
         for id in ["a", "b"] { try set(id, [0, 0, 1, 0], of: "new") }
         try test.store.keepVectors(of: [Self.old, Self.new])
         #expect(try test.store.loadVectors(rowsMax: 1) && !test.store.hasVectors(of: "new"))
-        #expect(try nearest([0, 0, 1, 0], by: "new") == [], "half of the vectors do not answer")
+        #expect(try nearest([0, 0, 1, 0], by: "new") == [], "a partially loaded model is not searched")
         try test.apply(.update(UpdateCommand(id: "a", content: "another", at: time(1))))
         try set("b", [0, 0, 0, 1], of: "new")
         while try test.store.loadVectors(rowsMax: 1) {}
         #expect(try nearest([0, 0, 1, 0], by: "new") == [] && nearest([0, 0, 0, 1], by: "new") == ["b"])
         #expect(try test.store.problems() == [])
-        #expect(try count("vectors") == 1 && count("passages") == 1, "a new text loses the vectors of all models")
+        #expect(
+            try count("vectors") == 1 && count("passages") == 1, "changing the text drops the vectors of all models")
     }
 
-    @Test func `a snapshot takes dropped vectors out of memory although another model has the row`() throws {
+    @Test func `installing a snapshot unloads dropped vectors even if another model has the row`() throws {
         try set("a", [0, 0, 1, 0], of: "new")
         try test.apply(.modelStep(.tell(node: 2, ModelStanding.Node(files: ["new", "old"], loaded: ["old"]))))
         var options = StoreOptions()
@@ -118,18 +123,18 @@ import Testing
         #expect(try behind.store.contentDigest() == test.store.contentDigest())
     }
 
-    @Test func `a start is told whose vectors the store has`() throws {
+    @Test func `opening a store reports which models it has vectors for`() throws {
         try set("a", [0, 0, 1, 0], of: "new")
         test.store.close()
-        var told: [String] = []
+        var reported: [String] = []
         test.store = try MemoryStore.open(directory: test.directory.path, options: test.options) { _, stored in
-            told = stored
+            reported = stored
             return [Self.new]
         }
-        #expect(told == ["new", "old"] && test.store.hasVectors(of: "new") && !test.store.hasVectors(of: "old"))
+        #expect(reported == ["new", "old"] && test.store.hasVectors(of: "new") && !test.store.hasVectors(of: "old"))
     }
 
-    @Test func `halves keep a vector to a thousandth, in little more than half of the bytes`() {
+    @Test func `half-precision vectors are accurate to a thousandth and take about half the bytes`() {
         let exact: [Float] = [0, 1, -2, 0x1p-24, 65_504]
         #expect(VectorBytes.halfBytes(exact) == [0, 0, 0, 0x3c, 0, 0xc0, 1, 0, 0xff, 0x7b])
         #expect(VectorBytes.roundedToHalves(exact + [.nan, .infinity]) == exact + [0, 65_504])

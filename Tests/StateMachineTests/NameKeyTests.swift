@@ -4,7 +4,7 @@ import struct RaftCore.SplitMix64
 
 @testable import StateMachine
 
-/// `é` typed as one character and as two: one name, as it was first typed.
+/// The composed and decomposed forms of `é` give the same name, which keeps the spelling it was first stored with.
 @Suite struct NameKeyTests {
     private static let one = "caf\u{E9}"
     private static let two = "cafe\u{301}"
@@ -22,7 +22,7 @@ import struct RaftCore.SplitMix64
     private static func bytes(_ text: String?) -> [UInt8] { Array((text ?? "").utf8) }
 
     @Test(arguments: [(one, two), (two, one)])
-    func `a title is one in either form, and stays as it was typed`(_ first: String, _ second: String) throws {
+    func `a title matches in either form and keeps its original spelling`(_ first: String, _ second: String) throws {
         let test = try Self.store()
         try test.apply(.store(storing("a", title: first, content: "old")))
         #expect(
@@ -33,7 +33,7 @@ import struct RaftCore.SplitMix64
         try test.apply(.store(storing("c", title: "other")))
         let taken = try test.apply(.update(UpdateCommand(id: "c", title: second, at: time(1))))
         #expect(taken == .titleTaken(title: second, namespace: "global", ownerID: "a"))
-        // Its own title in the other form is no conflict.
+        // Renaming a memory to its own title in the other form is not a conflict.
         guard case .updated(let renamed) = try test.apply(.update(UpdateCommand(id: "a", title: second, at: time(2))))
         else {
             Issue.record("not renamed")
@@ -69,7 +69,7 @@ import struct RaftCore.SplitMix64
                 == .counted(2))
     }
 
-    @Test func `of two that were stored before neither is merged nor lost`() throws {
+    @Test func `equivalent titles stored before level 3 are neither merged nor lost`() throws {
         let test = try Self.store(level: 2)
         try test.apply(.store(storing("a", title: Self.one, content: "1")))
         try test.apply(.store(storing("b", title: Self.two, content: "2")))
@@ -79,7 +79,7 @@ import struct RaftCore.SplitMix64
         try test.apply(.store(storing("d", title: Self.two, content: "4")))
         #expect(try test.memory("a")?.content == "3" && test.memory("b")?.content == "4")
         guard case .updated = try test.apply(.update(UpdateCommand(id: "a", content: "5", at: time(1)))) else {
-            Issue.record("a memory that looks like another cannot be changed")
+            Issue.record("a memory with an equivalent title could not be updated")
             return
         }
         try test.reopen()
@@ -88,7 +88,7 @@ import struct RaftCore.SplitMix64
         #expect(try test.store.problems() == [])
     }
 
-    @Test func `blanks around stored names go where nothing is in the way`() throws {
+    @Test func `migration trims whitespace around stored names unless that causes a conflict`() throws {
         let test = try Self.store(level: 2)
         try test.apply(.store(storing("a", title: "t", namespace: " n", tags: ["x ", "two words"])))
         try test.apply(.store(storing("b", title: "u", namespace: "n ")))
@@ -104,7 +104,7 @@ import struct RaftCore.SplitMix64
         #expect(try test.store.problems() == [])
     }
 
-    @Test func `names of many letters meet however each letter was composed`() throws {
+    @Test func `names match for any mix of composed and decomposed letters`() throws {
         let test = try Self.store()
         var random = SplitMix64(seed: 9)
         let letters = [
@@ -120,12 +120,12 @@ import struct RaftCore.SplitMix64
             }
             let name = typed()
             guard case .stored(let id, _, true) = try test.apply(.store(storing("m\(round)", title: name))) else {
-                Issue.record("\(name) met another")
+                Issue.record("\(name) matched another title")
                 return
             }
             for _ in 0..<3 {
                 guard case .stored(id, _, false) = try test.apply(.store(storing("x", title: typed()))) else {
-                    Issue.record("\(name) was not met")
+                    Issue.record("\(name) was not matched")
                     return
                 }
             }

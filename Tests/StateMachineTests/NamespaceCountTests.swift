@@ -2,7 +2,7 @@ import Testing
 
 @testable import StateMachine
 
-/// The counts of namespaces come from memory when that is of the reader's moment, and from SQL when it is not.
+/// Namespace counts come from the in-memory index if it matches the reader's snapshot, and from SQL otherwise.
 @Suite struct NamespaceCountTests {
     private static func counts(_ reader: StoreReader, below prefix: String?) throws(StoreError) -> [String: Int] {
         func add(_ node: NamespaceNode, to counts: inout [String: Int]) {
@@ -14,16 +14,16 @@ import Testing
         return counts
     }
 
-    @Test func `counts leave out what is gone, and a reader keeps those of its snapshot`() throws {
+    @Test func `counts exclude deleted and expired rows and match the reader's snapshot`() throws {
         let test = try DefaultRecallTests.store()
         let names = ["ops", "ops", "ops/db", "ops-2", "opsx", "gone"]
         try test.apply(names.enumerated().map { envelope(.store(storing("m\($0)", namespace: $1))) })
         try test.apply(.store(storing("expired", namespace: "ops", expiresAt: time(5))))
         try test.apply(.delete(DeleteCommand(id: "m5")))
         try test.read { reader throws(StoreError) in
-            for isOfSameMoment in [true, false] {
-                if !isOfSameMoment {
-                    // What recall keeps may run ahead of a snapshot.
+            for matchesSnapshot in [true, false] {
+                if !matchesSnapshot {
+                    // The recall index can be ahead of a reader's snapshot.
                     reader.index.apply([.removed(row: 1)], appliedIndex: reader.appliedIndex + 1, durableIndex: 0)
                 }
                 let (all, below) = (try Self.counts(reader, below: nil), try Self.counts(reader, below: "ops"))

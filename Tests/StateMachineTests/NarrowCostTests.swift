@@ -2,7 +2,7 @@ import Testing
 
 @testable import StateMachine
 
-/// What a key of few memories costs does not grow with the memories of others.
+/// The cost of a request with a key restricted to a few memories does not grow with the number of other memories.
 @Suite struct NarrowCostTests {
     private static let othersCount = 2_000
 
@@ -22,7 +22,7 @@ import Testing
         try test.apply((0..<Self.othersCount).map { envelope(.store(storing("m\($0)"))) })
     }
 
-    @Test func `forget and purge read no rows of others`() throws {
+    @Test func `forget and purge do not read rows outside the key's namespaces`() throws {
         let writer = try #require(test.store.writerForTests)
         let forget = ForgetCommand(namespace: nil, tier: .mid, pattern: nil, archives: true, at: time(1))
         let commands: [Command] = [.forget(forget), .purge(PurgeCommand(archivedBefore: nil))]
@@ -38,7 +38,7 @@ import Testing
         }
     }
 
-    @Test func `lists and counts pass over no rows of others`() throws {
+    @Test func `lists and counts do not scan rows outside the key's namespaces`() throws {
         let own = NamespaceSet(.read, by: key.grants)
         let found: [Int] = try test.read { (whole) throws(StoreError) -> [Int] in
             let reader = whole.confined(to: own)
@@ -52,7 +52,7 @@ import Testing
         #expect(found[3] < Self.othersCount)
     }
 
-    @Test func `many hidden links make no brief lookup`() throws {
+    @Test func `hidden links count towards the limit of a quick link lookup`() throws {
         for id in ["m0", "m1", "m2"] {
             let link = LinkKey(sourceID: id, targetID: "own", relation: "related_to")
             try test.apply(.link(LinkCommand(key: link, at: time(0))))

@@ -4,7 +4,8 @@ import Testing
 
 @testable import StateMachine
 
-/// Transactions that stay open after their entries were answered: who sees them, what ends them, and what they survive.
+/// Transactions that stay open after their entries are acknowledged: visibility to readers, commit triggers and
+/// recovery from failures.
 @Suite struct OpenTransactionTests {
     private let test: TestStore
 
@@ -33,7 +34,7 @@ import Testing
         #expect(try other.store.applied() == test.store.applied() && test.store.problems() == [])
     }
 
-    @Test func `a read sees what was answered, and the next batch is committed for the next reader`() throws {
+    @Test func `a read sees acknowledged entries and makes the next batch commit immediately`() throws {
         try answer(.store(storing("a")), .store(storing("b")))
         #expect(test.store.hasOpenTransaction)
         #expect(try test.store.readIfIdle { $0.appliedIndex } == nil)
@@ -54,7 +55,7 @@ import Testing
         #expect(!test.store.hasOpenTransaction)
     }
 
-    @Test func `a checkpoint and a snapshot hold what they name`() throws {
+    @Test func `a checkpoint and a snapshot include the entries of an open transaction`() throws {
         try answer(.store(storing("a")))
         #expect(try test.store.checkpoint().index == test.store.applied().index)
         try answer(.store(storing("b")))
@@ -64,7 +65,7 @@ import Testing
         #expect(test.store.applied().index == answered)
     }
 
-    @Test func `what a crash takes of an open transaction gives the same outcomes again`() throws {
+    @Test func `replaying an open transaction lost in a crash gives the same outcomes`() throws {
         let commands = [envelope(.store(storing("a")), key: "k"), envelope(.store(storing("b", title: "title a")))]
         let first = try test.apply(commands, mayStayOpen: true)
         try test.reopen()
@@ -72,22 +73,22 @@ import Testing
         #expect(try test.store.apply(test.log.suffix(2)).map(OutcomeCodec.decode) == first)
     }
 
-    @Test func `answered entries outlive a rollback for want of room, and no read misses them meanwhile`() throws {
+    @Test func `acknowledged entries survive a disk-full rollback, and no read misses them`() throws {
         let words = (0..<1_500).map { "w\($0)" }.joined(separator: " ")
         try answer(.store(storing("a", content: words)))
-        // The rows have their pages, and the text index gets its own only with the commit.
+        // The rows already have their pages, but the full-text index allocates its pages at commit.
         try #require(test.store.writerForTests).database.execute("PRAGMA max_page_count = 1")
         let error = #expect(throws: StoreError.self) { try test.memory("a") }
         #expect(error?.isWantOfRoom == true && test.store.hasOpenTransaction)
         #expect(try similar(to: "w7") == ["a"])
-        #expect(throws: StoreError.self, "readers leave further tries to the apply lane") { try test.memory("a") }
-        // The limit went with the connection that failed.
+        #expect(throws: StoreError.self, "only the apply queue retries the commit") { try test.memory("a") }
+        // The page limit belonged to the failed connection, which has been replaced.
         try answer(.store(storing("b")))
         #expect(try test.memory("a")?.content == words)
         try expectSameAsReplay()
     }
 
-    @Test func `similar titles are found in an open transaction as in the index, and leave it open`() throws {
+    @Test func `similar titles are found in an open transaction without committing it`() throws {
         try test.apply(.store(storing("indexed", title: "Deploy window")))
         try answer(
             .store(storing("both", title: "deploy DAY")), .store(storing("text", title: "x", content: "a good day")),
@@ -102,12 +103,12 @@ import Testing
     @Test(arguments: [
         ("Café Zürich", "zurich"), ("Straße", "strasse"), ("Ёлка", "елка"), ("ＡＢＣ１", "abc1"), ("明日の会議", "会議室"),
     ])
-    func `words of an open transaction are compared as the index compares them`(stored: String, asked: String) throws {
+    func `words in an open transaction are normalized as in the index`(stored: String, asked: String) throws {
         try answer(.store(storing("a", title: stored)))
         #expect(try similar(to: asked) == ["a"] && test.store.hasOpenTransaction)
     }
 
-    /// A cache of one megabyte makes SQLite write frames before the commit, read them back and write over them.
+    /// With a 1 MiB cache, SQLite writes frames before the commit, reads them back and overwrites them.
     @Test func `the write-ahead file holds every commit of transactions that outgrow the cache`() throws {
         test.options.cacheBytes = 1 << 20
         try test.reopen()
@@ -123,13 +124,13 @@ import Testing
         }
     }
 
-    @Test func `a deletion is committed at once, so that no hint names its row`() throws {
+    @Test func `a deletion commits immediately, so that no hint refers to the deleted row`() throws {
         try answer(.store(storing("a", title: "deploy day")))
         try answer(.delete(DeleteCommand(id: "a", expectedVersion: nil)))
         #expect(try similar(to: "deploy") == [] && !test.store.hasOpenTransaction)
     }
 
-    @Test func `readers on other threads never see less than was answered before they began`() throws {
+    @Test func `readers on other threads see every entry acknowledged before they began`() throws {
         let (store, progress) = (test.store, Progress())
         let readers = DispatchGroup()
         for _ in 0..<2 {

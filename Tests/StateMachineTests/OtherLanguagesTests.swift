@@ -2,23 +2,23 @@ import Testing
 
 @testable import StateMachine
 
-/// Which questions are taken for another language than English, and what is left of their words.
+/// Detection of non-English queries and removal of their stop words.
 @Suite struct OtherLanguagesTests {
-    @Test func `fillers go, and names stay as they stand`() {
-        let telling = [
+    @Test func `stop words are removed and identifiers are kept intact`() {
+        let examples = [
             "Qu'est-ce qui a causé la panne de db-de-1 ?": "causé panne db-de-1 ?",
             "Wo ist der Schlüssel?": "schlüssel?",
             "¿Dónde está la llave?": "llave?", "Где мой ключ": "ключ", "Wer ist das?": "Wer ist das?", "钥匙在哪里": "钥匙在哪里",
         ]
-        for (question, words) in telling { #expect(OtherLanguages.tellingWords(of: question) == words) }
+        for (question, words) in examples { #expect(OtherLanguages.tellingWords(of: question) == words) }
     }
 
     @Test(arguments: ["die casting", "Who was in the war?", "Is my son in Los Angeles?", "café menu", "db1:8080", ""])
-    func `what may be English is left alone`(question: String) {
+    func `a query that could be English is left unchanged`(question: String) {
         #expect(OtherLanguages.tellingWords(of: question) == nil)
     }
 
-    @Test func `only a multilingual model changes how such a question is ranked`() throws {
+    @Test func `only a multilingual model changes the ranking of a non-English query`() throws {
         let test = try DefaultRecallTests.store()
         try test.apply(
             [

@@ -3,11 +3,11 @@ import Testing
 
 @testable import StateMachine
 
-/// Disks that change what they keep: a page of the database is compared with what was written whenever it is read.
+/// Detection of silent disk corruption: every database page is verified against its checksum when it is read.
 @Suite struct PageSumsTests {
     private static let needle = "a needle that stands in one page only"
 
-    /// A closed store with some hundred memories, all of them in the database file; the needle is in one.
+    /// Returns a closed store with about 300 memories, all checkpointed into the database file. One contains `needle`.
     private static func written() throws -> TestStore {
         let test = try TestStore()
         for number in 0..<300 {
@@ -15,7 +15,7 @@ import Testing
             try test.apply(.store(storing("m\(number)", content: content)))
         }
         _ = try test.store.checkpoint()
-        // The next write begins the write-ahead file anew; until then a start would find the needle there.
+        // The next write restarts the write-ahead file. Until then, reopening would read the needle from there.
         try test.apply(.store(storing("last")))
         _ = try test.store.checkpoint()
         test.store.close()
@@ -24,19 +24,19 @@ import Testing
 
     private static func databasePath(_ test: TestStore) -> String { test.directory.path + "/generation-1/state.db" }
 
-    /// Turns one bit of the needle's letters, wherever it stands.
+    /// Flips one bit of `needle` in the database file. `keepsTime` restores the file's modification time.
     private static func damage(_ test: TestStore, keepsTime: Bool, generation: Int = 1) throws {
         let path = test.directory.path + "/generation-\(generation)/state.db"
         var bytes = try Data(contentsOf: URL(fileURLWithPath: path))
         var status = stat()
         try #require(stat(path, &status) == 0)
-        let place = try #require(bytes.range(of: Data(needle.utf8)))
-        bytes[place.lowerBound + 3] ^= 1
+        let range = try #require(bytes.range(of: Data(needle.utf8)))
+        bytes[range.lowerBound + 3] ^= 1
         try bytes.write(to: URL(fileURLWithPath: path))
         if keepsTime { try #require(utimensat(AT_FDCWD, path, [status.st_atim, status.st_mtim], 0) == 0) }
     }
 
-    @Test func `a turned bit in the database is found by whoever reads it, after a restart too`() throws {
+    @Test func `a flipped bit in the database is detected on read after a restart`() throws {
         let test = try Self.written()
         try Self.damage(test, keepsTime: true)
         let error = #expect(throws: StoreError.self) {
@@ -44,10 +44,10 @@ import Testing
             _ = try test.memory("m150")
         }
         #expect(error?.isDamage == true, "\(String(describing: error))")
-        #expect(error?.description.contains("changed a page since it was written") == true)
+        #expect(error?.description.contains("page checksum mismatch") == true)
     }
 
-    @Test func `one start guards again the pages whose sums were lost`() throws {
+    @Test func `opening the store recomputes lost page checksums`() throws {
         let test = try Self.written()
         try FileManager.default.removeItem(atPath: Self.databasePath(test) + "-sums")
         try test.reopen()
@@ -57,10 +57,10 @@ import Testing
             try test.reopen()
             _ = try test.memory("m150")
         }
-        #expect(error?.description.contains("changed a page since it was written") == true)
+        #expect(error?.description.contains("page checksum mismatch") == true)
     }
 
-    @Test func `a turned bit is found in a snapshot that was installed and never read`() throws {
+    @Test func `a flipped bit is detected in a snapshot that was installed and never read`() throws {
         let (source, target) = try (Self.written(), TestStore())
         try source.reopen()
         let snapshot = try source.store.prepareSnapshot()().get()
@@ -73,10 +73,10 @@ import Testing
             try target.reopen()
             _ = try target.memory("m150")
         }
-        #expect(error?.description.contains("changed a page since it was written") == true)
+        #expect(error?.description.contains("page checksum mismatch") == true)
     }
 
-    @Test func `what is as it was written is read, through starts, checkpoints and further writes`() throws {
+    @Test func `intact pages stay readable across restarts, checkpoints and further writes`() throws {
         let test = try Self.written()
         for round in 0..<8 {
             try test.reopen()
@@ -90,15 +90,15 @@ import Testing
         }
     }
 
-    @Test func `a file that somebody else has written since is taken as it is`() throws {
+    @Test func `a file modified by another program is accepted as it is`() throws {
         let test = try Self.written()
-        // As by an older build, which leaves the sums alone: its pages are no damage.
+        // An older build writes pages without updating their checksums, which is not corruption.
         try Self.damage(test, keepsTime: false)
         try test.reopen()
         #expect(try test.memory("m150")?.content != nil)
     }
 
-    @Test func `a lost or damaged file of sums accuses nobody`() throws {
+    @Test func `an empty or corrupt checksum file does not cause false corruption errors`() throws {
         for damage in [Data(), Data(repeating: 7, count: 5_000)] {
             let test = try Self.written()
             let sums = Self.databasePath(test) + "-sums"
@@ -110,9 +110,9 @@ import Testing
         }
     }
 
-    // MARK: the write-ahead file
+    // MARK: The write-ahead file
 
-    /// An open store with the needle in its write-ahead file, and later transactions behind it.
+    /// Returns an open store whose write-ahead file contains `needle`, followed by later transactions.
     private static func withNeedleInWriteAheadFile() throws -> TestStore {
         let test = try TestStore()
         let padding = String(repeating: "x", count: 9_000)
@@ -147,11 +147,11 @@ import Testing
         expectDamagedFrame { _ = try test.memory("needle") }
         expectDamagedFrame { _ = try test.store.prepareSnapshot()().get() }
         expectDamagedFrame { _ = try test.store.checkpoint() }
-        // The checkpoint has copied other pages, so the database is inconsistent without the damaged frame.
+        // The checkpoint has copied other pages, so the database is inconsistent without the corrupt frame.
         expectDamagedFrame { try test.reopen() }
     }
 
-    @Test func `a damaged frame that was checkpointed prevents a start, which would mix two states`() throws {
+    @Test func `a corrupt checkpointed frame prevents opening, which would mix two states`() throws {
         let test = try Self.withNeedleInWriteAheadFile()
         _ = try test.store.checkpoint()
         test.store.close()
@@ -159,7 +159,7 @@ import Testing
         expectDamagedFrame { try test.reopen() }
     }
 
-    @Test func `a damaged frame that was never checkpointed is dropped at the start and left to the log`() throws {
+    @Test func `a corrupt frame that was never checkpointed is dropped on open, for the log to replay`() throws {
         let test = try Self.withNeedleInWriteAheadFile()
         test.store.close()
         try Self.damageWriteAheadFile(test)

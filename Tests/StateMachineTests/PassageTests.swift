@@ -3,7 +3,7 @@ import Testing
 
 @testable import StateMachine
 
-/// Long memories: how they are cut, found by any passage, and quoted.
+/// Long memories are split into passages, can be found by any passage, and are quoted in a snippet.
 @Suite struct PassageTests {
     private static let filler = "Nothing much was said here, and the meeting went on. "
     private static let long = String(repeating: filler, count: 60) + "The spare key lies under the blue flowerpot."
@@ -17,7 +17,7 @@ import Testing
         try test.raise(to: FeatureLevel.max)
     }
 
-    /// A text with the flowerpot points along the second axis, and any other along the first.
+    /// A fake embedding: the second axis if the first 1,000 characters mention the flowerpot, otherwise the first axis.
     private static func vector(_ text: String) -> [Float] {
         String(text.prefix(1_000)).contains("flowerpot") ? [0, 1, 0, 0] : [1, 0, 0, 0]
     }
@@ -31,30 +31,32 @@ import Testing
 
     private func recall(_ context: String, _ change: (inout RecallQuery) -> Void = { _ in }) throws -> RecallResult {
         var query = RecallQuery(context: context, limit: 50)
-        (query.vector, query.ranking, query.wantsPassages) = ([0, 1, 0, 0], .vector, true)
+        query.vector = [0, 1, 0, 0]
+        query.ranking = .vector
+        query.wantsPassages = true
         change(&query)
         return try test.read { [query] reader throws(StoreError) in try reader.recall(query, now: time(0)) }
     }
 
     @Test(arguments: ["word%d. ", "wört%d ", "語%d", "😀%d", "%d\r\n"])
-    func `passages are whole characters of the content, and cover all of it`(pattern: String) {
+    func `passages split at character boundaries and cover the whole content`(pattern: String) {
         for count in [0, 60, 130, 200, 777, 6_000] {
             let units = (0..<count).map { pattern.replacing("%d", with: "\($0)") }
             let content = units.joined()
             let passages = Passages(title: "t", content: content)
             let texts = (0..<passages.count).map(passages.text)
             #expect(texts.allSatisfy { $0.utf8.count <= Passages.shortBytesMax && !$0.contains("\u{fffd}") })
-            var place = 0
+            var index = 0
             for unit in units.map({ $0.trimmingCharacters(in: .whitespacesAndNewlines) }) where count < 1_000 {
-                while place < texts.count, texts[place].utf8.firstRange(of: unit.utf8) == nil { place += 1 }
+                while index < texts.count, texts[index].utf8.firstRange(of: unit.utf8) == nil { index += 1 }
             }
-            #expect(place < texts.count, "\(count) of \(pattern)")
+            #expect(index < texts.count, "\(count) of \(pattern)")
             #expect(passages.embeddedTexts.count == min(passages.count, Passages.vectorsMax))
             #expect(passages.embeddedTexts[0] == "t " + content && passages.embedded.last == passages.count - 1)
         }
     }
 
-    @Test func `what stands at the end is found and quoted, also after a start`() throws {
+    @Test func `text at the end of a long memory is found and quoted, also after a restart`() throws {
         try store("long", Self.long)
         try store("short", "Nothing.")
         for _ in 0..<2 {
@@ -68,7 +70,7 @@ import Testing
             try test.reopen()
         }
         #expect(test.store.vectorReport().vectors == 2 && test.store.vectorReport().passages == 7)
-        #expect(try recall("where") { $0.ranking = .compat }.hits == [], "v0.6.3 knows the beginning only")
+        #expect(try recall("where") { $0.ranking = .compat }.hits == [], "v0.6.3 embeds only the beginning")
         let nearest = try test.read { reader throws(StoreError) in
             try reader.nearest([0, 1, 0, 0], namespace: nil, now: time(0))
         }
@@ -77,7 +79,7 @@ import Testing
         #expect(try recall("where").hits == [] && test.store.vectorReport().passages == 1)
     }
 
-    @Test func `words choose the passage where it has no vector`() throws {
+    @Test func `without vectors the snippet is chosen by keywords`() throws {
         let side = String(repeating: Self.filler, count: 500)
         try test.apply(.store(storing("a", content: side + "Ada BOUGHT two lanterns. " + side)))
         let hit = try recall("who has a lantern") { $0.ranking = .keyword }.hits.first
@@ -92,7 +94,7 @@ import Testing
         for namespace in [nil, "global"] { #expect(try recall("where") { $0.namespace = namespace }.hits.count == 31) }
     }
 
-    @Test func `a question brings the passages of a memory that was just stored`() throws {
+    @Test func `a query supplies the passage vectors of a memory that was just stored`() throws {
         try test.apply(.store(storing("long", content: Self.long)))
         let wanted = try recall("where") { $0.late.areFinal = false }.wantedTexts
         #expect(wanted.count == 6 && wanted.last == "title long " + Self.long)

@@ -3,10 +3,10 @@ import Testing
 
 @testable import StateMachine
 
-/// What somebody was promised, and which path might forget it: lives, conditions, policies, votes.
+/// Guarantees of feature level 3 that a less common code path could break: expiry, version preconditions, policies and
+/// votes.
 ///
-/// Each case is tried on a store of the level that keeps promises and on one of the level before, whose logs have to come
-/// to the same rows as ever.
+/// The parameterized cases that take a level also run at level 2, whose logs must still replay to the same rows.
 @Suite struct PromiseTests {
     private static func store(level: UInt16 = FeatureLevel.max) throws -> TestStore {
         let test = try TestStore()
@@ -49,7 +49,7 @@ import Testing
     private static let approval = #"{"delete":"approve","promote":"any","write":"approve"}"#
 
     @Test(arguments: [(UInt16(2), Int64(10 + 86_400)), (UInt16(3), Int64(604_800))])
-    func `being recalled through a node whose clock is behind does not shorten a life`(
+    func `a recall through a node whose clock is behind does not shorten the expiry`(
         level: UInt16, end: Int64
     ) throws {
         let test = try Self.store(level: level)
@@ -58,7 +58,7 @@ import Testing
         #expect(try test.memory("m")?.expiresAt == time(end))
     }
 
-    @Test func `the recall that promotes a memory leaves its ETag, and tells the stream`() throws {
+    @Test func `a recall that promotes a memory keeps its ETag and records a change`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", tier: .mid, expiresAt: time(604_800))))
         let version = try test.memory("m")?.version
@@ -69,7 +69,7 @@ import Testing
         #expect(changes.count == 2 && changes.last?.before?.tier == .mid)
     }
 
-    @Test func `a memory that waited for approval lives as long as was asked for`() throws {
+    @Test func `the TTL of an approved memory starts at its approval`() throws {
         let test = try Self.store()
         try Self.setPolicy(test, Self.approval)
         let asked = storing("m", title: "t", tier: .short, at: 100, expiresAt: time(100 + 21_600))
@@ -79,7 +79,7 @@ import Testing
     }
 
     @Test(arguments: ["0001-01-01T00:00:00+00:00", "9999-12-31T23:59:59+00:00"])
-    func `a request from the first or the last of years stops nobody`(year: String) throws {
+    func `timestamps in the years 1 and 9999 do not stop apply`(year: String) throws {
         let test = try Self.store()
         try Self.setPolicy(test, Self.approval)
         var asked = storing("m", title: "t", expiresAt: year)
@@ -95,7 +95,7 @@ import Testing
         try test.apply(Array(repeating: early, count: 130))
     }
 
-    @Test func `a deletion that waited is decided by the version that was named`() throws {
+    @Test func `an approved deletion still checks the version that its request expected`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", title: "t")))
         let version = try #require(try test.memory("m")?.version)
@@ -110,7 +110,7 @@ import Testing
         #expect(try test.memory("m")?.content == "newer")
     }
 
-    @Test func `what was written while an action waited is in the archive after its approval`() throws {
+    @Test func `content written while an action was pending is archived on approval`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("junk", title: "junk")))
         try test.apply(.store(storing("same", title: "same")))
@@ -121,7 +121,7 @@ import Testing
         try Self.setPolicy(test, #"{"write":"any"}"#)
         try test.apply(.update(UpdateCommand(id: "junk", title: "payroll", at: time(2))))
         try test.apply(.store(storing("doc", title: "doc", content: "new", at: 2)))
-        for (place, id) in ["p", "q", "r"].enumerated() { try test.apply(Self.decide(id, at: Int64(3 + place))) }
+        for (offset, id) in ["p", "q", "r"].enumerated() { try test.apply(Self.decide(id, at: Int64(3 + offset))) }
         #expect(try test.memory("junk") == nil && test.memory("same") == nil && test.memory("doc")?.content == "old")
         let archived = try test.read { reader throws(StoreError) in
             try reader.archived(namespace: nil, limit: 10, offset: 0).map(\.memory)
@@ -130,7 +130,7 @@ import Testing
         #expect(archived.first { $0.title == "doc" }?.content == "new")
     }
 
-    @Test func `a memory whose life ends while its promotion waits is kept by the approval`() throws {
+    @Test func `approving a promotion restores a memory that expired while it was pending`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", tier: .mid, expiresAt: time(10))))
         try Self.setPolicy(test, #"{"delete":"any","promote":"approve","write":"any"}"#)
@@ -145,10 +145,10 @@ import Testing
         try test.apply(Self.ask(.promote(PromoteCommand(id: "away", at: time(41))), "q", at: 41))
         try test.apply(.archive(ArchiveCommand(ids: ["away"], reason: "archive", at: time(42))))
         try test.apply(Self.decide("q", at: 43))
-        #expect(try test.memory("away") == nil, "somebody put it away on purpose")
+        #expect(try test.memory("away") == nil, "an explicitly archived memory is not restored")
     }
 
-    @Test func `who may approve is said by the namespace where the memory is now`() throws {
+    @Test func `the approver is determined by the memory's current namespace`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", title: "t")))
         try Self.setPolicy(test, Self.approval)
@@ -160,7 +160,7 @@ import Testing
         #expect(try test.apply(Self.decide("p", by: "cyd", at: 4)) == .decided(memoryID: "m", by: "cyd"))
     }
 
-    @Test func `fewer votes are asked for than were given: the next look at it decides`() throws {
+    @Test func `after the quorum is lowered, repeating a vote decides the action`() throws {
         let test = try Self.store()
         func policy(_ votes: Int) -> String { #"{"approver":{"consensus":\#(votes)},"write":"approve"}"# }
         for agent in ["ada", "bob"] {
@@ -176,7 +176,7 @@ import Testing
         #expect(try test.apply(Self.decide("p", by: "bob", at: 4)) == .decided(memoryID: "made-p", by: "bob"))
     }
 
-    @Test func `a policy does not end with the life of the memory that holds it`() throws {
+    @Test func `a memory that holds a policy neither expires nor is removed by forget`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("rules", tier: .mid, expiresAt: time(604_800))))
         try Self.setPolicy(test, Self.approval, memory: "rules")
@@ -189,7 +189,7 @@ import Testing
         #expect(outcome == .queued(pendingID: "p", memoryID: nil))
     }
 
-    @Test func `storing the text of a standard again, or changing its metadata, leaves the policy`() throws {
+    @Test func `storing a standard again or updating its metadata keeps the policy`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("rules", title: "rules", namespace: "elsewhere")))
         try Self.setPolicy(test, Self.approval, memory: "rules")
@@ -198,24 +198,24 @@ import Testing
         #expect(try test.memory("rules")?.metadataObject["governance"] != nil)
         try test.apply(.update(UpdateCommand(id: "rules", metadata: #"{"governance":null}"#, at: time(3))))
         let outcome = try test.apply(Self.ask(.store(storing("m")), "p", at: 4))
-        #expect(outcome == .stored(id: "m", version: 7, created: true), "whoever says so ends it")
+        #expect(outcome == .stored(id: "m", version: 7, created: true), "an explicit null removes the policy")
     }
 
-    @Test func `a policy holds for many memories at once`() throws {
+    @Test func `a policy applies to batch stores`() throws {
         let test = try Self.store()
         try Self.setPolicy(test, #"{"write":"registered"}"#)
         guard case .storedBatch(let outcomes) = try test.apply(.storeBatch([storing("m")])) else {
-            Issue.record("another outcome")
+            Issue.record("unexpected outcome")
             return
         }
         guard case .denied = outcomes.first else {
-            Issue.record("\(outcomes) passed by the policy")
+            Issue.record("\(outcomes) bypassed the policy")
             return
         }
     }
 
     @Test(arguments: [(UInt16(2), "global"), (UInt16(3), "open")])
-    func `a policy holds for what is moved into its namespace`(level: UInt16, end: String) throws {
+    func `a policy applies to a memory that is moved into its namespace`(level: UInt16, end: String) throws {
         let test = try Self.store(level: level)
         try Self.setPolicy(test, Self.approval)
         var command = storing("m")
@@ -225,7 +225,7 @@ import Testing
         #expect(try test.memory("m")?.namespace == end)
     }
 
-    @Test func `what is stored over an expired memory can be seen`() throws {
+    @Test func `a memory stored over an expired one is visible`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", title: "t", tier: .mid, at: 0, expiresAt: time(100))))
         try test.apply(.store(storing("x", title: "t", content: "new", tier: .mid, at: 500)), at: 500)
@@ -234,7 +234,7 @@ import Testing
         #expect(found.map(\.content) == ["new"])
     }
 
-    @Test func `a request is remembered though the nodes' clocks stood apart, or still, for days before they agreed`()
+    @Test func `an idempotency key survives days without an agreed time`()
         throws
     {
         let test = try Self.store()
@@ -245,14 +245,14 @@ import Testing
             try test.apply(.tellTime(TellTimeCommand(node: 1, round: round, nanoseconds: time)), at: seconds)
         }
         try agree(at: 10)
-        // Three days later, and nobody has said so yet.
+        // Three days pass without a clock round.
         let late: Int64 = 3 * 86_400
         let first = try test.apply(.store(storing("m", title: "t", content: "first")), at: late, key: "k")
         try test.apply(.update(UpdateCommand(id: "m", content: "since then", at: time(late + 1))), at: late + 1)
         try agree(at: late + 2)
         #expect(try test.apply(.store(storing("m", title: "t", content: "first")), at: late + 3, key: "k") == first)
         #expect(try test.memory("m")?.content == "since then")
-        // Kept for a day from then on, and no longer.
+        // The outcome is kept for one day from the new agreed time, and then expires.
         for step in 1...49 { try agree(at: late + Int64(step) * 1_800) }
         #expect(
             try test.apply(.store(storing("m", title: "t", content: "first")), at: late + 88_300, key: "k") != first)

@@ -2,7 +2,7 @@ import Testing
 
 @testable import StateMachine
 
-/// What somebody was promised at one store, and what another one tells later: lives, decisions, votes, names.
+/// A delayed push from a peer must not undo what users did on either store: expiry, decisions, votes and IDs.
 @Suite struct PushIntentTests {
     private static func store() throws -> TestStore {
         let test = try TestStore()
@@ -28,7 +28,7 @@ import Testing
         var command = PushCommand(sender: "host:peer", at: time(seconds))
         fill(&command)
         guard case .pushed(let report) = try test.apply(.push(command), at: seconds) else {
-            throw StoreError(doing: "push", message: "another outcome")
+            throw StoreError(doing: "push", message: "unexpected outcome")
         }
         return report
     }
@@ -42,12 +42,12 @@ import Testing
             votes: votes.map { .init(agentID: $0, approvedAt: time(11)) })
     }
 
-    @Test func `what was changed after a decision wins over what the decision makes here, though that comes late`()
+    @Test func `an edit made after a decision wins even if the decision arrives late`()
         throws
     {
         let test = try Self.store()
         try Self.push(test, at: 12) { $0.pending = Self.pending() }
-        // Decided there at 20, changed there at 21; both arrive at 30.
+        // The peer decided at 20 and edited at 21. Both arrive at 30.
         try Self.push(test, at: 30) { command in
             command.decisions = [
                 DecideCommand(pendingID: "p", isApproval: true, caller: "bob", freshID: "made", at: time(30))
@@ -58,7 +58,7 @@ import Testing
         #expect(try test.memory("made")?.content == "v2")
     }
 
-    @Test func `what was changed after a restore wins over the row that the restore makes here`() throws {
+    @Test func `an edit made after a restore wins over the restored row`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", title: "t", content: "v1", at: 100)))
         try test.apply(.archive(ArchiveCommand(ids: ["m"], reason: "r", at: time(200))))
@@ -67,26 +67,26 @@ import Testing
         #expect(try test.memory("m")?.content == "v2")
     }
 
-    @Test func `a life that was renewed in time goes on, though it ended here meanwhile`() throws {
+    @Test func `a memory renewed on a peer before its expiry is revived after expiring locally`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", title: "t", at: 100, expiresAt: time(200))))
         #expect(
             try test.apply(.collect(CollectCommand(at: time(250), archives: true, countMax: 9)), at: 250) == .counted(1)
         )
         #expect(try Self.push(test, at: 260) { $0.memories = [Self.row("m", at: 100, expires: 200)] }.changed == 0)
-        #expect(try test.memory("m") == nil, "the same row again is no news")
+        #expect(try test.memory("m") == nil, "pushing the same row again does not revive it")
         try Self.push(test, at: 260) { $0.memories = [Self.row("m", at: 190, expires: 9_000)] }
         #expect(try test.memory("m")?.expiresAt == time(9_000))
     }
 
-    @Test func `an end that is past ends nothing that lives here`() throws {
+    @Test func `a pushed expiry in the past does not expire a live memory`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", title: "t", at: 100, expiresAt: time(9_000))))
         try Self.push(test, at: 500) { $0.memories = [Self.row("m", at: 300, expires: 400)] }
         #expect(try test.memory("m")?.expiresAt == time(9_000) && test.memory("m")?.content == "theirs")
     }
 
-    @Test func `another store deletes, archives and links a memory by the id that it has there`() throws {
+    @Test func `a peer can link and delete a memory by the ID that it has on the peer`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("mine", title: "t", at: 100)))
         try test.apply(.store(storing("other", title: "u", at: 100)))
@@ -98,11 +98,11 @@ import Testing
         #expect(try test.memory("mine") == nil && test.memory("other") != nil)
     }
 
-    @Test func `an id that has become a memory of its own is not deleted with the one it once stood for`() throws {
+    @Test func `a peer's ID that became a separate memory is not deleted with the original`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("mine", title: "t", at: 100)))
         try Self.push(test, at: 200) { $0.memories = [Self.row("theirs", at: 90)] }
-        // Renamed there: two memories now.
+        // The peer renames its copy, so there are now two memories.
         try Self.push(test, at: 300) { $0.memories = [Self.row("theirs", title: "renamed", at: 250)] }
         try test.apply(.delete(DeleteCommand(id: "mine")))
         #expect(try test.memory("theirs")?.title == "renamed")
@@ -110,7 +110,7 @@ import Testing
         #expect(told.filter { $0.kind == .deleted }.map(\.id) == ["mine"])
     }
 
-    @Test func `votes of two stores count together, and an older copy takes none away`() throws {
+    @Test func `votes from two stores are combined, and an older copy removes none`() throws {
         let test = try Self.store()
         try Self.push(test, at: 12) { $0.pending = Self.pending(votes: ["ann"]) }
         try Self.push(test, at: 13) { $0.pending = Self.pending(votes: ["bob"]) }
@@ -119,7 +119,7 @@ import Testing
         #expect(votes?.contains("ann") == true && votes?.contains("bob") == true)
     }
 
-    @Test func `all that one entry deleted is told, page by page`() throws {
+    @Test func `all tombstones of one log entry can be read page by page`() throws {
         let test = try Self.store()
         try test.apply((0..<250).map { envelope(.store(storing("m\($0)", namespace: "n"))) })
         try test.apply(.forget(ForgetCommand(namespace: "n", tier: nil, pattern: nil, archives: false, at: time(5))))
@@ -136,7 +136,7 @@ import Testing
         #expect(found.count == 250 && Set(found).count == 250)
     }
 
-    @Test func `rows of one time can be read in pages of any size, once each`() throws {
+    @Test func `paging returns each row once when rows share a timestamp`() throws {
         let test = try Self.store()
         try test.apply((0..<30).map { envelope(.store(storing("m\($0)", at: Int64($0 / 10)))) })
         var found: [String] = []
@@ -156,7 +156,7 @@ import Testing
         #expect(later.count == 10)
     }
 
-    @Test func `a new peer takes the place of the one that was silent for longest`() throws {
+    @Test func `a new peer evicts the peer that has been inactive longest`() throws {
         let test = try Self.store()
         for number in 0..<101 {
             let note = NotePeersCommand.Note(address: "http://\(number)", acked: 1, hasTaken: number == 0)
@@ -167,7 +167,7 @@ import Testing
         #expect(peers.contains("http://100"))
     }
 
-    @Test func `what a peer refused can be told again, and leaves the list when it is taken`() throws {
+    @Test func `a dead-lettered change can be resent and is removed once the peer accepts it`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", namespace: "n")))
         let change = try #require(

@@ -3,7 +3,7 @@ import Testing
 
 @testable import StateMachine
 
-/// What another store pushes: the merge rules of v0.6.3, and where this store keeps what v0.6.3 would lose.
+/// Pushes from a peer: the merge rules of v0.6.3, and the cases in which Mneme keeps data that v0.6.3 would lose.
 @Suite struct PushTests {
     private static func store() throws -> TestStore {
         let test = try TestStore()
@@ -30,7 +30,7 @@ import Testing
         var command = PushCommand(sender: "host:peer", at: time(seconds))
         fill(&command)
         guard case .pushed(let report) = try test.apply(.push(command), at: seconds) else {
-            throw StoreError(doing: "push", message: "another outcome")
+            throw StoreError(doing: "push", message: "unexpected outcome")
         }
         return report
     }
@@ -43,7 +43,7 @@ import Testing
         try test.read { reader throws(StoreError) in try reader.changes(after: number, limit: 1_000).changes }
     }
 
-    @Test func `a newer row replaces text and tags, an older one nothing, and both raise what only grows`() throws {
+    @Test func `only a newer row replaces text and tags, but any row raises priority and access count`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("mine", title: "t", content: "ours", priority: 4, at: 100)))
         var report = try Self.push(test, Self.row("x", title: "t", priority: 9, accesses: 7, at: 50))
@@ -58,7 +58,7 @@ import Testing
         #expect(try test.memory("x") == nil)
     }
 
-    @Test func `of two rows of one time the one with the greater id wins`() throws {
+    @Test func `the greater ID wins between rows with the same timestamp`() throws {
         for (id, content) in [("a", "ours"), ("z", "theirs")] {
             let test = try Self.store()
             try test.apply(.store(storing("m", title: "t", content: "ours", at: 100)))
@@ -67,27 +67,27 @@ import Testing
         }
     }
 
-    @Test func `the tier never falls, and a permanent row has no expiry`() throws {
+    @Test func `a push never lowers the tier, and a long-tier row has no expiry`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", title: "t", tier: .mid, at: 100, expiresAt: time(9_000))))
         _ = try Self.push(test, Self.row("x", title: "t", tier: .short, at: 200, expires: 5_000))
         #expect(try test.memory("m")?.tier == .mid)
-        #expect(try test.memory("m")?.expiresAt == time(5_000), "the newer row's end counts")
+        #expect(try test.memory("m")?.expiresAt == time(5_000), "the expiry of a newer row is applied")
         _ = try Self.push(test, Self.row("x", title: "t", at: 150, expires: 7_000))
-        #expect(try test.memory("m")?.expiresAt == time(5_000), "an older row's does not")
+        #expect(try test.memory("m")?.expiresAt == time(5_000), "the expiry of an older row is ignored")
         _ = try Self.push(test, Self.row("x", title: "t", tier: .long, at: 150))
         #expect(try test.memory("m")?.tier == .long)
         #expect(try test.memory("m")?.expiresAt == nil)
     }
 
-    @Test func `the author of the stored row stays`() throws {
+    @Test func `a push keeps the author of the stored row`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", title: "t", at: 100, metadata: #"{"agent_id":"ada"}"#)))
         _ = try Self.push(test, Self.row("x", title: "t", at: 200, metadata: #"{"agent_id":"bob","k":1}"#))
         #expect(try test.memory("m")?.metadata == #"{"agent_id":"ada","k":1}"#)
     }
 
-    @Test func `a renamed memory is renamed here too, unless what is here is newer`() throws {
+    @Test func `a pushed rename is applied unless the local row is newer`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", title: "old", at: 100)))
         #expect(try Self.push(test, Self.row("m", title: "older name", at: 50)).changed == 0)
@@ -96,7 +96,7 @@ import Testing
         #expect(try test.memory("m")?.title == "new")
     }
 
-    @Test func `a deleted memory does not come back, and whoever still has it is told again`() throws {
+    @Test func `pushing a deleted memory does not revive it and resends the deletion`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", title: "t", at: 100)))
         try test.apply(.delete(DeleteCommand(id: "m")))
@@ -104,11 +104,11 @@ import Testing
         let report = try Self.push(test, Self.row("m", title: "t", at: 500))
         #expect(report.noop == 1 && report.applied == 0)
         #expect(try test.memory("m") == nil)
-        let told = try Self.changes(test, after: before)
-        #expect(told.map(\.kind) == [.deleted] && told.first?.id == "m" && told.first?.origin == nil)
+        let resent = try Self.changes(test, after: before)
+        #expect(resent.map(\.kind) == [.deleted] && resent.first?.id == "m" && resent.first?.origin == nil)
     }
 
-    @Test func `what another store has under an id of its own is deleted there too, and does not come back`() throws {
+    @Test func `a deletion also covers the peer's ID for the memory, which cannot be revived`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("mine", title: "t", at: 100)))
         _ = try Self.push(test, Self.row("theirs", title: "t", at: 90))
@@ -120,14 +120,14 @@ import Testing
         #expect(try test.memory("theirs") == nil && test.memory("mine") == nil)
     }
 
-    @Test func `a deletion that overtakes its memory still holds`() throws {
+    @Test func `a deletion that arrives before its memory still applies`() throws {
         let test = try Self.store()
         #expect(try Self.push(test) { $0.deletions = ["m"] }.noop == 1)
         #expect(try Self.push(test, Self.row("m", at: 500)).noop == 1)
         #expect(try test.memory("m") == nil)
     }
 
-    @Test func `an archived memory comes back only by what was changed after it was archived, and is never both`()
+    @Test func `only an edit made after archiving revives a memory, which then leaves the archive`()
         throws
     {
         let test = try Self.store()
@@ -140,36 +140,36 @@ import Testing
         #expect(try test.read { reader throws(StoreError) in try reader.isArchived("m") } == false)
     }
 
-    @Test func `whoever shows a memory that was archived here is told again`() throws {
+    @Test func `fetching a locally archived memory from a peer resends the archiving`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", title: "t", at: 100)))
         try test.apply(.archive(ArchiveCommand(ids: ["m"], reason: "r", at: time(300))))
         let before = try Self.changes(test).last?.number ?? 0
         let row = Self.row("m", title: "t", at: 200)
         let news = try test.read { reader throws(StoreError) in try reader.news(among: [row], now: time(400)) }
-        #expect(news.map(\.id) == ["m"], "it is worth an entry of the log")
+        #expect(news.map(\.id) == ["m"], "the row must be proposed to the log")
         _ = try Self.push(test, row)
-        #expect(try Self.changes(test, after: before).isEmpty, "who pushes it may have archived it by now")
+        #expect(try Self.changes(test, after: before).isEmpty, "the sender of a push may have archived it since")
         _ = try Self.push(test) { command in
             command.origin = "http://peer"
             command.memories = [ImportedMemory(row)]
         }
-        let told = try Self.changes(test, after: before)
-        #expect(told.map(\.kind) == [.archived] && told.first?.id == "m" && told.first?.origin == nil)
+        let resent = try Self.changes(test, after: before)
+        #expect(resent.map(\.kind) == [.archived] && resent.first?.id == "m" && resent.first?.origin == nil)
     }
 
-    /// The news of the archiving was slow: until it came, the memory was restored and changed where it had been archived.
-    @Test func `a late archiving does not hide what was changed since`() throws {
+    /// The archiving arrives late. In the meantime, the peer that archived the memory has restored and edited it.
+    @Test func `a delayed archiving does not hide a later edit`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", title: "t", content: "old", at: 100)))
         #expect(try Self.push(test, at: 500) { $0.archives = ["m"] }.archived == 1)
-        #expect(try Self.push(test, Self.row("m", title: "t", at: 100), at: 501).noop == 1, "a copy is no change")
+        #expect(
+            try Self.push(test, Self.row("m", title: "t", at: 100), at: 501).noop == 1, "an unchanged copy is a no-op")
         #expect(try Self.push(test, Self.row("m", title: "t", content: "new", at: 300), at: 502).changed == 1)
         #expect(try test.memory("m")?.content == "new")
     }
 
-    @Test func `of what was restored and deleted elsewhere no archived copy is left, but our own archive stays`() throws
-    {
+    @Test func `a pushed deletion removes a copy archived by a peer but not one archived locally`() throws {
         let test = try Self.store()
         for id in ["told", "ours"] { try test.apply(.store(storing(id, title: id, at: 100))) }
         _ = try Self.push(test, at: 200) { $0.archives = ["told"] }
@@ -181,7 +181,7 @@ import Testing
         #expect(try Self.push(test, Self.row("told", at: 100), at: 400).noop == 1, "it does not come back")
     }
 
-    @Test func `a late restoring does not win over what was changed since`() throws {
+    @Test func `a delayed restore does not override a later edit`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", title: "t", content: "old", at: 100)))
         _ = try Self.push(test, at: 200) { $0.archives = ["m"] }
@@ -190,7 +190,7 @@ import Testing
         #expect(try test.memory("m")?.content == "new")
     }
 
-    @Test func `a late approval does not win over what was changed since`() throws {
+    @Test func `a delayed approval does not override a later edit`() throws {
         for isThere in [true, false] {
             let test = try Self.store()
             let pending = PushedPending(
@@ -210,7 +210,7 @@ import Testing
         }
     }
 
-    @Test func `the same push again changes nothing, so that nobody is told again`() throws {
+    @Test func `repeating a push changes nothing and adds nothing to the change stream`() throws {
         let test = try Self.store()
         let rows = [Self.row("a", at: 100, expires: 90_000), Self.row("b", at: 100)]
         func all() throws -> PushReport {
@@ -230,7 +230,7 @@ import Testing
         #expect(try Self.changes(test).last?.number == last)
     }
 
-    @Test func `links need both memories, a standard its memory and another parent`() throws {
+    @Test func `a link needs both memories, and a standard needs its memory and a distinct parent`() throws {
         let test = try Self.store()
         _ = try Self.push(test, Self.row("a", at: 1))
         let report = try Self.push(test) { command in
@@ -255,12 +255,12 @@ import Testing
         #expect(try Self.push(test) { $0.decisions = [decision] }.decisions == 1)
         #expect(try test.memory("made")?.title == "asked for")
         #expect(try Self.push(test) { $0.pending = pending }.changed == 0)
-        #expect(try Self.push(test) { $0.decisions = [decision] }.noop == 1, "it is carried out once")
+        #expect(try Self.push(test) { $0.decisions = [decision] }.noop == 1, "the decision is executed only once")
         let status = try test.read { reader throws(StoreError) in try reader.pendingAction(id: "p")?.status }
         #expect(status == "approved")
     }
 
-    @Test func `a change is later than the one before, whatever the clock says`() throws {
+    @Test func `updated_at always increases, even if the clock goes backwards`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", title: "t", at: 3_600)))
         try test.apply(.update(UpdateCommand(id: "m", content: "new", at: time(10))))
@@ -269,7 +269,7 @@ import Testing
         #expect(Timestamp.parse(updated) == Timestamp.parse(time(3_600)).map { $0 + 1 })
     }
 
-    @Test func `every change is in the stream with its index, who asked, and what was before`() throws {
+    @Test func `the change stream records each change with its index, caller and previous content`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", title: "t", content: "one", at: 1)))
         var envelope = envelope(.update(UpdateCommand(id: "m", title: "u", content: "two", at: time(2))))
@@ -284,9 +284,9 @@ import Testing
         #expect(changes.map(\.detail) == [nil, Change.renamed, nil])
     }
 
-    @Test func `a reader that was passed over is told so, also after a restart`() throws {
+    @Test func `a reader whose changes were trimmed sees a gap, also after a restart`() throws {
         let test = try Self.store()
-        // Twice the bound of what was before, in rows of nearly their largest size.
+        // Exceeds the size limit on previous content in the change stream, using rows of nearly the maximum size.
         let large = String(repeating: "x", count: (1 << 20) - 16)
         try test.apply(.store(storing("m", title: "t", content: large)))
         for round in 0..<70 {
@@ -304,7 +304,7 @@ import Testing
         #expect(try Self.changes(test).count < 71)
     }
 
-    @Test func `how far peers are only grows, and survives a restart`() throws {
+    @Test func `peer progress never decreases and survives a restart`() throws {
         let test = try Self.store()
         func note(_ acked: Int64?, _ failed: Int64? = nil) throws {
             let item = ParkedItem(change: 7, kind: "stored", id: "m", reason: "no")
@@ -326,7 +326,7 @@ import Testing
         #expect(try test.read { reader throws(StoreError) in try reader.parked(of: "http://a", limit: 10) } == [])
     }
 
-    @Test func `clocks of many senders stay bounded`() throws {
+    @Test func `the number of stored sender clocks is bounded`() throws {
         let test = try Self.store()
         for number in 0..<1_010 {
             var command = PushCommand(sender: "host:\(number)", receiver: "r", clock: time(5), at: time(1))
@@ -338,7 +338,7 @@ import Testing
         #expect(!clock.contains { $0.sender == "host:0" } && clock.contains { $0.sender == "host:1009" })
     }
 
-    @Test func `a page of rows never ends among equal times`() throws {
+    @Test func `a page never splits rows that share a timestamp`() throws {
         let test = try Self.store()
         try test.apply((0..<30).map { envelope(.store(storing("m\($0)", at: Int64($0 / 10)))) })
         func page(_ since: String?, _ limit: Int) throws -> [String] {

@@ -4,7 +4,7 @@ import struct RaftCore.SplitMix64
 
 @testable import StateMachine
 
-/// Reads whose cost must not follow the size of the store. Cost is counted in SQLite's instructions, not in time.
+/// Reads whose cost must not grow with the size of the store. Cost is measured in SQLite VM instructions, not time.
 @Suite struct ReadCostTests {
     private static let rowCount = 3_000
 
@@ -28,7 +28,7 @@ import struct RaftCore.SplitMix64
     }
 
     @Test(arguments: [nil, "global"])
-    func `pages by cursor give every row once, and the last costs what the first does`(namespace: String?) throws {
+    func `cursor paging returns every row once at a constant cost per page`(namespace: String?) throws {
         try fill { storing("m\($0)", priority: $0 % 100 == 0 ? 1 + $0 / 100 % 9 : 5, at: Int64($0 / 3)) }
         let all = try list(ListQuery(namespace: namespace, limit: Self.rowCount)).rows
         var (paged, steps) = ([Memory](), [Int]())
@@ -44,7 +44,7 @@ import struct RaftCore.SplitMix64
         #expect(try list(skipping).rows == Array(all[22..<31]))
     }
 
-    @Test func `a rare tag is found without a look at the tags of other rows`() throws {
+    @Test func `a rare tag is found without reading the tags of other rows`() throws {
         let alike = try tagAlike("rare")
         try fill { storing("m\($0)", tags: $0 == 7 ? ["rare"] : $0 == 8 ? [alike] : ["a", "b", "c"]) }
         let (found, steps) = try list(ListQuery(tag: "rare"))
@@ -52,7 +52,7 @@ import struct RaftCore.SplitMix64
         #expect(steps < 8 * Self.rowCount)
     }
 
-    @Test func `a list by tag keeps to its snapshot while the tag is taken away`() throws {
+    @Test func `a list by tag reads from its snapshot while the tag is being removed`() throws {
         try test.apply(.store(storing("a", tags: ["rare"])))
         var outcomes: [Outcome]?
         let found = try test.read { reader throws(StoreError) in
@@ -64,7 +64,7 @@ import struct RaftCore.SplitMix64
         #expect(try list(ListQuery(tag: "rare")).rows == [])
     }
 
-    @Test func `recall by words alone finds an old memory whose words are all common`() throws {
+    @Test func `keyword recall finds an old memory whose words are all common`() throws {
         let count = 2 * StoreReader.Bounds.scored + 1_000
         let others = (0..<count).map { storing("m\($0)", title: "t\($0)", content: $0 % 2 == 0 ? "amber" : "basalt") }
         let padding = (0..<2_000).map { storing("p\($0)", title: "p\($0)") }
@@ -76,7 +76,7 @@ import struct RaftCore.SplitMix64
         #expect(result.hits.first?.memory.id == "wanted")
     }
 
-    @Test func `the first steps of a large level are those of the whole level in order`() {
+    @Test func `selecting the first steps of a graph level matches sorting the whole level`() {
         var generator = SplitMix64(seed: 5)
         let level = (0..<500).map { number in
             GraphStep(

@@ -3,7 +3,7 @@ import Testing
 
 @testable import StateMachine
 
-/// Lookups, lists, similar titles, statistics, and the pool of connections.
+/// Lookups, lists, similar titles, statistics, and the connection pool.
 @Suite struct ReaderTests {
     private func lookup(_ test: TestStore, _ text: String) throws -> MemoryLookup {
         try test.read { reader throws(StoreError) in try reader.lookup(text) }
@@ -79,7 +79,7 @@ import Testing
         #expect(try ids(ListQuery(namespace: "' OR 1=1 --")).isEmpty)
     }
 
-    @Test func `similar titles are the best by rank while the store is small`() throws {
+    @Test func `similar titles are ordered by rank in a small store`() throws {
         let test = try TestStore()
         try test.apply(
             .storeBatch([
@@ -92,10 +92,10 @@ import Testing
             try reader.similarTitles(title: "red apple", namespace: "global", limit: 5)
         }
         #expect(ids.first == "a")
-        #expect(Set(ids) == ["a", "b", "e"], "expired rows too, other namespaces not")
+        #expect(Set(ids) == ["a", "b", "e"], "expired rows are included, other namespaces are not")
     }
 
-    @Test func `similar titles look at the newest matches when the store is large`() throws {
+    @Test func `similar titles are chosen from the newest matches in a large store`() throws {
         let test = try TestStore()
         for start in stride(from: 0, to: 1_200, by: 400) {
             try test.apply(
@@ -142,7 +142,7 @@ import Testing
         #expect(none.total == 0 && none.byTier.isEmpty && none.byNamespace.isEmpty)
     }
 
-    @Test func `the probe reads a real row, and a reader sees one state`() throws {
+    @Test func `the integrity probe succeeds, and a reader sees a single snapshot`() throws {
         let test = try TestStore()
         try test.read { reader throws(StoreError) in try reader.integrityProbe() }
         try test.apply(.store(storing("a")))
@@ -155,7 +155,7 @@ import Testing
         #expect(try test.read { reader throws(StoreError) in reader.appliedIndex } == 2)
     }
 
-    @Test func `more readers than connections take turns, and a failed read gives its connection back`() async throws {
+    @Test func `readers share a small connection pool, and a failed read releases its connection`() async throws {
         var options = StoreOptions()
         options.readConnections = 2
         let test = try TestStore(options: options)

@@ -1,4 +1,4 @@
-// Search and recall against an independent computation, and the rules around the score.
+// Checks search and recall scores against an independent implementation, plus filters, budgets and visibility.
 
 import Foundation
 import Testing
@@ -7,7 +7,7 @@ import struct RaftCore.SplitMix64
 
 @testable import StateMachine
 
-/// BM25 and the keyword score, computed in plain Swift from the formulas of the contract.
+/// BM25 and the keyword score, computed in plain Swift from the formulas of the v0.6.3 API contract.
 private struct ReferenceRanking {
     struct Document {
         var memory: Memory
@@ -116,7 +116,7 @@ private struct ReferenceRanking {
         return try test.read { [query] reader throws(StoreError) in try reader.recall(query, now: time(now)) }
     }
 
-    @Test func `a namespace with a slash widens to its ancestors, and nearness reorders`() throws {
+    @Test func `a nested namespace includes its ancestors, ranked by proximity`() throws {
         let test = try TestStore()
         try test.apply(
             .storeBatch([
@@ -134,7 +134,7 @@ private struct ReferenceRanking {
         let plain = try #require(narrow.hits.first?.score)
         let root = try #require(wide.hits.last?.score)
         #expect(abs(root - plain / 1.6) < 0.001)
-        // The boost comes after the limit: it cannot admit the leaf.
+        // The proximity boost is applied after the limit, so it cannot bring the leaf into the results.
         #expect(
             try recall(test, RecallQuery(context: "needle", namespace: "a/b/c", limit: 2)).hits.map(\.memory.id) == [
                 "middle", "root",
@@ -168,7 +168,7 @@ private struct ReferenceRanking {
         #expect(hits.allSatisfy { $0.score.isFinite })
     }
 
-    @Test func `filters: tag, since, until, expiry`() throws {
+    @Test func `recall filters by tag, since, until and expiry`() throws {
         let test = try TestStore()
         try test.apply([
             envelope(.store(storing("a", content: "needle", tags: ["x", "y,z"], at: 10))),
@@ -181,11 +181,13 @@ private struct ReferenceRanking {
         #expect(try ids(RecallQuery(context: "needle", tags: ["y,z"])) == ["a"], "one literal tag, not a list")
         #expect(try ids(RecallQuery(context: "needle", tags: ["y"])) == ["b"])
         #expect(try ids(RecallQuery(context: "needle", since: time(20), until: time(20))) == ["b"])
-        #expect(try ids(RecallQuery(context: "needle"), now: 100) == ["a", "c"], "expired at the very instant")
+        #expect(
+            try ids(RecallQuery(context: "needle"), now: 100) == ["a", "c"],
+            "a row is expired at exactly its expiry time")
         #expect(try ids(RecallQuery(context: "needle"), now: 99) == ["a", "b", "c"])
     }
 
-    @Test func `search wants all words, recall any`() throws {
+    @Test func `search requires all words and recall accepts any`() throws {
         let test = try TestStore()
         try test.apply(
             .storeBatch([
@@ -228,7 +230,7 @@ private struct ReferenceRanking {
         #expect(FullTextQuery.make(row.text, join: .any) == row.any)
     }
 
-    @Test func `no text is a syntax error`() throws {
+    @Test func `no query text causes a syntax error`() throws {
         let test = try TestStore()
         try test.apply(.store(storing("a", content: "an empty cup")))
         #expect(try test.search("\"\"") == ["a"], "the fallback finds the word empty")
@@ -252,7 +254,7 @@ private struct ReferenceRanking {
         #expect(FullTextQuery.make(long, join: .any).utf8.count < 20_000)
     }
 
-    @Test func `visibility follows scope and position`() throws {
+    @Test func `visibility depends on the scope and the viewing namespace`() throws {
         let test = try TestStore()
         var stores: [StoreCommand] = []
         for namespace in [
@@ -290,6 +292,6 @@ private struct ReferenceRanking {
         #expect(try visible("").isEmpty)
         #expect(
             try recall(test, RecallQuery(context: "needle", limit: 1_000)).hits.count == stores.count,
-            "no position, no filter")
+            "without a viewing namespace nothing is filtered")
     }
 }

@@ -2,7 +2,7 @@ import Testing
 
 @testable import StateMachine
 
-/// The words of a question: their forms, which of them are asked for, and which rows they find.
+/// Query terms: their inflected forms, which terms are searched, and which rows they match.
 @Suite struct RecallWordsTests {
     static func ids(_ test: TestStore, _ query: RecallQuery) throws -> [String] {
         try test.read { reader throws(StoreError) in
@@ -10,7 +10,7 @@ import Testing
         }
     }
 
-    @Test func `common words cost no more than the bounds say, and rare ones are found among them`() throws {
+    @Test func `rare words are found among common ones, and common words alone still match`() throws {
         let test = try DefaultRecallTests.store()
         try test.apply(
             (0..<3_000).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "common word \($0 % 7)"))) })
@@ -19,7 +19,7 @@ import Testing
         #expect(try Self.ids(test, RecallQuery(context: "common word", limit: 3)).count == 3)
     }
 
-    @Test func `an old row is found by its words together, where each alone stands in many newer ones`() throws {
+    @Test func `an old row is found by a combination of words that are each common in newer rows`() throws {
         let test = try DefaultRecallTests.store()
         try test.apply(.store(StateMachineTests.storing("old", content: "harbour winter")))
         let contents = (0..<8_000).map { $0 < 300 ? "harbour town" : $0 < 3_500 ? "winter town" : "other town" }
@@ -29,7 +29,7 @@ import Testing
     }
 
     @Test
-    func `a rare number finds its row, however long that is, before a rare form of a common word`()
+    func `a rare number in a long row outranks a rare form of a common word`()
         throws
     {
         let test = try DefaultRecallTests.store()
@@ -51,7 +51,7 @@ import Testing
         }
     }
 
-    @Test func `the forms of a word are one word, in a question as in a row`() throws {
+    @Test func `the forms of a word count as one term in both queries and rows`() throws {
         #expect(RecallTerms("who deployed the deploy script").terms.map(\.word) == ["deployed", "script"])
         let test = try DefaultRecallTests.store()
         for (id, content) in [
@@ -63,10 +63,10 @@ import Testing
             try reader.recall(RecallQuery(context: "deploy", limit: 3), now: time(0)).hits
         }
         #expect(hits.map(\.memory.id) == ["a"])
-        #expect((hits.first?.score ?? 0) > 0.9, "the word stands in one row of five, not in three")
+        #expect((hits.first?.score ?? 0) > 0.9, "the word occurs in one row of five, not in three")
     }
 
-    @Test func `how common a word is, is known from its newest rows`() throws {
+    @Test func `document frequency is estimated from the newest matching rows`() throws {
         let test = try DefaultRecallTests.store()
         try test.apply(
             (0..<400).map { envelope(.store(StateMachineTests.storing("m\($0)", content: $0 % 4 == 0 ? "für" : "x"))) })
@@ -81,7 +81,7 @@ import Testing
         #expect(counts.0 == 100 && (95...105).contains(counts.1) && counts.2 == 0)
     }
 
-    @Test func `how common a word is does not depend on how many rows were there before`() throws {
+    @Test func `document frequency does not depend on how many rows were deleted earlier`() throws {
         let test = try DefaultRecallTests.store()
         try test.apply((0..<3_000).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "x"))) })
         try test.apply((0..<2_900).map { envelope(.delete(DeleteCommand(id: "m\($0)"))) })
@@ -90,13 +90,13 @@ import Testing
         let count = try test.read { reader throws(StoreError) in
             try reader.rowCount(of: "\"für\"", in: reader.index.view().directory, countedMax: 50)
         }
-        #expect((120...140).contains(count), "a third of the newest 150 rows, taken for all 400")
+        #expect((120...140).contains(count), "a third of the newest 150 rows, extrapolated to all 400")
     }
 
     @Test(arguments: [
         "who called at 10:30", "what does parse(tree) do", "is the host db1:8080 up", #"who said "10:30"?"#,
     ])
-    func `what stands between the parts of a word is no reason not to find it`(_ context: String) throws {
+    func `words with inner punctuation are found`(_ context: String) throws {
         let test = try DefaultRecallTests.store()
         try test.apply(
             (0..<9).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "called at \($0):15"))) })
@@ -108,14 +108,14 @@ import Testing
     @Test(arguments: [
         "lantern/lamp?", "Where's the lantern\u{2014}the red one?", "Well\u{2026}lantern", "lantern,torch,candle",
     ])
-    func `words that only the question joins are found one by one`(_ context: String) throws {
+    func `words joined only in the query are matched separately`(_ context: String) throws {
         let test = try DefaultRecallTests.store()
         try test.apply((0..<9).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "note \($0)"))) })
         try test.apply(.store(StateMachineTests.storing("answer", content: "Put the lantern away")))
         #expect(try Self.ids(test, RecallQuery(context: context, limit: 3)) == ["answer"])
     }
 
-    @Test func `characters that show nothing hide no word, whether they belong to it or were pasted`() throws {
+    @Test func `invisible characters do not prevent a match, whether part of the word or pasted`() throws {
         let test = try DefaultRecallTests.store()
         try test.apply(.store(StateMachineTests.storing("persian", content: "قهوه می\u{200C}خواهم")))
         try test.apply(.store(StateMachineTests.storing("plain", content: "the lighthouse")))
@@ -124,7 +124,7 @@ import Testing
         #expect(try Self.ids(test, RecallQuery(context: "light\u{0}house lighthouse\u{0}", limit: 3)) == ["plain"])
     }
 
-    @Test func `a word with thousands of parts is no way around the number of words`() {
+    @Test func `a word with thousands of parts cannot bypass the limit on query words`() {
         let pasted = Array(repeating: "0", count: 9_000).joined(separator: ",")
         #expect(RecallTerms(pasted + " lantern").terms.map(\.forms.first) == [nil, "lantern"])
         let letters = "abcdefghijklmnopqrstuvwxyz"
@@ -137,12 +137,12 @@ import Testing
         }
     }
 
-    @Test func `words with parts are looked for as they stand, the first eight, and then by parts without digits`()
+    @Test func `the first eight compound words match whole, and later ones by their non-numeric parts`()
         throws
     {
         let dates = (1...9).map { "2026-03-0\($0)" }
         #expect(RecallTerms(dates.joined(separator: " ")).terms.flatMap(\.forms) == Array(dates.prefix(8)))
-        // What is no such word, or came before, counts for none.
+        // Contractions, combining marks and repeated words do not count towards the eight.
         let talk = String(repeating: "I don't know why it doesn't start, I can't at 10:30 fore\u{302}t ", count: 9)
         #expect(
             RecallTerms(talk + "2026-03-09").terms.map(\.forms.first) == [
@@ -159,8 +159,7 @@ import Testing
         #expect(try Self.ids(test, RecallQuery(context: blob + " lantern", limit: 3)) == ["answer"])
     }
 
-    @Test func `a script that the index cuts at its vowels is looked for as it stands, within the same bounds`() throws
-    {
+    @Test func `a script that the index splits at vowels is matched whole, within the same limits`() throws {
         let test = try DefaultRecallTests.store()
         try test.apply((0..<9).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "กา \($0)"))) })
         try test.apply(.store(StateMachineTests.storing("answer", content: "กินข้าว")))
@@ -170,7 +169,7 @@ import Testing
         #expect(RecallTerms(pieces(65)).terms.map(\.forms) == [[]])
     }
 
-    @Test func `a word that stands nowhere, of many parts, weighs no more than another one`() throws {
+    @Test func `an unknown compound word weighs no more than an unknown simple word`() throws {
         let test = try DefaultRecallTests.store()
         try test.apply((0..<99).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "note \($0)"))) })
         try test.apply(.store(StateMachineTests.storing("answer", content: "the deployment failed")))
@@ -183,7 +182,7 @@ import Testing
         #expect(try one != nil && score("why did deployment ab/cd/ef/gh/ij/kl/mn/op/qr/st fail") == one)
     }
 
-    @Test func `filters find the old rows of a common word, and common words where the rare ones do not pass`() throws {
+    @Test func `filters find old rows of a common word, also when they exclude the rare word's rows`() throws {
         let test = try DefaultRecallTests.store()
         try test.apply(
             (0..<5_000).map { number in
@@ -202,7 +201,7 @@ import Testing
         }
     }
 
-    @Test func `a rare word is found in an old row, beside new rows of a common one and behind a tag like the wanted`()
+    @Test func `old rows are found despite newer common matches and tag filter collisions`()
         throws
     {
         let test = try DefaultRecallTests.store()
@@ -223,7 +222,7 @@ import Testing
         #expect(Set(try Self.ids(test, query)) == ["wanted0", "wanted1", "wanted2"])
     }
 
-    @Test func `of equally good memories the newest are chosen, whatever the limit`() throws {
+    @Test func `the newest of equally scored memories are chosen at any limit`() throws {
         let test = try DefaultRecallTests.store()
         try test.apply((0..<900).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "deploy"))) })
         for limit in [3, 50] {
@@ -232,8 +231,7 @@ import Testing
         }
     }
 
-    @Test func `the count of a common word is remembered until the store has changed, that of a rare one never`() throws
-    {
+    @Test func `only a common word's frequency is cached, until the store changes significantly`() throws {
         let counts = WordCounts()
         var asked: [String] = []
         func rows(_ word: String, total: Int, ever: Int? = nil, are rows: Int) throws -> Int {
@@ -249,7 +247,9 @@ import Testing
         #expect(asked == ["common", "rare", "rare"])
         #expect(try rows("common", total: 10_600, are: 5_400) == 5_400 && rows("common", total: 10_000, are: 1) == 1)
         #expect(try rows("steady", total: 10_000, are: 5_000) == 5_000)
-        #expect(try rows("steady", total: 10_000, ever: 10_600, are: 3) == 3, "as many rows, and others")
+        #expect(
+            try rows("steady", total: 10_000, ever: 10_600, are: 3) == 3,
+            "the row count is the same, but rows were replaced")
     }
 
     @Test(arguments: [
@@ -261,7 +261,7 @@ import Testing
         ("Where's the lantern\u{2014}the red one?", ["lantern", "red", "one"]),
         ("Who will ask? Will it rain in the US?", ["ask", "rain", "us"]),
     ])
-    func `questions are cut down to their words`(_ question: String, _ words: [String]) {
+    func `queries are reduced to their content words`(_ question: String, _ words: [String]) {
         #expect(RecallTerms(question).terms.map(\.word) == words)
     }
 
@@ -274,7 +274,7 @@ import Testing
         ("program", ["programming"]), ("controlled", ["control", "controls"]), ("control", ["controlled"]),
         ("mines", ["mine"]), ("light\u{AD}houses", ["lighthouse"]),
     ])
-    func `a word brings its regular forms`(_ word: String, _ wanted: [String]) {
+    func `a word expands to its regular forms`(_ word: String, _ wanted: [String]) {
         let forms = RecallTerms.forms(of: word)
         #expect(forms.first == word)
         for form in wanted { #expect(forms.contains(form), "\(word): \(forms)") }
@@ -285,7 +285,8 @@ import Testing
         ("evening", "even"), ("notes", "not"), ("themes", "them"), ("planes", "plan"), ("herring", "her"),
         ("doe", "does"),
     ])
-    func `a word that looks like a form of another brings it not`(_ word: String, _ other: String) {
+    func `a word does not expand to an unrelated word that looks like one of its forms`(_ word: String, _ other: String)
+    {
         #expect(!RecallTerms.forms(of: word).contains(other))
     }
 }

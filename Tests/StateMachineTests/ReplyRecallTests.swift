@@ -2,7 +2,8 @@ import Testing
 
 @testable import StateMachine
 
-/// The reply to a matching question is found, though it is about nothing by itself; what merely follows is not.
+/// Recall returns the reply to a matching question even if the reply itself does not match. A memory that only happens
+/// to come next is not returned.
 @Suite struct ReplyRecallTests {
     private static func ids(
         _ turn: StoreCommand, then next: StoreCommand, narrow: (inout RecallQuery) -> Void = { _ in }
@@ -26,12 +27,12 @@ import Testing
         ("Q: Who has the lantern? A: Ben.", "Q: What is for lunch? A: Pizza.", false),
         ("SELECT lantern WHERE id = ? LIMIT 1", "Pizza on Fridays.", false),
     ])
-    func `only a question that is left open has a reply`(turn: String, next: String, isReply: Bool) throws {
+    func `only an unanswered question makes the next memory a reply`(turn: String, next: String, isReply: Bool) throws {
         let ids = try Self.ids(storing("turn", content: turn), then: storing("next", content: next, at: 60))
         #expect(ids == (isReply ? ["turn", "next"] : ["turn"]))
     }
 
-    @Test func `a reply comes within an hour, and both have to pass the filters`() throws {
+    @Test func `a reply must come within an hour, and both memories must pass the filters`() throws {
         let turn = storing("turn", content: "Who has the lantern?", tags: [try tagAlike("wanted")])
         #expect(try Self.ids(turn, then: storing("next", at: 7_200)) == ["turn"])
         #expect(try Self.ids(turn, then: storing("next", at: 60)) { $0.until = time(1) } == ["turn"])

@@ -2,7 +2,7 @@ import Testing
 
 @testable import StateMachine
 
-/// Stores that rose to feature level 3 with many rows: they are migrated step by step, and lack nothing meanwhile.
+/// A large store that is raised to feature level 3 migrates its rows in steps and keeps serving all of them meanwhile.
 @Suite struct RowMigrationTests {
     private static let rows = 1_100
 
@@ -14,7 +14,7 @@ import Testing
         LogCommand(index: index, term: 1, command: CommandCodec.encode(envelope(command, at: 5)))
     }
 
-    /// Of level 2, with the times and names of its day.
+    /// Returns a level 2 store, including timestamps and names that are not normalized.
     private static func store() throws -> TestStore {
         let test = try TestStore()
         _ = try test.store.apply([raise(1, to: 2)])
@@ -30,7 +30,7 @@ import Testing
         }
     }
 
-    /// - Returns: entries that take the store to the end of its migration, writes between them.
+    /// Returns log entries that raise the level and complete the migration, interleaved with writes.
     private static func log(from first: UInt64) -> [LogCommand] {
         var log = [raise(first, to: 3)]
         for step in 0..<40 {
@@ -45,7 +45,7 @@ import Testing
         return log
     }
 
-    @Test func `everybody is answered while rows are migrated, and words of all scripts are found afterwards`() throws {
+    @Test func `search works during the migration and finds words of all scripts afterwards`() throws {
         let test = try Self.store()
         #expect(!test.store.isMigrating())
         let log = Self.log(from: test.store.applied().index + 1)
@@ -72,7 +72,7 @@ import Testing
         #expect(try test.memory("accent")?.content == "one name")
     }
 
-    @Test func `every node comes to the same rows, in whatever batches and whenever it is started again`() throws {
+    @Test func `the migration gives the same rows regardless of batching and restarts`() throws {
         let (first, second) = (try Self.store(), try Self.store())
         let log = Self.log(from: first.store.applied().index + 1)
         _ = try first.store.apply(log)
@@ -85,7 +85,7 @@ import Testing
         #expect(try second.store.problems() == [])
     }
 
-    @Test func `forgetting by a pattern means the words of the index that answers`() throws {
+    @Test func `forget by pattern uses whichever full-text index is currently active`() throws {
         let test = try Self.store()
         let log = Self.log(from: test.store.applied().index + 1)
         let forget = ForgetCommand(namespace: nil, tier: nil, pattern: "部署", archives: true, at: time(9))

@@ -2,20 +2,20 @@ import Testing
 
 @testable import StateMachine
 
-/// The rules of feature level 4 begin with the entry that raises the level, and filters never hide an answer.
+/// The rules of feature level 4 take effect at the entry that raises the level, and filters never hide a matching row.
 @Suite struct RulesLevelTests {
     private let test: TestStore
     init() throws { test = try TestStore() }
 
     @Test(arguments: [3, 4] as [UInt16])
-    func `an entry means what it meant at its level`(level: UInt16) throws {
+    func `an entry is applied with the rules of its feature level`(level: UInt16) throws {
         try test.raise(to: level)
         try test.apply(.storeBatch([storing("a", content: "old plan"), storing("b", content: "old friend")]))
         let forget = ForgetCommand(namespace: nil, tier: nil, pattern: "old plan", archives: true, at: time(1))
         #expect(try test.apply(.forget(forget)) == .counted(level == 3 ? 2 : 1))
     }
 
-    @Test func `the level may rise while rows are still migrated`() throws {
+    @Test func `the level can be raised while rows are still being migrated`() throws {
         try test.raise(to: FeatureLevel.baseline)
         try test.apply((0..<1_001).map { envelope(.store(storing("m\($0)", content: "C++"))) })
         try test.raise(to: FeatureLevel.rules)
@@ -28,23 +28,24 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `a retry through a node on the other side of the raise happens once`(isFirstAware: Bool) throws {
+    func `a retry is applied once even if only one of the two nodes knows the new level`(isFirstAware: Bool) throws {
         try test.raise(to: FeatureLevel.rules)
         let unaware = envelope(.setRegister(SetRegisterCommand(key: "r", value: [1], expectedVersion: 0)), key: "k")
         var aware = unaware
-        (aware.caller, aware.terms) = ("ada", CommandTerms())
+        aware.caller = "ada"
+        aware.terms = CommandTerms()
         let outcomes = try test.apply(isFirstAware ? [aware, unaware] : [unaware, aware])
         #expect(outcomes == [.registerSet(version: 2), .registerSet(version: 2)])
     }
 
-    @Test func `another store makes a link valid again by saying so and not by repeating it`() throws {
+    @Test func `a peer revalidates a link only explicitly, not by pushing it again`() throws {
         try test.raise(to: FeatureLevel.rules)
         let key = LinkKey(sourceID: "a", targetID: "b", relation: "related_to")
         try test.apply(.storeBatch([storing("a"), storing("b")]))
-        for (told, end) in [(time(1), time(1)), (nil, time(1)), (LinkKey.openEnd, nil)] as [(String?, String?)] {
+        for (pushedEnd, end) in [(time(1), time(1)), (nil, time(1)), (LinkKey.openEnd, nil)] as [(String?, String?)] {
             var push = PushCommand(sender: "peer", at: time(2))
             push.links = [key]
-            if let told { push.invalidations = [InvalidateCommand(key: key, validUntil: told)] }
+            if let pushedEnd { push.invalidations = [InvalidateCommand(key: key, validUntil: pushedEnd)] }
             try test.apply(.push(push))
             let link = try test.read { reader throws(StoreError) in try reader.link(key) }
             #expect(link != nil && link?.validUntil == end)
@@ -74,10 +75,10 @@ import Testing
         }
     }
 
-    /// Most rows have a tag that the filter in memory takes for the rare one, and all are made within one second, which
-    /// it cannot split either.
+    /// Most rows have a tag that collides with the rare tag in the in-memory filter. All rows are created within one
+    /// second, which that filter cannot resolve either.
     @Test(arguments: [30, 400, 5_000])
-    func `recall search and list agree on what exists under random filters`(size: Int) throws {
+    func `recall, search and list return consistent rows under random filters`(size: Int) throws {
         try test.raise(to: FeatureLevel.rules)
         var state = UInt64(size)
         func draw(_ bound: Int) -> Int {
@@ -86,22 +87,23 @@ import Testing
         }
         func pick<Value>(_ values: [Value]) -> Value { values[draw(values.count)] }
         func moment(_ number: Int) -> String { Timestamp.text(nanoseconds: baseNanoseconds + Int64(number) * 1_000) }
-        let (alike, places) = (try tagAlike("rare"), ["a", "a/b/c", "a/b/d", "A/b/c", "a/bb"])
+        let (alike, namespaces) = (try tagAlike("rare"), ["a", "a/b/c", "a/b/d", "A/b/c", "a/bb"])
         let rows = (0..<size).map { number -> CommandEnvelope in
-            var row = storing("m\(number)", content: "lantern", namespace: pick(places), tier: pick(Tier.allCases))
+            var row = storing("m\(number)", content: "lantern", namespace: pick(namespaces), tier: pick(Tier.allCases))
             row.tags = [number < 20 || draw(500) == 0 ? "rare" : alike]
             row.metadata = #"{"scope":"\#(pick(RowScope.names + ["odd"]))"}"#
-            (row.at, row.expiresAt) = (moment(number), draw(8) == 0 ? moment(size) : nil)
+            row.at = moment(number)
+            row.expiresAt = draw(8) == 0 ? moment(size) : nil
             return envelope(.store(row))
         }
         try test.apply(rows)
         for _ in 0..<40 {
             var list = ListQuery(limit: size, tag: pick([nil, "rare", "rare", alike]))
-            if draw(4) == 0 { list.namespace = pick(places) }
+            if draw(4) == 0 { list.namespace = pick(namespaces) }
             if draw(4) == 0 { list.tier = pick(Tier.allCases) }
             if draw(4) == 0 { list.since = moment(draw(size)) }
             if draw(3) == 0 { list.until = moment(draw(40)) }
-            try compare(list, from: draw(3) == 0 ? pick(places) : nil, now: moment(size + 1))
+            try compare(list, from: draw(3) == 0 ? pick(namespaces) : nil, now: moment(size + 1))
         }
     }
 

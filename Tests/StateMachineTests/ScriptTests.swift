@@ -2,7 +2,7 @@ import Testing
 
 @testable import StateMachine
 
-/// Words inside texts without blanks, signs inside words, letters in other forms: each question finds its text first.
+/// Scripts without spaces, symbols inside words and variant letter forms: each query must rank its own text first.
 @Suite struct ScriptTests {
     private struct Case {
         var text: String
@@ -27,7 +27,7 @@ import Testing
         Case(text: "see /etc/ssh/sshd_config", question: "sshd_config"),
     ]
 
-    /// Among a thousand that have nothing to do with them.
+    /// Returns a store with the cases and a thousand unrelated memories.
     private static func store() throws -> TestStore {
         let test = try DefaultRecallTests.store()
         let words = [
@@ -44,7 +44,7 @@ import Testing
         return test
     }
 
-    @Test func `search and recall find each text first, whatever its script and signs`() throws {
+    @Test func `search and recall rank each text first, for any script and symbols`() throws {
         let test = try Self.store()
         for (number, each) in Self.cases.enumerated() {
             let found = try test.read { reader throws(StoreError) in
@@ -62,7 +62,7 @@ import Testing
         }
     }
 
-    @Test func `forgetting by a pattern takes what a search for it finds`() throws {
+    @Test func `forget by pattern removes the rows that a search for it finds`() throws {
         let test = try Self.store()
         for (number, each) in Self.cases.enumerated() where !each.question.contains(" ") {
             let forget = ForgetCommand(namespace: nil, tier: nil, pattern: each.question, archives: true, at: time(9))

@@ -2,7 +2,7 @@ import Testing
 
 @testable import StateMachine
 
-/// Exactly once: idempotency keys.
+/// Idempotency keys give commands exactly-once semantics.
 @Suite struct SessionTests {
     @Test func `a retry changes nothing and returns the first outcome, also after a restart`() throws {
         let test = try TestStore()
@@ -13,7 +13,7 @@ import Testing
         let retry = try test.apply(.store(storing("b", title: "t", content: "again")), at: 9, key: "k")
         #expect(retry == first)
         #expect(try test.memory("a") == before)
-        #expect(test.store.applied().index == 3, "the retry still occupies its place in the log")
+        #expect(test.store.applied().index == 3, "the retry still occupies a log index")
     }
 
     @Test func `the same key for another request is refused and changes nothing`() throws {
@@ -27,7 +27,7 @@ import Testing
         #expect(try test.memory("c") == nil)
     }
 
-    @Test func `refusals are outcomes too and are repeated`() throws {
+    @Test func `a retry of a refused command returns the same refusal`() throws {
         let test = try TestStore()
         #expect(try test.apply(.delete(DeleteCommand(id: "a")), key: "k") == .notFound)
         try test.apply(.store(storing("a")))
@@ -45,17 +45,17 @@ import Testing
         #expect(try set(1, at: 0) == .registerSet(version: 1))
         #expect(try set(2, at: 99) == .registerSet(version: 1))
         #expect(try set(3, at: 100) == .registerSet(version: 3))
-        #expect(try set(4, at: 0) == .registerSet(version: 3), "an older clock does not bring time back")
+        #expect(try set(4, at: 0) == .registerSet(version: 3), "an earlier timestamp does not move the time backwards")
     }
 
-    @Test func `expired keys beyond the work of one command are treated as gone`() throws {
+    @Test func `expired keys count as absent before they are cleaned up`() throws {
         var options = StoreOptions()
         options.outcomeTTLSeconds = 100
         let test = try TestStore(options: options)
         for number in 0..<60 {
             try test.apply(.setRegister(SetRegisterCommand(key: "r", value: [])), at: 0, key: "k\(number)")
         }
-        // One command removes only some of the sixty; the last of them must count as expired all the same.
+        // One command removes only some of the sixty keys. The last key must still count as expired.
         let outcome = try test.apply(.setRegister(SetRegisterCommand(key: "r", value: [])), at: 500, key: "k59")
         #expect(outcome == .registerSet(version: 61))
         let database = try Database(
@@ -64,7 +64,7 @@ import Testing
         #expect(left > 1 && left < 60)
     }
 
-    @Test func `kept outcomes are bounded in rows and in bytes, oldest first`() throws {
+    @Test func `stored outcomes are bounded in rows and bytes, and the oldest are evicted first`() throws {
         var options = StoreOptions()
         options.outcomeRowsMax = 5
         let rows = try TestStore(options: options)

@@ -3,7 +3,7 @@ import Testing
 
 @testable import StateMachine
 
-/// Snapshots: pinned while applies go on, installed whole or not at all.
+/// A snapshot pins a state while apply continues, and is installed atomically.
 @Suite struct SnapshotTests {
     private static func filled(_ count: Int, prefix: String = "a") throws -> TestStore {
         let test = try TestStore()
@@ -14,7 +14,7 @@ import Testing
         return test
     }
 
-    /// As if it had come over the network.
+    /// Copies a snapshot to the store's incoming path, as a network transfer would.
     private static func receive(_ snapshot: StoreSnapshot, at test: TestStore, identifier: UInt64 = 7) throws -> String
     {
         let path = test.store.incomingSnapshotPath(identifier: identifier)
@@ -22,8 +22,7 @@ import Testing
         return path
     }
 
-    @Test func `a snapshot holds the state at its index although applies go on, and installs to the same rows`() throws
-    {
+    @Test func `a snapshot holds the state at its index despite later writes, and installs correctly`() throws {
         let source = try SnapshotTests.filled(50)
         let pinned = source.store.applied()
         let rows = try source.dump()
@@ -46,7 +45,7 @@ import Testing
         #expect(!FileManager.default.fileExists(atPath: path), "the file is consumed")
         try checkFullText(directory: target.directory.path)
 
-        // The log goes on from there on both, to the same digest, and sessions came along.
+        // The target continues from the snapshot's index, and the snapshot included the idempotency keys.
         let more = envelope(.store(storing("z")), key: "a3")
         #expect(try target.apply([more]) == [.stored(id: "a3", version: 4, created: true)])
         try target.reopen()
@@ -62,7 +61,7 @@ import Testing
         #expect(throws: StoreError.self) { try work().get() }
     }
 
-    @Test func `applies and snapshots run side by side`() async throws {
+    @Test func `applies and snapshots run concurrently`() async throws {
         let source = try SnapshotTests.filled(200)
         let work = try source.store.prepareSnapshot()
         let copying = Task.detached { work() }
@@ -103,7 +102,7 @@ import Testing
         }
         #expect(throws: StoreError.self) { try target.store.install(snapshotPath: path, index: 20, term: 1) }
         #expect(!target.store.isUsable)
-        #expect(throws: StoreError.self, "the process must not go on with a half-made install") {
+        #expect(throws: StoreError.self, "a partially installed snapshot must make the store unusable") {
             try target.store.apply([LogCommand(index: 6, term: 1, command: [])])
         }
         try target.reopen()
@@ -119,7 +118,7 @@ import Testing
         }
     }
 
-    @Test func `bug 56: a snapshot that is not ahead is refused and the store goes on`() throws {
+    @Test func `bug 56: a snapshot that is not ahead is refused and the store stays usable`() throws {
         let target = try SnapshotTests.filled(20)
         let source = try SnapshotTests.filled(20, prefix: "b")
         let snapshot = try source.store.prepareSnapshot()().get()
@@ -130,7 +129,7 @@ import Testing
         #expect(target.store.applied().index == 21)
     }
 
-    @Test func `a file that does not hold what was promised is refused before anything changes`() throws {
+    @Test func `a mismatched, missing or corrupt snapshot is refused before anything changes`() throws {
         let source = try SnapshotTests.filled(20)
         let snapshot = try source.store.prepareSnapshot()().get()
         let target = try SnapshotTests.filled(2, prefix: "t")
@@ -146,7 +145,7 @@ import Testing
         #expect(target.store.applied().index == 3)
     }
 
-    @Test func `readers at work keep their state through an install, later ones see the new one`() throws {
+    @Test func `active readers keep their state during an install, and later readers see the new one`() throws {
         let target = try SnapshotTests.filled(5, prefix: "old")
         let source = try SnapshotTests.filled(20, prefix: "new")
         let snapshot = try source.store.prepareSnapshot()().get()
@@ -175,7 +174,7 @@ import Testing
         #expect(try test.store.checkpoint() == (6, 1))
     }
 
-    @Test func `the write-ahead file stays bounded without being asked, while other readers come and go`() throws {
+    @Test func `automatic checkpoints keep the write-ahead file bounded between reads`() throws {
         var options = StoreOptions()
         options.walCheckpointBytes = 1 << 20
         let test = try TestStore(options: options)
@@ -195,7 +194,7 @@ import Testing
         try checkFullText(directory: test.directory.path)
     }
 
-    @Test func `a background checkpoint changes nothing, reports its failure, and is waited for`() throws {
+    @Test func `a background checkpoint changes no rows and reports its failure when awaited`() throws {
         let test = try SnapshotTests.filled(50)
         let rows = try test.dump()
         let writer = try #require(test.store.writerForTests)

@@ -2,13 +2,13 @@ import Testing
 
 @testable import StateMachine
 
-/// Rows whose times were stored as somebody wrote them: the entry that raises the level to 3 mends them.
+/// The entry that raises the feature level to 3 normalizes timestamps that were stored as the client wrote them.
 @Suite struct StoredTimesTests {
     private static func raise(_ index: UInt64, to level: UInt16) -> LogCommand {
         LogCommand(index: index, term: 1, kind: .configuration(featureLevel: level), command: [UInt8(level)])
     }
 
-    /// As builds of level 2 stored them.
+    /// Returns a store with timestamps as level 2 builds stored them.
     private static func store() throws -> TestStore {
         let test = try TestStore()
         _ = try test.store.apply([raise(1, to: 2)])
@@ -34,7 +34,7 @@ import Testing
         return test
     }
 
-    @Test func `rising to level 3 mends what was stored, and nothing else`() throws {
+    @Test func `raising the level to 3 normalizes stored timestamps and changes nothing else`() throws {
         let test = try Self.store()
         let before = try #require(try test.memory("plain"))
         let version = try #require(try test.memory("west")).version
@@ -59,7 +59,7 @@ import Testing
         #expect(try test.store.problems() == [])
     }
 
-    @Test func `every node comes to the same rows, in whatever batches and whenever it is started again`() throws {
+    @Test func `the migration gives the same rows regardless of batching and restarts`() throws {
         let first = try Self.store()
         let second = try Self.store()
         let index = first.store.applied().index + 1
@@ -71,7 +71,7 @@ import Testing
         #expect(try first.store.contentDigest() == second.store.contentDigest())
     }
 
-    @Test func `what waits for approval since before comes out with its instant`() throws {
+    @Test func `an action pending since level 2 gets a normalized expiry on approval`() throws {
         let test = try TestStore()
         _ = try test.store.apply([Self.raise(1, to: 2)])
         try test.apply(.store(storing("rules", namespace: "n")))

@@ -2,7 +2,7 @@ import Testing
 
 @testable import StateMachine
 
-/// What subscribers are told from feature level 3 on, and how far each has been told.
+/// Webhook events from feature level 3 on, and the delivery cursor of each subscriber.
 @Suite struct SubscriberTests {
     private static func store() throws -> TestStore {
         let test = try TestStore()
@@ -32,11 +32,11 @@ import Testing
         try test.read { reader throws(StoreError) in try reader.announcements(after: number, limit: 100).changes }
     }
 
-    @Test func `a store by itself is an event with the name of who asked, also when another approved it`() throws {
+    @Test func `a single store emits an event with the requester's name, even if another approved it`() throws {
         let test = try Self.store()
         try Self.storeAlone(test, "before", caller: "ada")
         try Self.subscribe(test, "s")
-        let told = try #require(try test.read { reader throws(StoreError) in try reader.cursors() }["s"])
+        let cursor = try #require(try test.read { reader throws(StoreError) in try reader.cursors() }["s"])
         try test.apply(.storeBatch([storing("bulk", namespace: "n")]))
         try Self.storeAlone(test, "a", caller: "bob")
         try test.apply(
@@ -45,18 +45,18 @@ import Testing
                     namespace: "n", memoryID: nil, placeholderID: "rules", parent: nil,
                     policy: #"{"write":"approve","approver":{"consensus":1}}"#, at: time(1))))
         try Self.storeAlone(test, "late", caller: "eve", pendingID: "p2")
-        #expect(try Self.events(test, after: told).map(\.id) == ["a"])
+        #expect(try Self.events(test, after: cursor).map(\.id) == ["a"])
         try test.apply(
             .registerAgent(AgentCommand(agentID: "judge", agentType: "human", capabilities: [], id: "j", at: time(1))))
         try test.apply(
             .decide(DecideCommand(pendingID: "p2", isApproval: true, caller: "judge", freshID: "made", at: time(1))))
-        let events = try Self.events(test, after: told)
+        let events = try Self.events(test, after: cursor)
         #expect(events.map(\.id) == ["a", "made"] && events.map(\.agentID) == ["bob", "eve"])
         #expect(events.allSatisfy { $0.other == "n" })
         #expect(try test.read { reader throws(StoreError) in try reader.deliveries(limit: 9) } == [])
     }
 
-    @Test func `how far a subscriber is only grows, and is counted; what it refused can be told once more`() throws {
+    @Test func `a subscriber's cursor only advances, deliveries are counted, and failures can be retried`() throws {
         let test = try Self.store()
         try Self.subscribe(test, "s")
         for id in ["a", "b"] { try Self.storeAlone(test, id, caller: "bob") }
@@ -84,7 +84,7 @@ import Testing
         #expect(try test.read { reader throws(StoreError) in try reader.parked(of: "s", limit: 9) } == [])
     }
 
-    @Test func `a subscription that ends takes its cursor and what it refused along`() throws {
+    @Test func `unsubscribing removes the subscription's cursor and dead letters`() throws {
         let test = try Self.store()
         try Self.subscribe(test, "s")
         let refused = ParkedItem(change: 3, kind: "stored", id: "a", reason: "answered 400")
@@ -94,7 +94,7 @@ import Testing
         #expect(try test.read { reader throws(StoreError) in try reader.parked(of: "s", limit: 9) } == [])
     }
 
-    @Test func `who was told less than the stream still keeps is told so`() throws {
+    @Test func `webhook events are read in pages, with no gap reported while nothing was trimmed`() throws {
         let test = try Self.store()
         for number in 0..<20 { try Self.storeAlone(test, "m\(number)", caller: "ada") }
         let all = try test.read { reader throws(StoreError) in try reader.announcements(after: 0, limit: 7) }

@@ -1,4 +1,4 @@
-// What the tests of the store share: temporary directories, commands with defaults, dumps of replicated rows.
+// Shared helpers of the store tests: temporary directories, commands with defaults, and dumps of replicated rows.
 
 import CSQLite
 import Foundation
@@ -6,7 +6,7 @@ import Testing
 
 @testable import StateMachine
 
-/// A directory that goes away with its owner.
+/// A directory that is removed when this object is deallocated.
 final class TemporaryDirectory {
     let path: String
     init() throws {
@@ -23,13 +23,13 @@ final class TemporaryDirectory {
 }
 
 extension Database {
-    /// On the files of the operating system.
+    /// Opens a database on the real file system.
     convenience init(path: String, mode: Mode, cacheBytes: Int) throws(StoreError) {
         try self.init(path: path, files: PosixStoreFiles(), mode: mode, cacheBytes: cacheBytes)
     }
 }
 
-/// A store under test, with a log of its own.
+/// A store under test that records the commands applied through it in `log`.
 final class TestStore {
     let directory: TemporaryDirectory
     var options: StoreOptions
@@ -99,7 +99,7 @@ func storing(
         metadata: metadata)
 }
 
-/// Every row of every replicated table as text, read through a connection of its own.
+/// Returns every row of every replicated table as text, read through a separate connection.
 func replicatedRows(_ applied: AppliedState, directory: String) throws -> [String] {
     let names = try FileManager.default.contentsOfDirectory(atPath: directory).filter { $0.hasPrefix("generation-") }
     let name = try #require(names.count == 1 ? names.first : nil, "one generation, found \(names)")
@@ -130,7 +130,7 @@ func replicatedRows(_ applied: AppliedState, directory: String) throws -> [Strin
     return lines
 }
 
-/// FTS5's own comparison of the index with the rows it was made from.
+/// Runs FTS5's integrity check, which compares the index with its source rows, and SQLite's own integrity check.
 func checkFullText(directory: String) throws {
     let names = try FileManager.default.contentsOfDirectory(atPath: directory).filter { $0.hasPrefix("generation-") }
     for name in names {
@@ -140,7 +140,7 @@ func checkFullText(directory: String) throws {
     }
 }
 
-/// The instructions that SQLite has run on this connection since the last call.
+/// Returns the number of VM instructions that SQLite has run on this connection since the last call.
 func takeSteps(_ database: Database) -> Int {
     var steps = 0
     var next: OpaquePointer? = sqlite3_next_stmt(database.handle, nil)
@@ -151,7 +151,7 @@ func takeSteps(_ database: Database) -> Int {
     return steps
 }
 
-/// Another tag that the filter in memory takes for this one.
+/// Returns a different tag that the in-memory tag filter cannot distinguish from `tag`.
 func tagAlike(_ tag: String) throws -> String {
     let bits = RowDirectory.tagBits(tag)
     return try #require((0..<2_000_000).lazy.map { "tag\($0)" }.first { RowDirectory.tagBits($0) & bits == bits })

@@ -2,7 +2,7 @@ import Testing
 
 @testable import StateMachine
 
-/// The tables of feature level 2: when they come, what the API cannot ask for yet, and that commands are all or nothing.
+/// The tables of feature level 2: their creation, commands that the API does not expose yet, and atomicity of commands.
 @Suite struct TableCommandTests {
     /// A store whose first entry raised the feature level.
     private static func store(level: UInt16 = FeatureLevel.max) throws -> TestStore {
@@ -13,7 +13,7 @@ import Testing
         return test
     }
 
-    @Test func `the tables come with the entry that raises the level, once, and stay through a restart`() throws {
+    @Test func `raising the level creates the tables once, and they survive a restart`() throws {
         let test = try Self.store(level: 1)
         try test.apply(.store(storing("a")))
         #expect(test.store.featureLevel() < FeatureLevel.baseline)
@@ -31,7 +31,7 @@ import Testing
         #expect(try test.memory("a")?.id == "a")
     }
 
-    @Test func `a command of a level that the cluster has not reached stops the node with words`() throws {
+    @Test func `a command above the cluster's feature level stops the node with a clear error`() throws {
         let test = try Self.store(level: 1)
         let error = #expect(throws: StoreError.self) {
             try test.apply(.clearStandard(ClearStandardCommand(namespace: "n")))
@@ -39,13 +39,13 @@ import Testing
         #expect(error?.description.contains("feature level 2, which the cluster has not reached") == true)
     }
 
-    @Test func `equal logs with the level raised at other places differ in their digests`() throws {
+    @Test func `logs that differ only in their feature level have different digests`() throws {
         let first = try Self.store(level: 1)
         let second = try Self.store(level: 2)
         #expect(first.store.applied().digest != second.store.applied().digest)
     }
 
-    @Test func `promotion into an ancestor clones, merges with what is there, and links back`() throws {
+    @Test func `promotion to an ancestor clones the memory, merges by title, and links back`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("deep", title: "t", content: "new", namespace: "a/b/c")))
         try test.apply(.store(storing("top", title: "t", content: "old", namespace: "a")))
@@ -68,7 +68,7 @@ import Testing
         #expect(links.allSatisfy { $0.targetID == "deep" && $0.relation == "derived_from" })
     }
 
-    @Test func `an approved action that cannot be carried out changes nothing and stays pending`() throws {
+    @Test func `an approved action that cannot be executed changes nothing and stays pending`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("rules", namespace: "a/b")))
         try test.apply(
@@ -84,7 +84,7 @@ import Testing
                 == .queued(pendingID: "p1", memoryID: "m"))
         let decide = DecideCommand(pendingID: "p1", isApproval: true, caller: "bob", freshID: "f", at: time(3))
         guard case .refused(.notExecuted, _) = try test.apply(.decide(decide)) else {
-            Issue.record("an impossible action was carried out")
+            Issue.record("an impossible action was executed")
             return
         }
         let shown = try test.read { reader throws(StoreError) in try reader.pendingActions(status: "pending", limit: 9)
@@ -92,7 +92,7 @@ import Testing
         #expect(shown.map(\.id) == ["p1"] && shown.first?.decidedBy == nil)
     }
 
-    @Test func `a store without a caller, as an earlier build proposes it, meets the policy all the same`() throws {
+    @Test func `a policy applies to a store without a caller, as an earlier build proposes it`() throws {
         let test = try Self.store()
         try test.apply(
             .setStandard(
@@ -110,7 +110,7 @@ import Testing
         }
     }
 
-    @Test func `racing approvals: the first carries it out, the second finds it decided`() throws {
+    @Test func `of two racing approvals the first executes and the second finds the action decided`() throws {
         let test = try Self.store()
         try test.apply(
             .setStandard(
@@ -131,7 +131,7 @@ import Testing
     }
 
     @Test
-    func `before level 3 the outbox gets one delivery for each subscription that wants the event, settled by number`()
+    func `before level 3 the outbox gets one delivery per matching subscription, settled by number`()
         throws
     {
         let test = try Self.store(level: 2)
@@ -151,7 +151,7 @@ import Testing
         let waiting = try test.read { reader throws(StoreError) in try reader.deliveries(limit: 10) }
         #expect(waiting.map(\.subscriptionID) == ["s1", "s3"])
         #expect(waiting.allSatisfy { $0.event == "memory_store" && $0.memoryID == "a" && $0.agentID == "bob" })
-        // What an approval carries out is told like any other store.
+        // A store executed by an approval notifies subscribers like any other store.
         try test.apply(
             .setStandard(
                 StandardCommand(
@@ -166,9 +166,9 @@ import Testing
             .registerAgent(AgentCommand(agentID: "judge", agentType: "human", capabilities: [], id: "j", at: time(1))))
         try test.apply(
             .decide(DecideCommand(pendingID: "p2", isApproval: true, caller: "judge", freshID: "made", at: time(1))))
-        let told = try test.read { reader throws(StoreError) in try reader.deliveries(limit: 10).suffix(2) }
-        #expect(told.allSatisfy { $0.memoryID == "made" && $0.agentID == "eve" })
-        let more = told.map { SettleCommand.Result(number: $0.number, isDelivered: true) }
+        let approved = try test.read { reader throws(StoreError) in try reader.deliveries(limit: 10).suffix(2) }
+        #expect(approved.allSatisfy { $0.memoryID == "made" && $0.agentID == "eve" })
+        let more = approved.map { SettleCommand.Result(number: $0.number, isDelivered: true) }
         #expect(try test.apply(.settle(SettleCommand(results: more, at: time(2)))) == .counted(2))
         let results = waiting.enumerated().map { SettleCommand.Result(number: $1.number, isDelivered: $0 == 0) }
         #expect(try test.apply(.settle(SettleCommand(results: results + results, at: time(2)))) == .counted(2))

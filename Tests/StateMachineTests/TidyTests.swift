@@ -3,7 +3,7 @@ import Testing
 
 @testable import StateMachine
 
-/// What a quiet store does after many deletions: the index and the file shrink, and nothing else changes.
+/// Compaction of an idle store after many deletions: the full-text index and the file shrink, and nothing else changes.
 @Suite struct TidyTests {
     private let test: TestStore
     private static let (storedCount, keptCount) = (600, 30)
@@ -50,12 +50,12 @@ import Testing
         }
     }
 
-    @Test func `a store from which little was removed is left alone`() throws {
+    @Test func `a store with few deletions is not compacted`() throws {
         try test.apply((0..<99).map { envelope(.delete(DeleteCommand(id: "m\($0)"))) })
         #expect(try tidyAll().isEmpty)
     }
 
-    @Test func `deleted memories leave the index and the file, and answers and digests stay`() throws {
+    @Test func `compaction shrinks the index and the file without changing results or digests`() throws {
         try deleteMost()
         let before = (index: try indexBytes(), file: try fileBytes(), found: try found())
         let (rows, applied) = (try test.dump(), test.store.applied())
@@ -70,14 +70,14 @@ import Testing
         #expect(try found().count == Self.keptCount + 1)
     }
 
-    @Test func `a start does not merge again what was merged before it`() throws {
+    @Test func `a restart does not repeat a completed index merge`() throws {
         try deleteMost()
         #expect(try tidyAll().contains(.merged))
         try test.reopen()
         #expect(try !tidyAll().contains(.merged))
     }
 
-    @Test func `a snapshot under way keeps the file as it is, and holds what it names`() throws {
+    @Test func `a snapshot in progress defers the vacuum and keeps its index`() throws {
         try deleteMost()
         let copy = try test.store.prepareSnapshot()
         #expect(try !tidyAll().contains(.compacted))

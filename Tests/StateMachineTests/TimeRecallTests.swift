@@ -2,11 +2,12 @@ import Testing
 
 @testable import StateMachine
 
-/// What a time in a question does to the ranking: it adds, and never takes away.
+/// A time expression in a query adds a bonus to matching memories and never lowers a score.
 @Suite struct TimeRecallTests {
     private static let day: Int64 = 86_400
 
-    /// Memories by id, content and the day they were made, and others that make their words rare.
+    /// Returns a store with the given memories, each created on its `day`, and filler memories that make their words
+    /// rare.
     private static func store(_ memories: [(id: String, content: String, day: Int64)]) throws -> TestStore {
         let test = try DefaultRecallTests.store()
         let others = (0..<(2 * memories.count + 5)).map { storing("other \($0)", content: "filling", at: -900 * day) }
@@ -24,7 +25,7 @@ import Testing
             .hits
     }
 
-    @Test func `the memory of the day comes first, whether it was made then or tells of it, and the others stay`()
+    @Test func `a memory created on or mentioning the queried day ranks first, and none is dropped`()
         throws
     {
         let test = try Self.store([
@@ -46,25 +47,25 @@ import Testing
         #expect(byWords.count == 3 && byWords.allSatisfy { $0.parts.time == nil })
     }
 
-    @Test func `an old memory is found by its day among hundreds that match as well`() throws {
+    @Test func `an old memory is found by its day among hundreds of equal matches`() throws {
         let test = try Self.store((0..<200).map { ("day\($0)", "soup for lunch", Int64($0)) })
         #expect(try Self.hits(test, "lunch 195 days ago", today: 200).first?.memory.id == "day5")
     }
 
-    @Test func `an old yesterday is not this one, and is still found`() throws {
+    @Test func `yesterday in an old memory is relative to that memory, and still matches as a word`() throws {
         let test = try Self.store([("old", "soup for lunch yesterday", 2), ("new", "rice for lunch", 29)])
         #expect(try Self.hits(test, "lunch yesterday", today: 30).map(\.memory.id) == ["new", "old"])
         #expect(try Self.hits(test, "lunch yesterday", today: 900).map(\.memory.id) == ["old", "new"])
     }
 
-    @Test func `a question with nothing but a time finds that day, within its filters`() throws {
+    @Test func `a query that has only a time finds that day's memories, within its filters`() throws {
         let test = try Self.store([("a", "soup", 9), ("b", "rice", 9), ("c", "pie", 2)])
         #expect(try Self.hits(test, "What happened yesterday?", today: 10).map(\.memory.id) == ["a", "b"])
         #expect(try Self.hits(test, "What happened yesterday?", today: 10) { $0.namespace = "b" }.count == 1)
         #expect(try Self.hits(test, "What happened yesterday?", today: 10) { $0.since = time(10 * Self.day) }.isEmpty)
     }
 
-    @Test func `an event divides the memories, unless the store does not know it`() throws {
+    @Test func `before and after an event rank memories by time, unless the event is unknown`() throws {
         let test = try Self.store([("a", "my car is red", 1), ("e", "we moved", 50), ("b", "my car is blue", 90)])
         func cars(_ question: String) throws -> [String] {
             try Self.hits(test, question, today: 100).map(\.memory.id).filter { $0 != "e" }
@@ -76,7 +77,7 @@ import Testing
         )
     }
 
-    @Test func `asked when, a memory that names a time comes before one that does not`() throws {
+    @Test func `a query that asks when prefers a memory that mentions a time`() throws {
         let test = try Self.store([("a", "we moved the piano", 1), ("b", "we moved last week", 2)])
         #expect(try Self.hits(test, "When did we move?", today: 100).map(\.memory.id) == ["b", "a"])
     }

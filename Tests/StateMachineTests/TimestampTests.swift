@@ -6,7 +6,7 @@ import struct RaftCore.SplitMix64
 
 @testable import StateMachine
 
-/// RFC 3339 both ways.
+/// Formatting and parsing of RFC 3339 timestamps.
 @Suite struct TimestampTests {
     @Test(
         arguments: [
@@ -16,7 +16,7 @@ import struct RaftCore.SplitMix64
             (1_777_326_502_104_733_512, "2026-04-27T21:48:22.104733512+00:00"),
             (Int64.max, "2262-04-11T23:47:16.854775807+00:00"), (Int64.min, "1677-09-21T00:12:43.145224192+00:00"),
         ] as [(Int64, String)])
-    func `text has 0, 3, 6 or 9 digits and reads back`(_ nanoseconds: Int64, _ text: String) {
+    func `formatted text has 0, 3, 6 or 9 fractional digits and round-trips`(_ nanoseconds: Int64, _ text: String) {
         #expect(Timestamp.text(nanoseconds: nanoseconds) == text)
         #expect(Timestamp.parse(text) == nanoseconds)
     }
@@ -28,7 +28,7 @@ import struct RaftCore.SplitMix64
             ("2026-01-01T00:00:00.1234567899Z", 123_456_789), ("2025-12-31T23:59:60Z", 0),
             ("2026-01-01T00:00:00-00:00", 0),
         ] as [(String, Int64)])
-    func `accepted forms`(_ text: String, _ offset: Int64) {
+    func `valid timestamp forms are parsed`(_ text: String, _ offset: Int64) {
         #expect(Timestamp.parse(text) == baseNanoseconds + offset)
     }
 
@@ -43,17 +43,17 @@ import struct RaftCore.SplitMix64
         "2026-01-01T00:00:00\u{FF3A}", "\u{0662}026-01-01T00:00:00Z", "20260-01-01T00:00:00Z",
         "2026-01-01T00:00:00+00:60",
     ])
-    func `refused forms`(_ text: String) {
+    func `invalid timestamp forms are rejected`(_ text: String) {
         #expect(Timestamp.parse(text) == nil)
         #expect(Timestamp.julianDay(text) == nil)
     }
 
-    @Test func `dates that nanoseconds cannot hold are valid and held at the ends`() {
+    @Test func `dates outside the nanosecond range are valid and clamped`() {
         #expect(Timestamp.parse("9999-12-31T23:59:59Z") == .max)
         #expect(Timestamp.parse("0000-01-01T00:00:00Z") == .min)
     }
 
-    @Test func `random instants read back, and agree with SQLite on the day`() throws {
+    @Test func `random instants round-trip and agree with SQLite's Julian day`() throws {
         var random = SplitMix64(seed: 5)
         let directory = try TemporaryDirectory()
         let database = try Database(path: directory.path + "/x.db", mode: .readWrite, cacheBytes: 1 << 20)

@@ -2,7 +2,7 @@ import Testing
 
 @testable import StateMachine
 
-/// A peer's changes to a title that is used again, in every order in which they can arrive.
+/// Merging a peer's changes when a title is reused, for every order in which the changes can arrive.
 @Suite struct TitleReuseTests {
     private enum Message {
         case row(Memory)
@@ -43,7 +43,7 @@ import Testing
         try test.apply(.push(command), at: seconds)
     }
 
-    /// Each live memory as `id title content`.
+    /// Returns each live memory as `id title content`.
     private static func live(_ test: TestStore) throws -> [String] {
         try test.read { reader throws(StoreError) in try reader.memories(afterRow: 0, limit: 100) }
             .map { "\($0.memory.id) \($0.memory.title) \($0.memory.content)" }.sorted()
@@ -63,8 +63,8 @@ import Testing
     }
 
     @Test(arguments: [UInt16(7), 8])
-    func `a deleted id never stands for the next memory of its title`(level: UInt16) throws {
-        // A log of level 7 must replay as it did.
+    func `a deleted ID is never merged into the next memory with its title`(level: UInt16) throws {
+        // A level 7 log must replay with its original result.
         let expected = level == 7 ? [] : ["B plan new"]
         let test = try Self.store(level: level)
         try test.apply(.store(storing("A", title: "plan", at: 10)))
@@ -77,7 +77,7 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `the new memory of a deleted title arrives as it was stored, in any order`(isFetched: Bool) throws {
+    func `a memory that reuses a deleted title is stored unchanged, in any order`(isFetched: Bool) throws {
         let new = Self.row("B", "token", priority: 1, at: 20, expires: 5_000)
         let old = Self.row("A", "token", tier: .long, priority: 9, at: 10)
         for order in Self.orders([.row(old), .deletion("A"), .row(new)]) {
@@ -100,7 +100,7 @@ import Testing
         #expect(try test.memory("B") == stored)
     }
 
-    @Test func `a title that is freed by a rename or an archiving goes to its next memory, in any order`() throws {
+    @Test func `a title freed by a rename or archiving goes to its next memory, in any order`() throws {
         let (old, new) = (Self.row("A", "blue", at: 10), Self.row("B", "blue", at: 30))
         let cases: [(Message, [String])] = [
             (.row(Self.row("A", "red", at: 20)), ["A red text A", "B blue text B"]),
@@ -135,7 +135,7 @@ import Testing
         }
     }
 
-    @Test func `a rename to a title that stays taken overwrites nothing, and its text is shown`() throws {
+    @Test func `a rename to a title that stays taken applies only the text and overwrites nothing`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("A", title: "blue", content: "mine", at: 10)))
         try test.apply(.store(storing("B", title: "red", at: 10)))
@@ -145,8 +145,7 @@ import Testing
         #expect(try test.read { reader throws(StoreError) in try reader.news(among: [renamed], now: time(30)) }.isEmpty)
     }
 
-    @Test func `a fetched text under a title that another memory holds may be that memory's, and is not shown`() throws
-    {
+    @Test func `a fetched text under another memory's title is not applied, as it may be that memory's`() throws {
         let test = try Self.store()
         try Self.push(test, [.row(Self.row("A", "red", at: 20)), .row(Self.row("B", "blue", at: 30))]) {
             $0.storeID = "other"
@@ -155,7 +154,7 @@ import Testing
         #expect(try Self.live(test) == ["A red text A", "B blue text B"])
     }
 
-    @Test func `a version that a peer copied into another id is overruled by a later time`() throws {
+    @Test func `a version that a peer copied to another ID is overridden with a later timestamp`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("A", title: "blue", content: "a", at: 10)))
         try test.apply(.update(UpdateCommand(id: "A", title: "red", at: time(20))))
@@ -195,10 +194,10 @@ import Testing
         try Self.push(test, [.row(Self.row("A", "t", "old", tier: .long, at: 32))], isFetched: true)
         #expect(try Self.live(test) == ["A t new"])
         try Self.push(test, [.row(Self.row("A", "t", "old", tier: .long, at: 33))])
-        #expect(try Self.live(test) == ["A t old"], "a client of the peer may write that text again")
+        #expect(try Self.live(test) == ["A t old"], "a client of the peer may write the old text again")
     }
 
-    @Test func `a deletion by a merged id takes only the text that this id had`() throws {
+    @Test func `deleting a merged ID removes the memory only if it holds that ID's text`() throws {
         for (theirs, expected) in [(Int64(5), ["mine t content"]), (15, [])] {
             let test = try Self.store()
             try test.apply(.store(storing("mine", title: "t", at: 10)))
@@ -206,11 +205,11 @@ import Testing
             try Self.push(test, [.deletion("theirs")])
             #expect(try Self.live(test) == expected)
             try Self.push(test, [.row(Self.row("mine", "t", "content", at: 10))], isFetched: true)
-            #expect(try Self.live(test) == ["mine t content"], "the peer shows that it never deleted this one")
+            #expect(try Self.live(test) == ["mine t content"], "the fetch proves that the peer never deleted this ID")
         }
     }
 
-    @Test func `of a deletion and an import of one id the later wins, in any order`() throws {
+    @Test func `the later of a deletion and an import of the same ID wins, in any order`() throws {
         for (deleted, isLive) in [(Int64(20), true), (40, false)] {
             for isRevivalFirst in [true, false] {
                 let test = try Self.store()
@@ -226,7 +225,7 @@ import Testing
         }
     }
 
-    @Test func `a text that was written after another store deleted its memory goes to the archive`() throws {
+    @Test func `a text written after a peer deleted its memory is archived`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("A", title: "t", content: "unseen", at: 30)))
         try Self.push(test, [.deletion("A")]) {
@@ -237,7 +236,7 @@ import Testing
         #expect(try test.read { reader throws(StoreError) in try reader.archivedMemory(id: "A")?.content } == "unseen")
     }
 
-    @Test func `an id comes back when the node that deleted it stores into it again`() throws {
+    @Test func `a deleted ID is revived only when the node that deleted it stores it again`() throws {
         for (sender, isLive) in [("host:peer", true), ("host:other", false)] {
             let test = try Self.store()
             try Self.push(test, [.row(Self.row("A", "t", at: 10))], at: 10)
@@ -247,7 +246,7 @@ import Testing
         }
     }
 
-    @Test func `a promotion at a peer holds although the memory was edited later here`() throws {
+    @Test func `a peer's promotion applies even if the memory was edited later locally`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("A", title: "t", at: 20, expiresAt: time(5_000))))
         try Self.push(test, [.row(Self.row("A", "t", tier: .long, at: 15))], isFetched: true)
@@ -255,7 +254,7 @@ import Testing
         #expect(stored.tier == .long && stored.expiresAt == nil && stored.content == "content")
     }
 
-    @Test func `a deleted text that a peer merged into an expired row is deleted there, and never comes back`() throws {
+    @Test func `a deleted text that a peer merged into an expired row is deleted on the peer too`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("A", title: "t", at: 10, expiresAt: time(15))))
         try test.apply(.collect(CollectCommand(at: time(16), archives: true, countMax: 9)), at: 16)
@@ -278,7 +277,7 @@ import Testing
         #expect(archived == "unseen")
     }
 
-    @Test func `a row that is no newer raises nothing that a client has lowered`() throws {
+    @Test func `a row that is not newer does not undo a client's lower priority or new expiry`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("A", title: "t", tier: .long, priority: 9, at: 10)))
         let merged = Self.row("B", "t", priority: 9, at: 5)

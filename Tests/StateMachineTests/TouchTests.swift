@@ -2,9 +2,9 @@ import Testing
 
 @testable import StateMachine
 
-/// Recall bookkeeping, rule by rule.
+/// The access bookkeeping that a recall triggers (a touch), rule by rule.
 @Suite struct TouchTests {
-    @Test func `touching assigns the expiry, also to an earlier one`() throws {
+    @Test func `a touch sets the expiry, even to an earlier time`() throws {
         let test = try TestStore()
         try test.apply([
             envelope(.store(storing("s", tier: .short, expiresAt: time(21_600)))),
@@ -15,16 +15,16 @@ import Testing
         #expect(try test.apply(.touch(touching(["s", "m", "gone", "l", "n"], at: 10))) == .touched(count: 4))
         #expect(try test.memory("s")?.expiresAt == time(10 + 3_600))
         #expect(try test.memory("m")?.expiresAt == time(10 + 86_400))
-        #expect(try test.memory("l")?.expiresAt == time(50), "long keeps its own")
-        #expect(try test.memory("n")?.expiresAt == nil, "no expiry stays none")
+        #expect(try test.memory("l")?.expiresAt == time(50), "a long-tier memory keeps its expiry")
+        #expect(try test.memory("n")?.expiresAt == nil, "a memory without an expiry does not get one")
         for id in ["s", "m", "l", "n"] {
             let memory = try #require(try test.memory(id))
             #expect(memory.accessCount == 1 && memory.lastAccessedAt == time(10) && memory.updatedAt == time(0))
-            #expect(memory.version < 5, "bookkeeping does not move the version")
+            #expect(memory.version < 5, "a touch does not change the version")
         }
     }
 
-    @Test func `mid becomes long at the fifth access, short never`() throws {
+    @Test func `the fifth access promotes mid to long but never promotes short`() throws {
         let test = try TestStore()
         try test.apply([
             envelope(.store(storing("m", tier: .mid, expiresAt: time(604_800)))),
@@ -35,7 +35,7 @@ import Testing
         try test.apply(.touch(touching(["m", "s"], at: 5)))
         let promoted = try #require(try test.memory("m"))
         #expect(promoted.tier == .long && promoted.expiresAt == nil && promoted.updatedAt == time(5))
-        #expect(promoted.version == 7, "promotion is a change that writers care about")
+        #expect(promoted.version == 7, "a promotion changes the version, so that writers see it")
         #expect(try test.memory("s")?.tier == .short)
     }
 
@@ -49,10 +49,10 @@ import Testing
         #expect(try test.apply(.touch(touching(ids, at: 1))) == .touched(count: 50))
         #expect(try test.memory("a")?.priority == 10)
         #expect(try test.memory("b")?.priority == 5)
-        #expect(try test.memory("b")?.accessCount == 25, "an id named twice is touched twice")
+        #expect(try test.memory("b")?.accessCount == 25, "a repeated ID is touched each time")
     }
 
-    @Test func `at the ceiling the count stays and the priority still rises`() {
+    @Test func `at the maximum access count the count stays and the priority still rises`() {
         let row = TouchedColumns(
             tier: .long, priority: 4, accessCount: TouchRule.accessCountMax, version: 3, updatedAt: "u",
             lastAccessedAt: "", expiresAt: nil)
@@ -61,7 +61,7 @@ import Testing
         #expect(after.row.priority == 5)
     }
 
-    @Test func `a touch leaves the full text index alone and it stays whole`() throws {
+    @Test func `a touch leaves the full-text index intact`() throws {
         let test = try TestStore()
         try test.apply(.store(storing("a", content: "needle")))
         for second in 1...12 { try test.apply(.touch(touching(["a"], at: Int64(second)))) }
@@ -69,7 +69,7 @@ import Testing
         try checkFullText(directory: test.directory.path)
     }
 
-    @Test func `absurd steps do not overflow`() throws {
+    @Test func `extreme expiry steps do not overflow`() throws {
         let test = try TestStore()
         try test.apply(.store(storing("a", tier: .short, expiresAt: time(1))))
         try test.apply(.touch(touching(["a"], at: 1, short: .max, mid: .min)))

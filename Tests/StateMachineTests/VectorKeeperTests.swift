@@ -6,8 +6,8 @@ import struct RaftCore.SplitMix64
 
 @testable import StateMachine
 
-/// The file of vectors, the thread that writes it, and that what recall has in memory is what the database says, whatever
-/// the file held.
+/// The vector index file and the job that writes it. Whatever the file contains, the in-memory index must end up
+/// matching the database.
 @Suite struct VectorKeeperTests {
     private static let model = VectorModel(tag: "test", dimension: 20)
 
@@ -65,7 +65,7 @@ import struct RaftCore.SplitMix64
         return directory + "/" + (try #require(names.count == 1 ? names.first : nil, "\(names)"))
     }
 
-    /// Until the keeper has come so far.
+    /// Waits up to 60 seconds for the indexing job's report to satisfy `isReached`.
     private static func wait(_ test: TestStore, for isReached: (VectorReport) throws -> Bool) throws {
         let deadline = ContinuousClock.now + .seconds(60)
         try test.store.waitForVectors { report in
@@ -74,7 +74,7 @@ import struct RaftCore.SplitMix64
         }
     }
 
-    @Test func `a start takes the vectors from the file, and what changed since from the database`() throws {
+    @Test func `opening loads vectors from the index file and later changes from the database`() throws {
         let test = try Self.store()
         try Self.fill(test, 0..<500)
         _ = try test.store.checkpoint()
@@ -83,20 +83,21 @@ import struct RaftCore.SplitMix64
         try test.reopen()
         #expect(test.store.takeVectorNote() == nil)
         let index = try #require(test.store.index.vectorIndexes.first)
-        #expect(index.slotCount == 510 && index.unlinkedCount == 0, "nothing was made anew")
+        #expect(index.slotCount == 510 && index.unlinkedCount == 0, "the index was not rebuilt")
         #expect(try VectorIndexFile.open(Self.file(test)).coveredIndex > 1)
         #expect(try test.store.problems() == [])
         #expect(try Self.nearest(test, 7) == "m7" && Self.nearest(test, 505) == "m505")
     }
 
-    @Test func `whatever old file lies there, recall has what the database says`() throws {
+    @Test func `a stale index file is brought up to date with the database`() throws {
         let test = try Self.store()
         try Self.fill(test, 0..<60)
         _ = try test.store.checkpoint()
         try test.reopen()
         let file = try Self.file(test)
         let old = try Data(contentsOf: URL(fileURLWithPath: file))
-        // Deleted, changed with and without a vector, given to another model, new.
+        // One row is deleted, one changed without a vector, one with a new vector, one with another model's vector, and
+        // one is new.
         try test.apply(.delete(DeleteCommand(id: "m3")))
         try test.apply(.update(UpdateCommand(id: "m4", content: "without", at: time(1))))
         try test.apply([Self.storing("m5", 1_005), Self.storing("m6", 1_006, model: "another")])
@@ -111,7 +112,7 @@ import struct RaftCore.SplitMix64
         #expect(test.store.vectorReport().vectors == 58)
     }
 
-    @Test func `a file that is ahead of the store, damaged or of another shape is not used`() throws {
+    @Test func `an index file that is ahead of the store, corrupt or incompatible is not used`() throws {
         let test = try Self.store()
         try Self.fill(test, 0..<40)
         try test.reopen()
@@ -130,22 +131,23 @@ import struct RaftCore.SplitMix64
         }
         #expect(ahead?.contains("the store is at 41") == true)
         let damaged = try reopen { try good.prefix(70_000).write(to: URL(fileURLWithPath: file)) }
-        #expect(damaged?.contains("damaged") == true)
+        #expect(damaged?.contains("corrupt") == true)
         let other = try VectorIndex(parameters: VectorIndexParameters(dimension: 64))
         let alien = try reopen { try other.save(to: file, coveredIndex: 1) }
-        #expect(alien?.contains("other parameters") == true)
+        #expect(alien?.contains("different parameters") == true)
         #expect(
-            try reopen { try FileManager.default.removeItem(atPath: file) } == nil, "nothing to tell: a first start")
+            try reopen { try FileManager.default.removeItem(atPath: file) } == nil,
+            "a missing file causes no warning, as on a first start")
     }
 
-    @Test func `what is removed makes room, while writes and reads go on`() throws {
+    @Test func `the index is compacted after deletions while writes and reads continue`() throws {
         let test = try Self.store()
         try Self.fill(test, 0..<3_000)
         let large = test.store.index.vectorIndexes.first
         for first in stride(from: 0, to: 1_600, by: 100) {
             try test.apply((first..<first + 100).map { envelope(.delete(DeleteCommand(id: "m\($0)"))) })
         }
-        // Writes meanwhile, so that the compact copy has something to catch up with.
+        // Keep writing, so that the compacted copy has changes to catch up with.
         for number in stride(from: 3_000, to: 5_000, by: 5) {
             if test.store.index.vectorIndexes.first !== large { break }
             try Self.fill(test, number..<number + 5)
@@ -154,7 +156,7 @@ import struct RaftCore.SplitMix64
             #expect(try Self.nearest(test, number) != "m\(number)")
         }
         try Self.wait(test) { _ in test.store.index.vectorIndexes.first !== large }
-        // More than a thousand were removed when the copy began; hardly any was written after it.
+        // More than a thousand vectors had been removed when the copy began, and few were written afterwards.
         let (before, now) = (try #require(large), try #require(test.store.index.vectorIndexes.first))
         #expect(now.slotCount + 900 < before.slotCount)
         try Self.wait(test) { $0.unlinked == 0 }
@@ -162,7 +164,7 @@ import struct RaftCore.SplitMix64
         #expect(try Self.nearest(test, 2_000) == "m2000" && Self.nearest(test, 1_000) != "m1000")
     }
 
-    @Test func `the file is written again as the store grows`() throws {
+    @Test func `the index file is saved as the store grows`() throws {
         let test = try Self.store(saveChangesMin: 50)
         try Self.fill(test, 0..<60)
         try Self.wait(test) { _ in
@@ -172,7 +174,7 @@ import struct RaftCore.SplitMix64
         #expect(try VectorIndexFile.open(Self.file(test)).index.liveCount >= 50)
     }
 
-    @Test func `a snapshot brings its vectors, and those that both have stay where they are`() throws {
+    @Test func `installing a snapshot loads its vectors and keeps unchanged ones in their slots`() throws {
         let source = try Self.store()
         let target = try Self.store()
         for test in [source, target] {
@@ -194,7 +196,7 @@ import struct RaftCore.SplitMix64
         #expect(try target.store.problems() == [])
     }
 
-    @Test func `a row whose vector is replaced all the time is never missed`() throws {
+    @Test func `a search never misses a row whose vector is being replaced repeatedly`() throws {
         let test = try Self.store()
         try Self.fill(test, 0..<200)
         let store = test.store
@@ -226,7 +228,7 @@ import struct RaftCore.SplitMix64
     }
 }
 
-/// Says that a thread is to end, and hears that it has.
+/// Signals a thread to stop and waits for it to acknowledge.
 private final class Flag: @unchecked Sendable {
     // Sendable: `value` is read and written under the lock.
     private let lock = NSLock()

@@ -5,14 +5,14 @@ import struct RaftCore.SplitMix64
 
 @testable import StateMachine
 
-/// One way to cut text into words, for what is stored and for what is asked.
+/// `TextSegmenter` tokenizes stored text and queries with the same rules.
 @Suite struct WordCutterTests {
     private static func cut(_ text: String, _ purpose: WordCutter.Purpose = .text) -> String {
         var text = text
         var words: [String] = []
         let code = text.withUTF8 { bytes in
-            WordCutter().cut(UnsafeRawBufferPointer(bytes), for: purpose) { word, isBeside in
-                words.append((isBeside ? "=" : "") + String(decoding: word, as: UTF8.self))
+            WordCutter().cut(UnsafeRawBufferPointer(bytes), for: purpose) { word, isColocated in
+                words.append((isColocated ? "=" : "") + String(decoding: word, as: UTF8.self))
                 return 0
             }
         }
@@ -32,12 +32,12 @@ import struct RaftCore.SplitMix64
         ("✅ done 🚀🚀", "✅ done 🚀 🚀"),
         ("", ""), (" .,-", ""),
     ])
-    func `words are compared in one form, however they are typed`(text: String, words: String) {
+    func `variant spellings of a word normalize to the same token`(text: String, words: String) {
         #expect(Self.cut(text) == words)
         #expect(Self.cut(text, .question) == words)
     }
 
-    @Test func `of a text without blanks every place begins a word`() {
+    @Test func `text without spaces yields a token at every position`() {
         #expect(Self.cut("升级redis后") == "升 =升级 级 redis 后")
         #expect(Self.cut("升级redis后", .question) == "升级 级 redis 后")
         #expect(Self.cut("部署。", .question) == "部署")
@@ -51,18 +51,18 @@ import struct RaftCore.SplitMix64
         #expect(Self.cut("ｶﾞか\u{3099}") == "ガ =ガが が")
     }
 
-    @Test func `a line that ends inside a word of a text without blanks ends no word`() {
+    @Test func `a single line break does not split a word in text without spaces`() {
         #expect(Self.cut("部\n署").contains("=部署") && Self.cut("部\r\n署").contains("=部署"))
         #expect(Self.cut("部\n\n署") == "部 署" && Self.cut("ab\ncd") == "ab cd")
         #expect(Self.cut("น้ำ", .question) == Self.cut("น้ํา", .question))
         #expect(WordCutter().pieces(of: "น้ำ") == ["น้ํ", "้ํา"])
     }
 
-    @Test func `whatever stands in a text is found by its words`() throws {
+    @Test func `every word of a random text is found by search`() throws {
         let test = try DefaultRecallTests.store()
         let alphabet = Array("abzAÉ0 9+#:-/\"{}()*._'’é\u{301}ßﬁΣςйЁ部署环境カﾞさ한국배ประชุมไทยक्षि٣ＡＢ\u{200D}🚀✓\n\t\r")
         var random = SplitMix64(seed: 7)
-        let cutter = WordCutter()
+        let segmenter = WordCutter()
         var texts: [String] = []
         for number in 0..<150 {
             let text = String(
@@ -74,7 +74,7 @@ import struct RaftCore.SplitMix64
         }
         for (number, text) in texts.enumerated() {
             for word in text.split(whereSeparator: \.isWhitespace).map(String.init)
-            where !cutter.words(of: word).isEmpty {
+            where !segmenter.words(of: word).isEmpty {
                 let ids = try test.read { reader throws(StoreError) in
                     try reader.search(SearchQuery(text: word, limit: 1_000), now: time(0)).map(\.id)
                 }
@@ -83,15 +83,15 @@ import struct RaftCore.SplitMix64
         }
     }
 
-    @Test func `any bytes are cut to the end`() {
+    @Test func `arbitrary bytes are tokenized without an error`() {
         var random = SplitMix64(seed: 3)
-        let cutter = WordCutter()
+        let segmenter = WordCutter()
         for _ in 0..<500 {
             let bytes = (0..<Int.random(in: 0...40, using: &random)).map { _ in
                 UInt8.random(in: 0...255, using: &random)
             }
             for purpose in [WordCutter.Purpose.text, .question] {
-                let code = bytes.withUnsafeBytes { cutter.cut($0, for: purpose) { _, _ in 0 } }
+                let code = bytes.withUnsafeBytes { segmenter.cut($0, for: purpose) { _, _ in 0 } }
                 #expect(code == 0)
             }
         }

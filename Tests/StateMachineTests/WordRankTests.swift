@@ -2,9 +2,9 @@ import Testing
 
 @testable import StateMachine
 
-/// What the words of a question are worth in a row, whichever way that row was found.
+/// The keyword score of a row is the same however the row became a candidate.
 @Suite struct WordRankTests {
-    @Test func `a text that is read has the rank that the index gives its row`() throws {
+    @Test func `ranking a row from its text gives the same score as the index`() throws {
         let test = try DefaultRecallTests.store()
         let texts = [
             "the train leaves at 10:30, not at 10:45", "10 30 10:30 10:30", "10:10:30",
@@ -58,7 +58,7 @@ import Testing
             (0..<count).map { envelope(.store(StateMachineTests.storing("\(name)\($0)", content: content))) })
     }
 
-    @Test func `an old short row is the best, after hundreds of newer ones have set the bar`() throws {
+    @Test func `an old short row ranks first even after hundreds of newer rows raised the threshold`() throws {
         let test = try DefaultRecallTests.store()
         try Self.store(test, 1, "short", "lantern")
         try Self.store(test, 300, "longer", "lantern on the shelf")
@@ -66,7 +66,7 @@ import Testing
         #expect(try RecallWordsTests.ids(test, RecallQuery(context: "lantern", limit: 5)).first == "short0")
     }
 
-    @Test func `what is near in meaning has its words, though many newer rows hold them as well`() throws {
+    @Test func `a vector match gets its keyword score even if many newer rows have the same words`() throws {
         let test = try DefaultRecallTests.store()
         try test.apply([
             DefaultRecallTests.storing(
@@ -79,7 +79,7 @@ import Testing
         #expect(try RecallWordsTests.ids(test, query).first == "old")
     }
 
-    @Test func `rows that a rare word found are judged by the common ones as well`() throws {
+    @Test func `rows found by a rare word are also scored by the common words`() throws {
         let test = try DefaultRecallTests.store()
         try Self.store(test, 1, "both", "zephyr deploy")
         try Self.store(test, 3_400, "common", "deploy notes")
@@ -92,7 +92,7 @@ import Testing
         }
     }
 
-    @Test func `texts are read within a bound, and what is left keeps the rank that it was found by`() throws {
+    @Test func `rescoring reads a bounded amount of text, and remaining rows keep their first rank`() throws {
         let test = try DefaultRecallTests.store()
         try Self.store(test, 3_400, "common", "deploy notes")
         try Self.store(test, 3_600, "other", "other notes")
@@ -101,6 +101,8 @@ import Testing
         query.ranking = .keyword
         let hits = try test.read { reader throws(StoreError) in try reader.recall(query, now: time(0)).hits }
         #expect(hits.count == 30)
-        #expect(Set(hits.map(\.parts.textRank)).count == 2, "by both words, and by the rare one alone")
+        #expect(
+            Set(hits.map(\.parts.textRank)).count == 2,
+            "some rows are ranked by both words, the others by the rare word alone")
     }
 }

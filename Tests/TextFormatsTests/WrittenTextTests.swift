@@ -1,9 +1,9 @@
 import Testing
-/// Text as it is saved: marks, encodings, line ends, and what nobody can see.
 import TextFormats
 
 import struct RaftCore.SplitMix64
 
+/// Decoding of text files: byte order marks, encodings, line endings and invisible control characters.
 @Suite struct WrittenTextTests {
     private static let text = "{\"title\":\"Grüße 🎉\",\r\n\"n\":1}"
 
@@ -14,7 +14,7 @@ import struct RaftCore.SplitMix64
         }
     }
 
-    @Test func `a mark says how a text is encoded, and is no part of it`() {
+    @Test func `a byte order mark selects the encoding and is removed`() {
         let plain = Array(Self.text.utf8)
         #expect(WrittenText.utf8(plain) == plain)
         #expect(WrittenText.utf8([0xEF, 0xBB, 0xBF] + plain) == plain)
@@ -26,7 +26,7 @@ import struct RaftCore.SplitMix64
         #expect(
             WrittenText.utf8(wide.flatMap { [0, UInt8($0 >> 16), UInt8($0 >> 8 & 255), UInt8($0 & 255)] }) == plain)
         #expect(WrittenText.utf8([]) == [])
-        // Half a character, and half a pair: not what the mark says.
+        // Invalid UTF-16 (an odd byte count, a lone surrogate) is returned unchanged.
         #expect(WrittenText.utf8([0xFF, 0xFE, 0x41]) == [0xFF, 0xFE, 0x41])
         #expect(WrittenText.utf8([0xFF, 0xFE, 0x00, 0xD8]) == [0xFF, 0xFE, 0x00, 0xD8])
     }
@@ -39,11 +39,11 @@ import struct RaftCore.SplitMix64
         ("\u{9F}", "U+009F at line 1, column 1"),
         ("\r\r\n", "U+000D (carriage return without a line feed) at line 1, column 1"),
     ])
-    func `what nobody can see is named with its place`(_ text: String, _ words: String) {
+    func `a control character is reported with its name and position`(_ text: String, _ words: String) {
         #expect(WrittenText.controlCharacter(in: text)?.description == words)
     }
 
-    @Test func `any text of printable characters, tabs and line ends passes, and loses its carriage returns alone`() {
+    @Test func `printable text, tabs and line endings are accepted, and CRLF becomes LF`() {
         var random = SplitMix64(seed: 22)
         let pieces = ["\r\n", "\n", "\t", " ", "a", "é", "e\u{301}", "漢字", "ไทย", "🎉", "\u{A0}", "ß", "Ⅷ", "\u{200D}"]
         for _ in 0..<2_000 {
@@ -58,7 +58,7 @@ import struct RaftCore.SplitMix64
         }
     }
 
-    @Test func `blanks around a name are cut, and nothing inside it`() {
+    @Test func `whitespace is trimmed around a name but not inside it`() {
         #expect(WrittenText.trimmed(" \u{A0}team/a b\r\n") == "team/a b")
         #expect(WrittenText.trimmed("\t ") == "" && WrittenText.trimmed("x") == "x")
     }

@@ -1,9 +1,9 @@
 import Testing
-/// Every form in which a time is written, and every one that could mean two.
 import TextFormats
 
 import struct RaftCore.SplitMix64
 
+/// Parsing of timestamps in every supported format, and rejection of ambiguous ones.
 @Suite struct WrittenTimeTests {
     @Test(arguments: [
         "2026-12-21T15:59:42Z", "2026-12-21T15:59:42+00:00", "2026-12-21 15:59:42+00:00", "2026-12-21T10:59:42-05:00",
@@ -16,7 +16,7 @@ import struct RaftCore.SplitMix64
         "Mon Dec 21 2026 16:59:42 GMT+0100 (Central European Standard Time)", "21-Dec-2026 15:59:42",
         "December 21, 2026 15:59:42", "1797868782", "1797868782000", "@1797868782", "1797868782.0",
     ])
-    func `all of these are one instant`(_ text: String) {
+    func `every supported format parses to the same instant`(_ text: String) {
         #expect(WrittenTime(text)?.text == "2026-12-21T15:59:42+00:00")
         #expect(WrittenTime(text)?.endText == "2026-12-21T15:59:42+00:00")
     }
@@ -31,9 +31,9 @@ import struct RaftCore.SplitMix64
         "2026-12-21x",
         "２０２６-12-21", "null", "2026-12-21 15:59 -", "Dec 2026", "+2026-12-21",
     ])
-    func `none of these is guessed`(_ text: String) { #expect(WrittenTime(text) == nil) }
+    func `ambiguous or invalid times are rejected`(_ text: String) { #expect(WrittenTime(text) == nil) }
 
-    @Test func `a day alone has a beginning and an end, by the clock on the wall`() throws {
+    @Test func `a date without a time spans the whole day in the given time zone`() throws {
         let day = try #require(WrittenTime("2026-12-21"))
         #expect(day.text == "2026-12-21T00:00:00+00:00" && day.endText == "2026-12-21T23:59:59.999999999+00:00")
         let there = try #require(WrittenTime("2026-12-21", zone: { _ in -5 * 3_600 }))
@@ -42,19 +42,19 @@ import struct RaftCore.SplitMix64
         #expect(WrittenTime("2026-12-21 15:59", zone: { _ in 3_600 })?.text == "2026-12-21T14:59:00+00:00")
     }
 
-    @Test func `in a query a plus may have become a blank`() {
+    @Test func `a space is read as a plus sign in a URL query`() {
         #expect(WrittenTime("2026-12-21T16:59:42 01:00", hasFormBlanks: true)?.text == "2026-12-21T15:59:42+00:00")
         #expect(WrittenTime("2026-12-21 16:59:42 0100", hasFormBlanks: true)?.text == "2026-12-21T15:59:42+00:00")
         #expect(WrittenTime("2026-12-21 01:00", hasFormBlanks: true)?.text == "2026-12-21T01:00:00+00:00")
     }
 
-    @Test func `for ever stays for ever`() {
+    @Test func `times beyond the supported years are clamped`() {
         #expect(WrittenTime("9999-12-31T23:59:59Z")?.text == "9999-12-31T23:59:59+00:00")
         #expect(WrittenTime("9999-12-31T23:59:59-05:00")?.text == "9999-12-31T23:59:59.999999999+00:00")
         #expect(WrittenTime("0000-01-01T00:00:00+05:00")?.text == "0000-01-01T00:00:00+00:00")
     }
 
-    @Test func `any instant in any offset and spelling is the same text, and texts sort as instants do`() throws {
+    @Test func `any offset and format normalizes to the same text, which sorts chronologically`() throws {
         var random = SplitMix64(seed: 22)
         var last: (instant: Instant, text: String)?
         for _ in 0..<3_000 {
@@ -76,7 +76,7 @@ import struct RaftCore.SplitMix64
         }
     }
 
-    /// By the wall clock of the offset.
+    /// Returns several spellings of `instant` in the local time of the given UTC offset.
     private static func spellings(_ instant: Instant, offsetMinutes: Int64) -> [String] {
         let wall = Timestamp.text(
             Instant(seconds: instant.seconds + offsetMinutes * 60, nanoseconds: instant.nanoseconds))
@@ -93,7 +93,7 @@ import struct RaftCore.SplitMix64
         ]
     }
 
-    @Test func `no text stops the reader`() {
+    @Test func `random input never crashes the parser`() {
         var random = SplitMix64(seed: 7)
         let pieces =
             Array("0123456789-+:/., TZtzAPMGU@()[]é").map(String.init) + [

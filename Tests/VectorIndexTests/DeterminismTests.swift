@@ -3,21 +3,21 @@ import Testing
 
 @testable import VectorIndex
 
-/// That every CPU makes the same graph and gives the same scores.
+/// Every CPU builds the same graph and computes the same scores.
 @Suite struct DeterminismTests {
     @Test func `all kernels give the same sums, in every dimension`() {
-        var chance = Chance(9)
+        var random = Chance(9)
         for dimension in [16, 32, 48, 64, 80, 112, 128, 144, 192, 240, 384, 400, 768, 4_096] {
             let codes = (0..<5 * dimension).map { position -> UInt8 in
-                // Extremes in the first code: sums that narrow arithmetic would not hold.
-                position < dimension ? (position % 2 == 0 ? 255 : 1) : UInt8(1 + chance.below(255))
+                // The first code has extreme values, whose sums would overflow narrow arithmetic.
+                position < dimension ? (position % 2 == 0 ? 255 : 1) : UInt8(1 + random.below(255))
             }
             let query = (0..<dimension).map { Int8(truncatingIfNeeded: $0 % 2 == 0 ? 127 : -127) }
             let sum = query.reduce(Int32(0)) { $0 + Int32($1) }
             let expected = (0..<5).map { row in
                 (0..<dimension).reduce(Int32(0)) { $0 + (Int32(codes[row * dimension + $1]) - 128) * Int32(query[$1]) }
             }
-            let floats = (0..<2 * dimension).map { _ in chance.normal() }
+            let floats = (0..<2 * dimension).map { _ in random.normal() }
             let reference = floats.withUnsafeBufferPointer {
                 VectorKernels.all[0].dotFloats($0.baseAddress, $0.baseAddress.map { $0 + dimension }, dimension)
             }
@@ -35,13 +35,13 @@ import Testing
         }
     }
 
-    @Test func `all kernels make the same graph, run after run, and this very one`() throws {
+    @Test func `all kernels build the same graph on every run`() throws {
         let vectors = TestVectors.clustered(1_500, dimension: 96, seed: 3)
         var hashes: Set<UInt64> = []
         for kernels in VectorKernels.all + [.best] {
             hashes.insert(try VectorIndex.of(vectors, kernels: kernels).baseLayerHash)
         }
-        // However the appends and the linking interleave.
+        // The graph is also the same when appends, linking and removals interleave.
         let index = try VectorIndex.of(Array(vectors[..<100]))
         for (position, vector) in vectors.enumerated().dropFirst(100) {
             try index.append(key: Int64(position), vector: vector)
@@ -54,7 +54,7 @@ import Testing
         #expect(VectorKernels.all.count >= 1)
     }
 
-    @Test func `levels follow from keys, a sixteenth of them from layer to layer`() {
+    @Test func `levels are derived from keys, and each layer has a sixteenth of the one below`() {
         let levels = (0..<100_000).map { SlotStorage.level(key: Int64($0), links: 16) }
         let upper = levels.filter { $0 >= 1 }.count
         let second = levels.filter { $0 >= 2 }.count

@@ -4,14 +4,14 @@ import Testing
 
 @testable import VectorIndex
 
-/// That a file gives back the index it was made of, and that a damaged one is refused.
+/// A saved index loads back unchanged, and a corrupt file is rejected.
 @Suite struct FileTests {
     static let vectors = TestVectors.clustered(1_200, dimension: 48, seed: 8)
 
     static func sample() throws -> VectorIndex {
         let index = try VectorIndex.of(Array(vectors[..<1_000]))
         for key in stride(from: 0, to: 300, by: 3) { index.remove(key: Int64(key)) }
-        // A tail that is not linked.
+        // The last vectors stay unlinked.
         for key in 1_000..<1_030 { try index.append(key: Int64(key), vector: vectors[key]) }
         return index
     }
@@ -20,7 +20,7 @@ import Testing
         try vectors[1_100..<1_140].map { try index.walkOnly($0, count: 10, breadth: 40) }
     }
 
-    @Test func `a loaded index answers like the saved one and goes on`() throws {
+    @Test func `a loaded index gives the same results as the saved one and accepts changes`() throws {
         let directory = try ScratchDirectory()
         let path = directory.path + "/vectors"
         let index = try Self.sample()
@@ -38,14 +38,14 @@ import Testing
         }
         #expect(loaded.baseLayerHash == index.baseLayerHash)
         #expect(try Self.answers(loaded) == Self.answers(index))
-        // The file that the loaded one is mapped from can be replaced under it.
+        // The file can be replaced while the loaded index still maps it.
         try loaded.save(to: path, coveredIndex: 78)
         #expect(try Self.answers(VectorIndexFile.open(path).index) == Self.answers(index))
         #expect(try Self.answers(loaded) == Self.answers(index))
         #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path) == ["vectors"])
     }
 
-    @Test func `an empty index and one of a single vector come back`() throws {
+    @Test func `an empty index and a single-vector index round-trip`() throws {
         let directory = try ScratchDirectory()
         let path = directory.path + "/vectors"
         let index = try VectorIndex(parameters: VectorIndexParameters(dimension: 48, slotsMax: 1_000))
@@ -61,7 +61,7 @@ import Testing
         #expect(try loaded.search(Self.vectors[0], count: 3).map(\.key) == [-5])
     }
 
-    @Test func `a capture is of its moment, and linking waits for it`() throws {
+    @Test func `a capture excludes later changes and pauses linking until it is released`() throws {
         let directory = try ScratchDirectory()
         let path = directory.path + "/vectors"
         let index = try Self.sample()
@@ -76,28 +76,28 @@ import Testing
         #expect(loaded.slot(of: 400) == 400 && loaded.slot(of: 1_100) == nil && loaded.slotCount == 1_030)
     }
 
-    @Test func `500 damaged files are refused or harmless`() throws {
+    @Test func `500 corrupted files are rejected or give unchanged results`() throws {
         let directory = try ScratchDirectory()
         let path = directory.path + "/vectors"
         let index = try Self.sample()
         try index.save(to: path, coveredIndex: 1)
         let whole = [UInt8](try Data(contentsOf: URL(fileURLWithPath: path)))
         let expected = try Self.answers(index)
-        var chance = Chance(4)
+        var random = Chance(4)
         var refused = 0
         for round in 0..<500 {
             var bytes = whole
             switch round % 4 {
-            case 0: bytes.removeLast(1 + chance.below(bytes.count))
-            case 1: bytes[chance.below(VectorIndexFile.headerBytes)] ^= UInt8(1 << chance.below(8))
+            case 0: bytes.removeLast(1 + random.below(bytes.count))
+            case 1: bytes[random.below(VectorIndexFile.headerBytes)] ^= UInt8(1 << random.below(8))
             case 2:
-                let start = chance.below(bytes.count - 64)
-                for position in start..<start + 64 { bytes[position] = UInt8(chance.below(256)) }
-            default: bytes[chance.below(bytes.count)] ^= UInt8(1 << chance.below(8))
+                let start = random.below(bytes.count - 64)
+                for position in start..<start + 64 { bytes[position] = UInt8(random.below(256)) }
+            default: bytes[random.below(bytes.count)] ^= UInt8(1 << random.below(8))
             }
             try Data(bytes).write(to: URL(fileURLWithPath: path))
             do {
-                // Accepted: then the damage was in the padding.
+                // If the file is accepted, the corruption was in the padding.
                 #expect(try Self.answers(VectorIndexFile.open(path).index) == expected)
             } catch let error as VectorIndexError {
                 refused += 1
@@ -157,11 +157,11 @@ import Testing
         #expect(found * 100 >= opened * expected.joined().count * 95)
     }
 
-    @Test func `files for others are refused as what they are`() throws {
+    @Test func `incompatible files and invalid paths are rejected with the matching error`() throws {
         let directory = try ScratchDirectory()
         let path = directory.path + "/vectors"
         try Self.sample().save(to: path, coveredIndex: 1)
-        #expect(throws: VectorIndexError.incompatible("it was made with other parameters")) {
+        #expect(throws: VectorIndexError.incompatible("it was built with different parameters")) {
             try VectorIndexFile.open(path, parameters: VectorIndexParameters())
         }
         #expect(throws: VectorIndexError.full(slots: 100)) { try VectorIndexFile.open(path, slotsMax: 100) }
@@ -171,7 +171,7 @@ import Testing
         bytes[8] = 2
         bytes.replaceSubrange(508..<512, with: VectorIndexFile.Header.checksumBytes(bytes[..<508]))
         try Data(bytes).write(to: URL(fileURLWithPath: path))
-        #expect(throws: VectorIndexError.incompatible("it has version 2, this program writes 1")) {
+        #expect(throws: VectorIndexError.incompatible("it has format version 2, but this build uses 1")) {
             try VectorIndexFile.open(path)
         }
         #expect(throws: VectorIndexError.self) {

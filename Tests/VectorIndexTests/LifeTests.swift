@@ -4,7 +4,7 @@ import Testing
 
 @testable import VectorIndex
 
-/// Threads, rebuilds, hostile arguments.
+/// Concurrent use, rebuilds and invalid arguments.
 @Suite struct LifeTests {
     static let vectors = TestVectors.clustered(2_900, dimension: 32, seed: 12)
 
@@ -23,17 +23,17 @@ import Testing
         #expect(failures.withLock { $0 }.isEmpty)
     }
 
-    @Test func `searches, appends, removes and linking go on at once`() throws {
+    @Test func `searches, appends, removals and linking run concurrently`() throws {
         let index = try VectorIndex.of(Array(Self.vectors[..<500]))
         let isDone = Atomic<Bool>(false)
         let acknowledged = Atomic<Int>(500)
         let directory = try ScratchDirectory()
         let path = directory.path + "/vectors"
         let search: @Sendable () throws -> Void = {
-            var chance = Chance(UInt64(acknowledged.load(ordering: .relaxed)))
+            var random = Chance(UInt64(acknowledged.load(ordering: .relaxed)))
             while !isDone.load(ordering: .acquiring) {
-                // Of the part from which nothing is removed.
-                let key = chance.below(acknowledged.load(ordering: .acquiring)) / 2 * 2
+                // Only even keys are searched, because only odd keys are removed.
+                let key = random.below(acknowledged.load(ordering: .acquiring)) / 2 * 2
                 let matches = try index.walkOnly(Self.vectors[key], count: 5, breadth: 60)
                 #expect(matches.first?.key == Int64(key))
                 let bitmap = index.bitmap(keys: [Int64(key), 1, 3])
@@ -68,7 +68,7 @@ import Testing
         #expect(sequential.baseLayerHash == index.baseLayerHash)
     }
 
-    @Test func `a rebuild is compact and has what happened meanwhile`() throws {
+    @Test func `a rebuild is compact and includes changes made while it ran`() throws {
         let index = try VectorIndex.of(Array(Self.vectors[..<2_500]))
         #expect(!index.needsRebuild)
         for key in 0..<1_200 { index.remove(key: Int64(key)) }
@@ -95,7 +95,7 @@ import Testing
         }
     }
 
-    @Test func `hostile parameters, vectors and queries are refused`() throws {
+    @Test func `invalid parameters, vectors and queries are rejected`() throws {
         let bad = [
             VectorIndexParameters(dimension: 0), VectorIndexParameters(dimension: -16),
             VectorIndexParameters(dimension: 20), VectorIndexParameters(dimension: 8_192),
@@ -138,7 +138,7 @@ import Testing
         #expect(try index.search(same[0], count: 10).map(\.key) == Array(0..<10))
     }
 
-    @Test func `a bitmap is a set`() {
+    @Test func `a slot bitmap behaves as a set`() {
         var bitmap = SlotBitmap()
         for slot in [0, 63, 64, 1_000] { bitmap.insert(slot) }
         bitmap.insert(-1)
@@ -154,7 +154,7 @@ import Testing
         #expect(other.count == 4)
     }
 
-    @Test func `memory is told`() throws {
+    @Test func `the index reports its memory usage`() throws {
         let report = try VectorIndex.of(Self.vectors).memory
         #expect(report.slots == 2_900 && report.vectors == 2_900 * 128 && report.codes == 2_900 * 32)
         #expect(report.perVector > 128 + 32 + 128 && report.perVector < 128 + 32 + 128 + 80)

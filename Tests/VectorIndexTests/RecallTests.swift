@@ -2,15 +2,15 @@ import Testing
 
 @testable import VectorIndex
 
-/// That the near ones are found: by walk, by scan, through filters, around removed ones.
+/// Nearest-neighbour recall with graph walks and scans, under filters, and after removals.
 @Suite struct RecallTests {
     static let dimension = 64
     static let vectors = TestVectors.clustered(5_000, dimension: dimension)
     static let queries = TestVectors.clustered(5_060, dimension: dimension).suffix(60)
-    /// For the tests that change nothing.
+    /// An index shared by the tests that do not modify it.
     static let shared = Result { try VectorIndex.of(vectors) }
 
-    @Test func `a walk finds what a comparison with all finds`() throws {
+    @Test func `a graph walk finds nearly the same neighbours as a brute-force search`() throws {
         let index = try Self.shared.get()
         var found: [[VectorMatch]] = []
         for query in Self.queries { found.append(try index.walkOnly(query, count: 10, breadth: 100)) }
@@ -18,7 +18,7 @@ import Testing
         #expect(TestVectors.recall(found, truth) >= 0.98)
     }
 
-    @Test func `a search finds them too, in order, with exact scores`() throws {
+    @Test func `a search returns the nearest neighbours in order with exact scores`() throws {
         let index = try Self.shared.get()
         var found: [[VectorMatch]] = []
         for query in Self.queries {
@@ -39,10 +39,10 @@ import Testing
     }
 
     @Test(arguments: [0.5, 0.1, 0.01, 0.001])
-    func `filters keep what they allow and nothing else`(share: Double) throws {
+    func `a filtered search returns the nearest allowed vectors and no others`(share: Double) throws {
         let index = try Self.shared.get()
-        var chance = Chance(UInt64(share * 1_000))
-        let passing = Set(Self.vectors.indices.filter { _ in Double(chance.below(100_000)) < share * 100_000 })
+        var random = Chance(UInt64(share * 1_000))
+        let passing = Set(Self.vectors.indices.filter { _ in Double(random.below(100_000)) < share * 100_000 })
         let bitmap = index.bitmap(keys: passing.map { Int64($0) })
         #expect(bitmap.count == passing.count)
         var found: [[VectorMatch]] = []
@@ -50,7 +50,7 @@ import Testing
             let matches = try index.search(query, count: 10, allowed: bitmap)
             #expect(matches.allSatisfy { passing.contains(Int($0.key)) })
             found.append(matches)
-            // The walk alone, which the cost model takes only in much larger indexes.
+            // Force the graph walk, which the cost model chooses only for much larger indexes.
             if share >= 0.1 {
                 let walked = try index.walkOnly(query, count: 10, breadth: 100, allowed: bitmap)
                 #expect(walked.allSatisfy { passing.contains(Int($0.key)) })
@@ -63,7 +63,7 @@ import Testing
         #expect(TestVectors.recall(found, truth) >= 0.98)
     }
 
-    @Test func `a filter that allows only what is far away is answered all the same`() throws {
+    @Test func `a filter that allows only distant vectors still returns the nearest of them`() throws {
         let index = try Self.shared.get()
         let query = Self.vectors[0]
         let far = TestVectors.nearest(query, in: Self.vectors, count: Self.vectors.count).suffix(2_000)
@@ -71,7 +71,7 @@ import Testing
         #expect(matches.map(\.key) == Array(far.prefix(10)))
     }
 
-    @Test func `a filter of one topic finds that topic, from near and from far, around removed vectors`() throws {
+    @Test func `a filter on one cluster works for near and distant queries after removals`() throws {
         let index = try VectorIndex.of(Self.vectors)
         let topic = TestVectors.nearest(Self.vectors[17], in: Self.vectors, count: 1_000)
         let gone = Set(topic.enumerated().filter { $0.offset % 7 == 0 }.map(\.element))
@@ -98,7 +98,7 @@ import Testing
     @Test func `removed vectors are never returned and their neighbours still are`() throws {
         let index = try VectorIndex.of(Self.vectors)
         let query = Array(Self.queries)[3]
-        // The whole neighbourhood goes: a walk has to get through it.
+        // Remove the whole neighbourhood, so that a walk has to pass through removed nodes.
         let near = TestVectors.nearest(query, in: Self.vectors, count: 300)
         let gone = Set(near.prefix(250))
         for key in gone { #expect(index.remove(key: key)) }
@@ -116,7 +116,7 @@ import Testing
         #expect(try index.score(key: near[0], query: query) == nil)
     }
 
-    @Test func `what was appended is found at once, before and after it is linked`() throws {
+    @Test func `an appended vector is found both before and after it is linked`() throws {
         let index = try VectorIndex.of(Array(Self.vectors[..<4_800]))
         for key in 4_800..<4_900 {
             let slot = try index.append(key: Int64(key), vector: Self.vectors[key])
@@ -132,7 +132,7 @@ import Testing
         }
     }
 
-    @Test func `a key appended again has the new vector only`() throws {
+    @Test func `appending an existing key replaces its vector`() throws {
         let index = try VectorIndex.of(Array(Self.vectors[..<100]))
         let old = index.slot(of: 7)
         let slot = try index.append(key: 7, vector: Self.vectors[200])
@@ -146,7 +146,7 @@ import Testing
         #expect(Set(matches.map(\.key)).count == 100 && matches.count == 100)
     }
 
-    @Test func `other dimensions and few links work as well`() throws {
+    @Test func `recall stays high with other dimensions and few links`() throws {
         for dimension in [16, 48, 80, 400] {
             let vectors = TestVectors.clustered(2_000, dimension: dimension, seed: 5)
             let index = try VectorIndex.of(vectors, links: 8)

@@ -1,11 +1,11 @@
-// What the tests of the vector index share: vectors in clusters, exact answers, a directory that goes away.
+// Shared helpers of the vector index tests: clustered vectors, brute-force results and a temporary directory.
 
 import Foundation
 import Testing
 
 @testable import VectorIndex
 
-/// Numbers that are the same in every run.
+/// SplitMix64, so that every run sees the same cases.
 struct Chance {
     private var state: UInt64
     init(_ seed: UInt64) { state = seed }
@@ -20,7 +20,7 @@ struct Chance {
 
     mutating func below(_ bound: Int) -> Int { Int(next() % UInt64(bound)) }
 
-    /// Nearly normal, mean 0: a sum of four uniform numbers.
+    /// Returns an approximately normal value with mean 0, computed as a sum of four uniform values.
     mutating func normal() -> Float {
         let sum = (0..<4).reduce(Float(0)) { sum, _ in sum + Float(next() >> 40) / Float(1 << 24) }
         return (sum - 2) * 1.732
@@ -33,14 +33,15 @@ enum TestVectors {
         return vector.map { $0 / length }
     }
 
-    /// Vectors around a few centres, which is harder than vectors everywhere: near ones differ little.
+    /// Returns vectors clustered around a few centres. They are harder to search than uniform vectors because
+    /// neighbours differ little.
     static func clustered(_ count: Int, dimension: Int, clusters: Int = 40, seed: UInt64 = 1) -> [[Float]] {
-        var chance = Chance(seed)
-        let centres = (0..<clusters).map { _ in unit((0..<dimension).map { _ in chance.normal() }) }
+        var random = Chance(seed)
+        let centres = (0..<clusters).map { _ in unit((0..<dimension).map { _ in random.normal() }) }
         return (0..<count).map { _ in
-            let centre = centres[chance.below(clusters)]
+            let centre = centres[random.below(clusters)]
             let spread = 0.8 / Float(dimension).squareRoot()
-            return unit(centre.map { $0 + chance.normal() * spread })
+            return unit(centre.map { $0 + random.normal() * spread })
         }
     }
 
@@ -48,7 +49,7 @@ enum TestVectors {
         VectorKernels.all[0].dotFloats(left, right, left.count)
     }
 
-    /// The keys of the nearest, which are the positions, by comparison with all.
+    /// Returns the keys of the nearest vectors by brute force. A vector's key is its position in `vectors`.
     static func nearest(
         _ query: [Float], in vectors: [[Float]], count: Int, where passes: (Int) -> Bool = { _ in true }
     )
@@ -70,7 +71,7 @@ enum TestVectors {
 }
 
 extension VectorIndex {
-    /// Keys are positions.
+    /// Builds an index in which each vector's key is its position in `vectors`.
     static func of(
         _ vectors: [[Float]], links: Int = 16, kernels: VectorKernels = .best, isLinked: Bool = true
     ) throws -> VectorIndex {
