@@ -3,17 +3,17 @@ import Testing
 
 @testable import Harness
 
-/// What directed faults decide before they touch a cluster: who is where, and which byte is hit.
+/// Tests how directed faults are planned, without a cluster: the role of each node, and the byte to corrupt.
 @Suite struct DirectedFaultTests {
     @Test(arguments: [3, 4, 5, 7])
-    func `whoever replaces a leader behind its back is a majority, and hears nothing of its side`(count: Int) throws {
+    func `the nodes that replace a stale leader are a majority and receive nothing from its side`(count: Int) throws {
         for seed in 1...20 as ClosedRange<UInt64> {
             var dice = Dice(seed: seed)
             let sides = try #require(StaleSides(count: count, leader: 1, &dice))
             #expect(sides.others.count == count / 2 + 1)
             #expect(Set(sides.others + sides.companions + [1]) == Set(0..<count))
             for other in sides.others {
-                // Its old answers still arrive at the leader, and nothing else crosses.
+                // Only the link that carries this node's earlier responses to the leader stays open.
                 #expect(sides.answers.contains(Link(other, 1)) && !sides.severed.contains(Link(other, 1)))
                 #expect(sides.severed.contains(Link(1, other)))
                 for companion in sides.companions {
@@ -43,21 +43,22 @@ import Testing
         #expect((5...35).contains(led), "the witness led in \(led) of 40 cases")
     }
 
-    @Test func `an even number of nodes has no last copies`() {
+    @Test func `the last-copy fault has no roles for an even number of nodes`() {
         var dice = Dice(seed: 1)
         #expect(CopyRoles(count: 4, leader: 0, &dice) == nil)
     }
 
-    @Test func `a term that rises once may be an old message, one that goes on rising is not`() {
+    @Test func `a term counts as rising only if it increases more than once`() {
         #expect(!LoneTerm.keepsRising([]))
         #expect(!LoneTerm.keepsRising([4, 4, 4]))
         #expect(!LoneTerm.keepsRising([4, 9, 9, 9]))
         #expect(LoneTerm.keepsRising([4, 5, 5, 7]))
     }
 
-    // MARK: a bit in a log
+    // MARK: log corruption
 
-    /// A segment with a record for each type and length of body, as docs/disk-format.md has it, but for the checksums.
+    /// Builds a log segment with one record for each given type and body length. It follows docs/disk-format.md, but
+    /// has no checksums.
     private static func segment(_ bodies: [(type: UInt8, bytes: Int)]) -> Data {
         var bytes = [UInt8](repeating: 0, count: 4_096)
         for body in bodies {
@@ -73,14 +74,14 @@ import Testing
         return Data(bytes + [UInt8](repeating: 0, count: 4_096))
     }
 
-    @Test func `records are found one after the other, up to the zeros`() {
+    @Test func `log records are parsed in sequence up to the zero padding`() {
         let records = LogDamage.records(in: Self.segment([(2, 32), (1, 70), (1, 64)]))
         #expect(records.map(\.offset) == [4_096, 4_184, 4_304])
         #expect(records.map(\.body.count) == [32, 70, 64])
         #expect(records.map(\.isEntries) == [false, true, true])
     }
 
-    @Test func `the bit is in the payload of an entry that several records follow`() throws {
+    @Test func `the corrupted bit is in the payload of an entry with several records after it`() throws {
         let bodies = (0..<60).map { (type: UInt8($0 % 3 == 0 ? 2 : 1), bytes: $0 % 3 == 0 ? 32 : 90) }
         let segment = Self.segment(bodies)
         let entries = LogDamage.records(in: segment).filter(\.isEntries)
@@ -94,14 +95,14 @@ import Testing
         }
     }
 
-    @Test func `a log with too few records is left alone`() {
+    @Test func `a log with too few records is not corrupted`() {
         var dice = Dice(seed: 1)
         #expect(LogDamage.place(in: Self.segment([(1, 90), (1, 90), (1, 90)]), &dice) == nil)
     }
 
     // MARK: names
 
-    @Test func `every name is there once, and every mix has only names that are`() throws {
+    @Test func `nemesis names are unique, and every fault mix uses only known names`() throws {
         let names = Nemeses.all.map(\.name)
         #expect(Set(names).count == names.count)
         for mix in FaultMix.all {

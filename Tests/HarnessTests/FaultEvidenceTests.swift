@@ -5,11 +5,12 @@ import Testing
 
 @testable import Harness
 
-/// What counts as a fault that happened, and when there were enough.
+/// Tests the evidence that a fault took effect, and when a run has injected enough faults.
 @Suite(.timeLimit(.minutes(1))) struct FaultEvidenceTests {
     // MARK: damage
 
-    /// A directory with an empty file and, perhaps, one with content.
+    /// Corrupts a directory once per seed. It contains an empty file and, if `content` is given, a file with that
+    /// content.
     private func damage(content: Data?, seeds: ClosedRange<UInt64>, _ check: (Data?, String?) -> Void) throws {
         let directory = NSTemporaryDirectory() + "mneme-damage-\(UInt64.random(in: .min ... .max))"
         try RunDirectory.make(directory)
@@ -24,8 +25,8 @@ import Testing
         try RunDirectory.remove(directory)
     }
 
-    @Test func `damage always changes something, and never picks an empty file`() throws {
-        // Few bytes, so that the same place is drawn twice.
+    @Test func `corruption always changes the content and never selects an empty file`() throws {
+        // Use few bytes, so that the same offset is drawn twice.
         let content = Data([0xAB, 0xCD])
         try damage(content: content, seeds: 1...200) { after, name in
             #expect(name == "full")
@@ -33,13 +34,13 @@ import Testing
         }
     }
 
-    @Test func `where no file has a byte there is no damage to speak of`() throws {
+    @Test func `a directory with only empty files is not corrupted`() throws {
         try damage(content: nil, seeds: 1...3) { after, name in #expect(after == nil && name == nil) }
     }
 
-    // MARK: how many
+    // MARK: fault counts
 
-    @Test func `a run that counts its faults goes on until so many are proven, and not for ever`() {
+    @Test func `a run continues until enough faults are confirmed or an attempt limit is reached`() {
         let goal = StrikeGoal(proven: 10)
         let tally = { (strikes: Int, proven: Int) in ["power": FaultSchedule.Tally(strikes: strikes, proven: proven)] }
         #expect(goal.isOpen(after: [:]))
@@ -50,7 +51,7 @@ import Testing
         #expect(goal.doubt(after: tally(20, 9)) != nil)
     }
 
-    @Test func `faults of all kinds count together`() {
+    @Test func `faults of all kinds count towards the same goal`() {
         let results = [
             "power": FaultSchedule.Tally(strikes: 2, proven: 1), "kill": FaultSchedule.Tally(strikes: 1, proven: 1),
         ]
@@ -64,7 +65,7 @@ import Testing
         let offsets = Mutex<[Int64]>([])
     }
 
-    @Test func `clocks go back and forth until they are told to stop`() async throws {
+    @Test func `clock strobing alternates the offsets until it is cancelled`() async throws {
         let jumps = Jumps()
         let strobing = Task {
             await ClockNemesis.strobe([5, -7]) { (_: Int, offset: Int64) throws(HarnessError) -> Void in
@@ -81,7 +82,7 @@ import Testing
 
     // MARK: the harness itself
 
-    @Test func `a harness that waited for a processor says that its times are worth little`() {
+    @Test func `the harness warns that its timings are unreliable after a scheduling delay`() {
         #expect(StandingWatch.remark(onLag: .milliseconds(200)) == nil)
         #expect(StandingWatch.remark(onLag: .milliseconds(312))?.contains("312 ms") == true)
     }

@@ -7,9 +7,9 @@ import Testing
 
 @testable import Harness
 
-/// The proxy between nodes, with bytes that look like those of nodes.
+/// Tests the fault proxy between nodes, using synthetic frames in the nodes' wire format.
 @Suite(.timeLimit(.minutes(1))) struct FaultProxyTests {
-    /// A frame without a valid checksum: the proxy does not look at it.
+    /// Builds a frame without a valid checksum, which the proxy does not verify.
     private static func frame(_ body: [UInt8]) -> ByteBuffer {
         var frame = ByteBuffer()
         frame.writeInteger(UInt32(body.count), endianness: .little)
@@ -17,7 +17,7 @@ import Testing
         frame.writeBytes(body)
         return frame
     }
-    /// The beginning of a connection of a node that is reached at `port`.
+    /// Builds the handshake frame of a node that listens on `port`.
     private static func hello(port: Int) -> ByteBuffer {
         let address = Array("127.0.0.1:\(port)".utf8)
         var body = [UInt8](repeating: 0, count: 53)
@@ -25,7 +25,8 @@ import Testing
         return frame(body + [UInt8(address.count), 0] + address)
     }
 
-    /// What the node behind the proxy got: the last byte of each message, and how many connections ended.
+    /// The traffic that reached the node behind the proxy: the last byte of each message, and the number of closed
+    /// connections.
     private final class Received: Sendable {
         let marks = Mutex<[UInt8]>([])
         let ends = Atomic<Int>(0)
@@ -63,8 +64,7 @@ import Testing
             .bind(host: "127.0.0.1", port: 0).get()
     }
 
-    @Test func `messages pass, vanish, wait and double as they are told to, in one direction of one pair`() async throws
-    {
+    @Test func `the proxy forwards, drops, holds and duplicates messages on one directed link`() async throws {
         let group = MultiThreadedEventLoopGroup.singleton
         let received = Received()
         let node = try await Self.node(received)
@@ -86,7 +86,7 @@ import Testing
         while await proxy.counters()[Link(0, 1)]?.held != 1 { await pause(.milliseconds(2)) }
         #expect(received.marks.withLock { $0.count } == 2, "neither came through")
 
-        // What waited comes late; what was dropped never does.
+        // The held message arrives late, and the dropped one never arrives.
         await proxy.healAll()
         #expect(await received.until(3).suffix(2) == [1, 3])
         var doubling = LinkRule()
@@ -101,7 +101,7 @@ import Testing
         try await node.close()
     }
 
-    @Test func `of a half-open connection the receiver knows nothing, and the sender only when the link is back`()
+    @Test func `a half-open connection delivers nothing, and the sender notices only after healing`()
         async throws
     {
         let group = MultiThreadedEventLoopGroup.singleton
@@ -117,7 +117,7 @@ import Testing
         await proxy.set([Link(0, 1): LinkRule(cut: .halfOpen)])
         while received.ends.load(ordering: .relaxed) == 0 { await pause(.milliseconds(2)) }
         try await early.writeAndFlush(Self.frame([5, 1]))
-        // One that is dialled meanwhile is taken, and answered by nobody.
+        // A connection opened during the fault is accepted, but its messages are dropped.
         let late = try await ClientBootstrap(group: group).connect(host: "127.0.0.1", port: port).get()
         try await late.writeAndFlush(Self.hello(port: 7001))
         while await proxy.counters()[Link(0, 1)]?.dropped != 2 { await pause(.milliseconds(2)) }
@@ -133,7 +133,7 @@ import Testing
     }
 
     private static func listen(_ proxy: FaultProxy, _ target: Endpoint) async throws -> Int {
-        // Another process may take a port between the question and the use.
+        // Retry with random ports, because another process may be using any of them.
         for _ in 0..<20 {
             let port = Int.random(in: 32_000...32_700)
             do {

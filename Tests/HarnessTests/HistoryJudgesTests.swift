@@ -1,20 +1,20 @@
 import HistoryCheckers
-/// Histories from files: ours have to be whole, those of others need not.
 import JSON
 import Testing
 
 @testable import Harness
 
+/// Tests checking histories from files. Our own must be complete, whereas foreign ones need not be.
 @Suite struct HistoryJudgesTests {
     private let judges = HistoryJudges(workload: RegisterWorkload())
 
-    @Test func `only a history of our own contradicts itself when it lacks a part`() {
+    @Test func `an unpaired completion is invalid in our history and unknown in a foreign one`() {
         let events = [Event(process: 0, nanoseconds: 1, kind: .ok, function: "read", key: "a", value: 1)]
         #expect(judges.judge(events).judgements.overallResult == .invalid)
         #expect(judges.judgeForeign(RunHistory(events: events)).overallResult == .unknown)
     }
 
-    @Test func `what the registers of others held at first can be said`() throws {
+    @Test func `the initial register value of a foreign history can be specified`() throws {
         let text = """
             0 :invoke :read nil
             0 :ok :read 0

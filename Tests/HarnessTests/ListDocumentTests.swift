@@ -3,9 +3,9 @@ import Testing
 
 @testable import Harness
 
-/// Transactions over lists, as the workload carries them out on a document.
+/// Tests how the list-append workload executes transactions on a document.
 @Suite struct ListDocumentTests {
-    @Test func `a transaction reads what it appended before, and nothing later`() {
+    @Test func `a transaction reads its own earlier appends but not its later ones`() {
         let document = JSONObject([("a", [1])])
         let steps: [JSONValue] = [["r", "a", .null], ["append", "a", 2], ["r", "a", .null], ["r", "b", .null]]
         let (results, changed) = ListAppendWorkload.execute(steps, on: document)
@@ -13,7 +13,7 @@ import Testing
         #expect(changed?["a"] == [1, 2])
     }
 
-    @Test func `one that only reads changes nothing`() {
+    @Test func `a read-only transaction does not change the document`() {
         #expect(ListAppendWorkload.execute([["r", "a", .null]], on: JSONObject()).1 == nil)
     }
 }

@@ -4,9 +4,9 @@ import Testing
 
 @testable import Harness
 
-/// Network namespaces on a system that only pretends to have them.
+/// Tests the setup of network namespaces against a fake command runner.
 @Suite(.timeLimit(.minutes(1))) struct NetworkNamespacesTests {
-    /// Notes every command and does nothing; those with one word fail.
+    /// Records every command without running it. Commands that contain the word `missing` fail.
     private final class PretendSystem: Sendable {
         private let seen = Mutex<[[String]]>([])
         private let missing: String?
@@ -18,13 +18,13 @@ import Testing
             return ""
         }
 
-        /// What commands that begin with these words are about: the next word.
+        /// Returns the next argument of every recorded command that starts with `words`.
         func objects(of words: String...) -> [String] {
             seen.withLock { $0 }.filter { $0.starts(with: words) }.compactMap { $0.dropFirst(words.count).first }
         }
     }
 
-    @Test func `what was made is removed again when the set-up fails at its last step`() async throws {
+    @Test func `created namespaces and links are removed when the last setup step fails`() async throws {
         let directory = NSTemporaryDirectory() + "mneme-namespaces-\(UInt64.random(in: .min ... .max))"
         try RunDirectory.make(directory)
         let guardian = try Guardian(listPath: directory + "/running", removing: "")
@@ -45,7 +45,7 @@ import Testing
     }
 
     @Test(arguments: ["ip", "nft"])
-    func `a tool that is missing is named before anything is made`(tool: String) async {
+    func `a missing tool is reported before anything is created`(tool: String) async {
         let system = PretendSystem(without: tool)
         let problem = await NetworkNamespaces.problem {
             (words: [String]) async throws(HarnessError) -> String in try system.run(words)
@@ -54,7 +54,7 @@ import Testing
         #expect(system.objects(of: "ip", "netns", "add").isEmpty)
     }
 
-    @Test func `a system that allows everything has no problem, and keeps nothing of the question`() async {
+    @Test func `the capability probe succeeds and removes its test namespace`() async {
         let system = PretendSystem()
         let problem = await NetworkNamespaces.problem {
             (words: [String]) async throws(HarnessError) -> String in try system.run(words)

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Harness
 
-/// The judge of runs on small disks finds what it is there for.
+/// Tests the checker for runs on small disks.
 @Suite struct SmallDisksTests {
     private static let logs = ["info installed a snapshot at 7"]
 
@@ -18,13 +18,13 @@ import Testing
         return SmallDisks.judge(events.sorted { $0.nanoseconds < $1.nanoseconds }, logs: Self.logs).result
     }
 
-    @Test func `a write may be refused for room only while a disk is crowded`() {
+    @Test func `a write may be refused for disk space only during a crowded-disk fault`() {
         #expect(result(refusedAt: 15) == .valid)
         #expect(result(refusedAt: 5) == .invalid)
         #expect(result(refusedAt: 25) == .invalid)
     }
 
-    @Test func `an end for want of room is a finding, and a run without a snapshot proves nothing`() {
+    @Test func `stopping on a full disk is invalid, and a run without a snapshot is unknown`() {
         #expect(
             SmallDisks.judge([], logs: Self.logs + ["stopping at once: database or disk is full"]).result == .invalid)
         #expect(SmallDisks.judge([], logs: []).result == .unknown)

@@ -1,10 +1,10 @@
 import HistoryCheckers
-/// What workloads ask at the end, and what their judges make of histories as their own clients write them.
 import JSON
 import Testing
 
 @testable import Harness
 
+/// Tests the final reads of workloads, and their checkers on histories in the format that their clients record.
 @Suite struct WorkloadJudgesTests {
     private func call(
         _ second: Int, _ process: Int, _ function: String, _ input: JSONValue = .null, _ output: JSONValue = .null,
@@ -15,7 +15,7 @@ import Testing
             completed: 2 * second + 1, invokedNanoseconds: Int64(second) * 1_000_000_000, node: "n1", index: index)
     }
 
-    // MARK: last questions
+    // MARK: final reads
 
     private func doubts(_ calls: [Call]) -> Int {
         var judgement = Judgement("harness")
@@ -23,7 +23,7 @@ import Testing
         return judgement.doubts.count
     }
 
-    @Test func `a last question that no node answered is a doubt, however much else was read`() {
+    @Test func `a final read that fails on every node makes the result unknown`() {
         let answered = [
             call(1, 0, "search", ["query": "w"], ["m"]), call(1, 1, "recall", ["query": "w"], .null, .fail),
         ]
@@ -35,7 +35,7 @@ import Testing
             doubts([call(1, 0, "list", .null, .null, .fail), call(1, -2, "event")]) == 1, "nobody asked for events")
     }
 
-    @Test func `the memories of the whole run are looked at again, but not all of them`() {
+    @Test func `the final reads sample memories from the whole run`() {
         let all = (0..<1_000).map { JSONValue.integer(Int64($0)) }
         let places = MemoryWorkload.lastOnes(all).compactMap(\.integerValue)
         #expect(places.count <= 60)
@@ -49,7 +49,7 @@ import Testing
 
     // MARK: backup
 
-    @Test func `a restored copy has to have every memory once, with its content`() {
+    @Test func `a restored backup must contain every memory once, with its content`() {
         let memory = { (title: String, content: String) -> JSONValue in
             ["title": .string(title), "content": .string(content)]
         }
@@ -65,13 +65,13 @@ import Testing
 
     // MARK: watch
 
-    /// Violations when two writes were acknowledged, and of one between them nobody knows the end.
-    private func watched(_ told: [[String]], until end: Int = 40) -> Int {
+    /// Returns the number of violations for two acknowledged writes with an indeterminate one between them.
+    private func watched(_ streams: [[String]], until end: Int = 40) -> Int {
         var calls = [
             call(0, 0, "write", 1, "m1", index: 1), call(1, 1, "write", 2, .null, .unknown),
             call(2, 2, "write", 3, "m3", index: 3),
         ]
-        for (number, memories) in told.enumerated() {
+        for (number, memories) in streams.enumerated() {
             for memory in memories {
                 let delivery: JSONValue = [
                     "watcher": .string("w\(number + 1)"), "memory": .string(memory), "delivery": .string(memory),
@@ -80,11 +80,11 @@ import Testing
             }
         }
         calls.append(call(end, 0, "list", .null, 5))
-        let judgements = WatchWorkload().judge(calls, limits: LinearizabilityLimits())
-        return judgements.reduce(0) { $0 + $1.violationCount }
+        let results = WatchWorkload().judge(calls, limits: LinearizabilityLimits())
+        return results.reduce(0) { $0 + $1.violationCount }
     }
 
-    @Test func `what one receiver was told of a write without an answer, the other has to be told too`() {
+    @Test func `an indeterminate write delivered to one watcher must be delivered to the other`() {
         let (all, acknowledged) = (["m1", "m2", "m3"], ["m1", "m3"])
         #expect(watched([all, all]) == 0)
         #expect(watched([acknowledged, acknowledged]) == 0, "it never happened")
@@ -103,10 +103,10 @@ import Testing
         return .ok([action], version: nil, index: nil)
     }
 
-    /// What is wrong when the second vote, which decides, was never answered.
+    /// Returns the violations for a history in which the second, deciding vote is indeterminate.
     /// - Parameters:
-    ///   - readings: of the proposals, in order.
-    ///   - memories: there whenever they are read.
+    ///   - readings: the responses to successive reads of the proposals.
+    ///   - memories: the response to every read of the memories.
     private func problems(_ readings: [Answer], memories: JSONValue) async -> [String] {
         var next = 0
         let end = await GovernanceWorkload.outcome {
@@ -127,7 +127,7 @@ import Testing
         }
     }
 
-    @Test func `a proposal that is approved has to be carried out`() async {
+    @Test func `an approved proposal must be executed`() async {
         let approved = proposal("approved", ["ada", "bob"])
         let right = await problems([approved], memories: [["title": "plan"]])
         #expect(right.isEmpty)
@@ -136,13 +136,13 @@ import Testing
         #expect(wrong.first?.contains("is called executed, but had no effect") == true)
     }
 
-    @Test func `a vote that takes effect while the end is read contradicts nothing`() async {
+    @Test func `a vote that takes effect during the final read is not a violation`() async {
         let readings = [proposal("pending", ["ada"]), proposal("approved", ["ada", "bob"])]
         let found = await problems(readings, memories: [["title": "plan"]])
         #expect(found.isEmpty)
     }
 
-    @Test func `proposals that never stay the same are no answer`() async {
+    @Test func `the final read fails if the proposals never stop changing`() async {
         var count: Int64 = 0
         let end = await GovernanceWorkload.outcome {
             count += 1

@@ -3,14 +3,14 @@ import Testing
 
 @testable import HistoryCheckers
 
-/// The notation of Jepsen's histories, read and written.
+/// Tests parsing and writing EDN, the notation of Jepsen's histories.
 @Suite struct EDNTests {
     private func parse(_ text: String) throws -> JSONValue? {
         var parser = EDNParser(Array(text.utf8))
         return try parser.next()?.json
     }
 
-    @Test("every kind of value is read")
+    @Test("every type of EDN value is parsed")
     func values() throws {
         let cases: [(String, JSONValue)] = [
             ("nil", .null), ("true", true), ("false", false), ("-12", -12), ("+3", 3), ("12N", 12), ("1.5", 1.5),
@@ -24,7 +24,7 @@ import Testing
         for (text, value) in cases { #expect(try parse(text) == value, "\(text)") }
     }
 
-    @Test("what is no EDN is refused, with its line")
+    @Test("invalid EDN is rejected with its line number")
     func refusals() {
         for text in [
             "[1 2", "{:a}", ")", "\"open", "#tag", "\\", "\"\\uzz\"", "#", String(repeating: "[", count: 1_000),
@@ -34,7 +34,7 @@ import Testing
         #expect(throws: HistoryError("line 3: unexpected ]")) { try parse("\n\n]") }
     }
 
-    @Test("events come back as they were written")
+    @Test("events survive a round trip through EDN")
     func roundTrip() throws {
         var events = [
             Event(
@@ -51,10 +51,11 @@ import Testing
         let text = String(decoding: RunHistory(events: events).edn(), as: UTF8.self)
         #expect(text.contains(":value [[:append 1 2] [:r 1 nil]]"))
         #expect(try HistoryImport.read(Array(text.utf8), hasKeys: false).events[3] == events[3])
-        // The second one has a key, which only the reader of the whole can know.
+        // The second event has a key, which the importer detects only if all operations have one.
         var read = try HistoryImport.read(Array(text.utf8)).events
         #expect(read[1].value == ["a \"key\"", "text\u{1}\\"])
-        (read[1].key, read[1].value) = (events[1].key, events[1].value)
+        read[1].key = events[1].key
+        read[1].value = events[1].value
         #expect(read == events)
         var run = RegisterRun(seed: 3, operationCount: 100)
         run.run.unknownPerThousand = 100

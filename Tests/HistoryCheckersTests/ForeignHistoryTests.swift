@@ -3,14 +3,14 @@ import Testing
 
 @testable import HistoryCheckers
 
-/// Verdicts on histories of other harnesses: whole ones, and such that lack a part.
+/// Tests the results for complete and incomplete histories from other harnesses.
 @Suite struct ForeignHistoryTests {
     private func judge(_ text: String, by judging: ([Call]) -> Judgement) throws -> Judgement {
         let judgements = try HistoryImport.read(Array(text.utf8)).judgeForeign { [judging($0)] }
         return try #require(judgements.first)
     }
     private func lists(_ text: String) throws -> Judgement { try judge(text) { ListAppendJudge.judge($0) } }
-    /// - Parameter value: what they held at first; nil when nobody says.
+    /// - Parameter value: the initial value of the registers; nil if it is not specified.
     private func registers(_ text: String, from value: JSONValue? = nil) throws -> Judgement {
         try judge(text) { calls in
             guard let value else { return RegisterJudge.judgeFromUnknownValue(calls) }
@@ -18,7 +18,7 @@ import Testing
         }
     }
 
-    @Test("a last line without its end counts, and what a longer one would explain is unknown")
+    @Test("an unterminated last line is read, and a violation that truncation could explain is unknown")
     func lastLine() throws {
         let begun = """
             0 :invoke :write 1
@@ -36,7 +36,7 @@ import Testing
         #expect(try registers(begun + "1 :ok :read 2").result == .valid)
     }
 
-    @Test("what a process left behind before it began again may have happened, then or later")
+    @Test("an operation that a process abandons before its next invocation is indeterminate")
     func beginsAgain() throws {
         let text = """
             0 :invoke :write 1
@@ -53,7 +53,7 @@ import Testing
         #expect(try registers(text.replacing(":read 2", with: ":read 3")).result == .invalid)
     }
 
-    @Test("without its beginning a history proves nothing, but says why")
+    @Test("a history without its start is unknown, and the result says why")
     func missingBeginning() throws {
         let text = """
             0 :ok :write 1
@@ -68,7 +68,7 @@ import Testing
         }
     }
 
-    @Test("transactions of which only the ends are known can contradict each other, but not prove anything")
+    @Test("transactions without invocations can be invalid but never valid")
     func onlyEnds() throws {
         let circle = """
             {:process 0, :type :ok, :value [[:append a 1] [:r b [7]]]}
@@ -83,11 +83,11 @@ import Testing
         }
         let line = circle.replacing("[7]", with: "[]")
         #expect(try lists(line).result == .unknown)
-        // Somebody whose end is missing may have appended it.
+        // A transaction that is missing from the history may have appended the 3.
         #expect(try lists(line.replacing("[1 2]", with: "[1 2 3]")).result == .unknown)
     }
 
-    @Test("a register that fits if it began with zero is asked about, and any other value from nowhere is wrong")
+    @Test("a register that needs an initial value of zero is unknown, and any other phantom value is invalid")
     func firstValue() throws {
         let text = """
             0 :invoke :read nil
@@ -105,7 +105,7 @@ import Testing
         #expect(judgement.doubts.first?.text.contains("--initial 0") == true)
         #expect(try registers(text, from: 0).result == .valid)
         #expect(try registers(text, from: JSONValue.null).result == .invalid)
-        // Before it there was nil.
+        // An earlier read returned nil, so 9 cannot be the initial value.
         let late = """
             0 :invoke :read nil
             0 :ok :read nil
@@ -121,7 +121,7 @@ import Testing
         #expect(try registers(failed).result == .invalid)
     }
 
-    @Test("the first value of one key excuses no other")
+    @Test("an uncertain initial value of one key does not hide a violation on another")
     func firstValueOfOneKey() throws {
         let text = """
             0 :invoke :read [1 nil]

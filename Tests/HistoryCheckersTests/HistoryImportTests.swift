@@ -3,13 +3,13 @@ import Testing
 
 @testable import HistoryCheckers
 
-/// Histories of others: three forms, one history.
+/// Tests importing histories in each of the three supported formats.
 @Suite struct HistoryImportTests {
     private func read(_ text: String, hasKeys: Bool? = nil) throws -> RunHistory {
         try HistoryImport.read(Array(text.utf8), hasKeys: hasKeys)
     }
 
-    @Test("our own lines are read, whole or cut off")
+    @Test("JSON lines are imported whether complete or truncated")
     func jsonLines() throws {
         let events = [
             Event(process: 0, nanoseconds: 1, kind: .invoke, function: "read", key: "a"),
@@ -39,7 +39,7 @@ import Testing
         #expect(try read(maps.joined(separator: "\n").dropLast(20) + "").events == Array(lines.events[..<2]))
     }
 
-    @Test("pairs of key and value are recognised, and a swap is not taken for one")
+    @Test("key-value pairs are detected, and a cas argument is not mistaken for one")
     func keys() throws {
         func line(_ type: String, _ function: String, _ value: String) -> String {
             "{:process 0 :type :\(type) :f :\(function) :value \(value)}\n"
@@ -70,7 +70,7 @@ import Testing
 
         """
 
-    @Test("the log of a register test is read, other lines are not")
+    @Test("a register test log is imported and unrelated lines are skipped")
     func registerLog() throws {
         let history = try read(log)
         #expect(history.events.count == 9)
@@ -81,13 +81,13 @@ import Testing
         #expect(calls[1].input == [1, 2] && calls[3].output == 2)
         #expect(RegisterJudge.judge(calls).result == .valid)
         #expect(RegisterJudge.judge(try read(log.replacing(":read 2", with: ":read 3")).calls()).result == .invalid)
-        // The last line counts without its end, but its answer may have been longer.
+        // An unterminated last line is read, but its value may be truncated.
         let cut = try read(String(log.dropLast()))
         #expect(cut.events == history.events && cut.lastAnswerMayBeCut && !history.lastAnswerMayBeCut)
         #expect(try read(String(log.dropLast(2))).events.count == 8)
     }
 
-    @Test("pairs of key and value are recognised in a log too, and nothing else is taken for them")
+    @Test("key-value pairs are detected in a register log without false positives")
     func registerLogKeys() throws {
         let keyed = """
             0 :invoke :write [1 5]
@@ -110,7 +110,7 @@ import Testing
         }
     }
 
-    @Test("transactions need no name, and an end without a value belongs to what its process began")
+    @Test("transactions need no function name, and a completion without a value matches its invocation")
     func namelessTransactions() throws {
         let text = """
             {:process 1, :index 1, :type :invoke, :value [[:r x] [:append y 1]]}
@@ -126,12 +126,12 @@ import Testing
         #expect(ListAppendJudge.judge(calls).result == .valid)
         let lost = try read(text.replacing("[:r y [1]]", with: "[:r y []]")).calls()
         #expect(ListAppendJudge.judge(lost).result == .invalid)
-        // As Clojure prints what is not there.
+        // Clojure prints an absent field as nil.
         #expect(try read(text.replacing(":type", with: ":f nil, :type")).events == history.events)
         #expect(throws: HistoryError.self) { try read("{:process 1, :type :invoke, :value 3}") }
     }
 
-    @Test("a transaction whose answer cannot be read has appended all the same")
+    @Test("the appends of a transaction with a malformed response still count")
     func unreadableAnswer() throws {
         let text = """
             {:process 1, :type :invoke, :f :txn, :value [[:r x] [:append x 1]]}
@@ -142,7 +142,7 @@ import Testing
         #expect(ListAppendJudge.judge(try read(text).calls()).result == .unknown)
     }
 
-    @Test("one value is read by itself")
+    @Test("a single value is parsed from EDN or JSON")
     func value() throws {
         let cases: [(String, JSONValue)] = [
             ("0", 0), ("nil", .null), ("null", .null), ("\"a b\"", "a b"), (":free", "free"), (" [1 2] ", [1, 2]),
@@ -153,7 +153,7 @@ import Testing
         }
     }
 
-    @Test("what is no history is refused")
+    @Test("input that is not a history is rejected")
     func refusals() {
         for text in ["", "nothing of the kind\n", "{:a 1}", "{\"p\":0}\n", "[1 2]", "{:type :ok"] {
             #expect(throws: HistoryError.self, "\(text)") { try read(text) }

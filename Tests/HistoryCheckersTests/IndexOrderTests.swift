@@ -3,9 +3,9 @@ import Testing
 
 @testable import HistoryCheckers
 
-/// The index-order check: never wrong about a true history, and hard to lie to.
+/// Tests that the index-order checker accepts every valid history and detects wrong values and indexes.
 @Suite struct IndexOrderTests {
-    @Test("histories of a correct log pass, whatever was lost or refused")
+    @Test("histories of a correct log are valid despite failed and indeterminate operations")
     func validHistories() throws {
         for seed in 0..<200 as Range<UInt64> {
             var run = RegisterRun(seed: seed, operationCount: 60)
@@ -18,7 +18,7 @@ import Testing
         }
     }
 
-    @Test("whatever is linearizable passes with the indexes of an order that proves it")
+    @Test("a linearizable history passes with the indexes of its linearization")
     func soundness() throws {
         var provenCount = 0
         for seed in 0..<10_000 as Range<UInt64> {
@@ -27,7 +27,7 @@ import Testing
             var random = HistoryRandom(seed: seed)
             var index: UInt64 = 0
             for number in order {
-                // Other entries stand in a log as well.
+                // A log also contains unrelated entries.
                 if random.below(3) == 0 { index += 1 }
                 if calls[number].function != "read" { index += 1 }
                 calls[number].index = calls[number].outcome == .ok ? index : nil
@@ -39,7 +39,7 @@ import Testing
         #expect(provenCount > 2_000)
     }
 
-    @Test("without open changes the check is exact: every lie about values or indexes is found, and nothing else")
+    @Test("without indeterminate writes the checker agrees exactly with the definition")
     func definition() throws {
         var counts = (right: 0, wrong: 0)
         for seed in 0..<4_000 as Range<UInt64> {
@@ -60,7 +60,7 @@ import Testing
         #expect(counts.right > 1_000 && counts.wrong > 1_000, "\(counts)")
     }
 
-    /// By the definition, pair by pair.
+    /// A reference implementation that applies the definition to every pair of calls.
     private static func isInOrder(_ calls: [Call]) -> Bool {
         let done = calls.filter { $0.outcome == .ok }
         let changes = done.filter { $0.function != "read" }
@@ -82,7 +82,7 @@ import Testing
         return Set(changes.map(\.index)).count == changes.count
     }
 
-    @Test("a value from nowhere needs an open change of its own, and an index that is free")
+    @Test("an unexplained value needs its own indeterminate write and an unused index")
     func explanations() {
         func call(
             _ function: String, _ value: JSONValue, _ places: Range<Int>, index: UInt64?, _ outcome: Call.Outcome = .ok
@@ -96,7 +96,7 @@ import Testing
         let written = call("write", 1, 1..<2, index: 1)
         let seen = call("read", 7, 3..<4, index: 2)
         #expect(IndexOrderJudge.judge([open, written, seen]).result == .valid)
-        // Once overwritten, it cannot come back.
+        // Once the value is overwritten, the same write cannot explain it again.
         let overwritten = call("write", 2, 5..<6, index: 3)
         let again = call("read", 7, 7..<8, index: 4)
         #expect(IndexOrderJudge.judge([open, written, seen, overwritten, again]).violationCount == 1)
@@ -104,12 +104,12 @@ import Testing
         var other = call("write", 5, 2..<3, index: 2)
         other.key = "other"
         #expect(IndexOrderJudge.judge([open, written, other, seen]).violationCount == 1)
-        // It began only after index 2 had been answered.
+        // This write was invoked only after index 2 had been returned.
         let late = call("write", 7, 5..<6, index: nil, .unknown)
         #expect(IndexOrderJudge.judge([written, seen, late]).violationCount == 1)
     }
 
-    @Test("answers without an index are a doubt, not a pass")
+    @Test("responses without an index make the result unknown")
     func missingIndexes() throws {
         var run = RegisterRun(seed: 1)
         var calls = try Call.pair(run.events())

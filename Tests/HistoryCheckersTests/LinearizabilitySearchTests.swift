@@ -1,17 +1,17 @@
-// The searches themselves: any sequential object, many operations without a known end, and honest limits.
+// Tests the linearizability search and sweep directly: other models, many indeterminate operations, and cost limits.
 
 import JSON
 import Testing
 
 @testable import HistoryCheckers
 
-/// First in, first out.
+/// The sequential specification of a FIFO queue.
 private struct QueueModel: SequentialModel {
     enum Operation: Hashable {
         case enqueue(Int)
-        /// nil: it was empty.
+        /// The element is nil if the queue was empty.
         case dequeue(Int?)
-        /// Nobody knows what came out.
+        /// A dequeue with an unknown result.
         case dequeueSomething
     }
     var initialState: [Int] { [] }
@@ -42,13 +42,13 @@ private struct QueueModel: SequentialModel {
         }
     }
 
-    @Test("a queue is judged as well as a register")
+    @Test("the search and the sweep also check a queue")
     func queue() {
         let two = [Timed(.enqueue(1), invoked: 0, completed: 3), Timed(.enqueue(2), invoked: 1, completed: 2)]
         #expect(isLinearizable(two + [Timed(.dequeue(2), invoked: 4, completed: 5)]))
         let inOrder = [Timed(.enqueue(1), invoked: 0, completed: 1), Timed(.enqueue(2), invoked: 2, completed: 3)]
         #expect(!isLinearizable(inOrder + [Timed(.dequeue(2), invoked: 4, completed: 5)]))
-        // Somebody may have taken the first.
+        // An indeterminate dequeue may have removed the first element.
         let taken = Timed(.dequeueSomething, invoked: 2, completed: .max)
         #expect(isLinearizable(inOrder + [taken, Timed(.dequeue(2), invoked: 4, completed: 5)]))
         let late = Timed(.dequeueSomething, invoked: 6, completed: .max)
@@ -58,7 +58,7 @@ private struct QueueModel: SequentialModel {
         #expect(isLinearizable([]))
     }
 
-    @Test("a way that has spent more is kept when what it has left is needed later")
+    @Test("a configuration that spent more is kept if its remaining operations are needed later")
     func spending() {
         func write(_ value: Int32, _ invoked: Int, _ completed: Int) -> TimedOperation<RegisterOperation> {
             TimedOperation(RegisterOperation(kind: .write, value: value), invoked: invoked, completed: completed)
@@ -66,8 +66,8 @@ private struct QueueModel: SequentialModel {
         func read(_ value: Int32, _ invoked: Int, _ completed: Int) -> TimedOperation<RegisterOperation> {
             TimedOperation(RegisterOperation(kind: .read, value: value), invoked: invoked, completed: completed)
         }
-        // The swap can take its 7 from the known write. Only if it takes it from the open one does it come after the 3,
-        // and the open 1 is left for the last read.
+        // The swap can get its 7 from the completed write. But it can follow the write of 3 only if it uses the
+        // indeterminate write of 7, and only then is the indeterminate write of 1 left for the last read.
         let swap = TimedOperation(RegisterOperation(kind: .swap, value: 1, expected: 7), invoked: 4, completed: 7)
         let history = [
             write(7, 0, .max), write(1, 1, .max), write(7, 2, 3), swap, write(3, 5, 6), read(1, 8, 9), write(5, 10, 11),
@@ -85,7 +85,7 @@ private struct QueueModel: SequentialModel {
         }
     }
 
-    @Test("search and sweep agree where a third of all operations has no known end")
+    @Test("the search and the sweep agree when a third of the operations are indeterminate")
     func agreement() throws {
         var counts = (right: 0, wrong: 0)
         for seed in 0..<120 as Range<UInt64> {
@@ -115,7 +115,7 @@ private struct QueueModel: SequentialModel {
         #expect(counts.right > 30 && counts.wrong > 10, "\(counts)")
     }
 
-    @Test("what is over the limits is a doubt, never a pass")
+    @Test("exceeding a limit makes the result unknown, never valid")
     func limits() throws {
         var run = RegisterRun(seed: 5, operationCount: 200)
         run.keyCount = 3

@@ -1,10 +1,10 @@
 import HistoryCheckers
 import JSON
 
-/// Strict serializability by its definition: some order of the transactions gives every read what it saw, and agrees
-/// with real time.
+/// Decides strict serializability by brute force: some order of the transactions must respect real time and give every
+/// read the list that it returned.
 ///
-/// The search is as plain as possible and must share no logic with the judge that it checks.
+/// The search is as simple as possible and must share no logic with the checker that it tests.
 struct ListAppendBruteForce {
     static func isStrictlySerializable(_ calls: [Call]) -> Bool {
         var search = ListAppendBruteForce(
@@ -28,7 +28,7 @@ struct ListAppendBruteForce {
         return false
     }
 
-    /// False when a read saw something else.
+    /// Executes a transaction on `lists`. Returns false if one of its reads returned a different list.
     private static func apply(_ call: Call, to lists: inout [JSONValue: [JSONValue]]) -> Bool {
         for (place, operation) in (call.input.arrayValue ?? []).enumerated() {
             guard let parts = operation.arrayValue else { return false }

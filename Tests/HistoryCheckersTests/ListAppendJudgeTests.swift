@@ -3,9 +3,9 @@ import Testing
 
 @testable import HistoryCheckers
 
-/// The judge of transactions against histories whose truth is known.
+/// Tests the list-append checker against histories with known results.
 @Suite struct ListAppendJudgeTests {
-    @Test("histories of a correct store pass, whatever was lost or refused")
+    @Test("histories of a correct store are valid despite failed and indeterminate operations")
     func validHistories() throws {
         for seed in 0..<150 as Range<UInt64> {
             var run = ListAppendRun(seed: seed, operationCount: 60)
@@ -18,7 +18,7 @@ import Testing
         }
     }
 
-    @Test("each kind of lie is found and called by its name", arguments: ListAppendLie.allCases)
+    @Test("each injected anomaly is detected and named", arguments: ListAppendLie.allCases)
     func lies(lie: ListAppendLie) throws {
         var toldCount = 0
         for seed in 0..<40 as Range<UInt64> {
@@ -39,7 +39,7 @@ import Testing
         #expect(toldCount >= 25, "\(lie) was told \(toldCount) times")
     }
 
-    @Test("the judge agrees with the definition on ten thousand small histories")
+    @Test("the checker agrees with brute force on ten thousand small histories")
     func bruteForce() throws {
         var counts = (right: 0, wrong: 0, withUnknown: 0)
         for seed in 0..<10_000 as Range<UInt64> {
@@ -53,7 +53,7 @@ import Testing
         #expect(counts.right > 2_000 && counts.wrong > 2_000 && counts.withUnknown > 3_000, "\(counts)")
     }
 
-    /// Up to seven transactions of one or two micro-operations, some of the reads cut short or mixed up.
+    /// Generates up to seven transactions of one or two micro-operations, with some reads truncated or reversed.
     private static func smallHistory(seed: UInt64) throws -> [Call] {
         var run = ListAppendRun(seed: seed, operationCount: 3 + Int(seed % 5))
         run.keyCount = 2
@@ -76,7 +76,7 @@ import Testing
         return calls
     }
 
-    @Test("without unique appends there is no verdict")
+    @Test("duplicate appends make the result unknown")
     func repeatedAppends() {
         let append: JSONValue = [["append", 1, 5]]
         let calls = [0, 1].map { number in
@@ -87,7 +87,7 @@ import Testing
         #expect(ListAppendJudge.judge(calls).result == .unknown)
     }
 
-    @Test("transactions that only read, or only append, prove nothing")
+    @Test("a history with only reads or only appends is unknown")
     func oneSided() throws {
         var run = ListAppendRun(seed: 2)
         run.microOperationsMax = 1
@@ -98,7 +98,8 @@ import Testing
         let empty: JSONValue = [["r", 1, []]]
         let idle = calls.filter(isRead).map { call in
             var call = call
-            (call.input, call.output) = ([["r", 1, .null]], empty)
+            call.input = [["r", 1, .null]]
+            call.output = empty
             return call
         }
         #expect(ListAppendJudge.judge(idle).result == .unknown)

@@ -1,6 +1,6 @@
-// Histories of transactions on lists whose verdict is known: valid ones, and each way of spoiling one.
+// Generates list-append histories with known results: valid ones, and ones with an injected anomaly.
 //
-// A spoiled history contains a false answer that no order can explain.
+// An injected anomaly is a wrong response that no order of the transactions can explain.
 
 import HistoryCheckers
 import JSON
@@ -41,12 +41,12 @@ struct ListAppendRun {
     }
 }
 
-/// Ways to spoil a valid history of transactions. Each finds a place where the lie is certain to be one, and returns
-/// nil when the history has none.
+/// Anomalies to inject into a valid list-append history. Each is injected where it is certain to be a violation, and
+/// `applied` returns nil if the history has no such point.
 enum ListAppendLie: CaseIterable {
     case phantomValue, staleRead, lostAppend, reorderedElements, duplicateElement, splitBrain, abortedRead, writeSkew
 
-    /// What the judge has to call it.
+    /// The names that the checker may report for this anomaly.
     var names: [String] {
         switch self {
         case .phantomValue: ["phantom"]
@@ -62,7 +62,7 @@ enum ListAppendLie: CaseIterable {
 
     func applied(to events: [Event], _ random: inout HistoryRandom) throws -> [Event]? {
         let calls = try Call.pair(events)
-        // One read alone in its transaction, with all that the lies need to know.
+        // Use transactions that consist of a single read, which are simple to modify.
         let reads = calls.filter { call in
             call.outcome == .ok && call.output.arrayValue?.count == 1 && call.input.arrayValue?[0].arrayValue?[0] == "r"
         }
@@ -70,7 +70,7 @@ enum ListAppendLie: CaseIterable {
         func key(_ call: Call) -> JSONValue { call.input.arrayValue?[0].arrayValue?[1] ?? .null }
         let end = events.last?.nanoseconds ?? 0
         func adding(_ transactions: [(asked: JSONValue, answered: JSONValue)]) -> [Event] {
-            // All begin before any ends.
+            // All added transactions are invoked before any of them completes.
             let begun = transactions.enumerated().map { number, transaction in
                 Event(
                     process: 1_000 + number, nanoseconds: end, kind: .invoke, function: "txn", value: transaction.asked)
@@ -89,7 +89,7 @@ enum ListAppendLie: CaseIterable {
         case .reorderedElements: spoiled.swapAt(spoiled.count - 1, spoiled.count - 2)
         case .duplicateElement: spoiled.append(spoiled[0])
         case .staleRead:
-            // Shorter than what another read had seen before this one began.
+            // Return an empty list although an earlier, completed read returned elements.
             guard
                 let late = reads.first(where: { late in
                     reads.contains { key($0) == key(late) && $0.completed < late.invoked && !list($0).isEmpty }
@@ -106,7 +106,7 @@ enum ListAppendLie: CaseIterable {
                     Event(process: 2_000, nanoseconds: end, kind: kind, function: "txn", value: value)
                 }
         case .splitBrain:
-            // The other half of the cluster went on by itself.
+            // The other side of a partition continued with a different list.
             let append: JSONValue = ["append", key(read), 7_777]
             let other = Array(spoiled.dropLast()) + [7_777]
             return adding([([append, ["r", key(read), .null]], [append, ["r", key(read), .array(other)]])])
@@ -118,7 +118,7 @@ enum ListAppendLie: CaseIterable {
             events[read.completed].value = [["r", append[1], .array(list(read) + [append[2]])]]
             return events
         case .writeSkew:
-            // Each missed what the other did.
+            // Neither transaction observes the other's append.
             let (left, right): (JSONValue, JSONValue) = (["append", 101, 1], ["append", 102, 1])
             return adding([
                 ([left, ["r", 102, .null]], [left, ["r", 102, []]]),

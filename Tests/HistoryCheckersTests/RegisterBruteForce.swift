@@ -1,11 +1,12 @@
 import HistoryCheckers
 import JSON
 
-/// Linearizability by its definition: some order of the operations fits the register and real time.
+/// Decides linearizability by brute force: some order of the operations must be legal for a register and respect real
+/// time.
 ///
-/// The search is as plain as possible and must share no logic with the judge that it checks.
+/// The search is as simple as possible and must share no logic with the checker that it tests.
 struct RegisterBruteForce {
-    /// An order that fits, as places in `calls`; nil when there is none.
+    /// Returns a linearization as indexes into `calls`, or nil if there is none.
     static func order(of calls: [Call]) -> [Int]? {
         var search = RegisterBruteForce(
             calls: calls, candidates: calls.indices.filter { calls[$0].outcome != .fail })
@@ -35,7 +36,7 @@ struct RegisterBruteForce {
         return false
     }
 
-    /// The value afterwards, or nil when the answer is impossible.
+    /// Returns the register's value after the call, or nil if its response is impossible.
     static func next(_ value: JSONValue, _ call: Call) -> JSONValue? {
         switch call.function {
         case "write": return call.input

@@ -3,9 +3,9 @@ import Testing
 
 @testable import HistoryCheckers
 
-/// The linearizability judge against histories whose truth is known.
+/// Tests the linearizability checker for registers against histories with known results.
 @Suite struct RegisterJudgeTests {
-    @Test("histories of a correct register pass, whatever was lost or refused")
+    @Test("histories of a correct register are valid despite failed and indeterminate operations")
     func validHistories() throws {
         for seed in 0..<150 as Range<UInt64> {
             var run = RegisterRun(seed: seed, operationCount: 60)
@@ -19,7 +19,7 @@ import Testing
         }
     }
 
-    @Test("each kind of lie is found in every history that has room for it", arguments: RegisterLie.allCases)
+    @Test("each injected anomaly is detected in every history that admits it", arguments: RegisterLie.allCases)
     func lies(lie: RegisterLie) throws {
         var toldCount = 0
         for seed in 0..<60 as Range<UInt64> {
@@ -39,7 +39,7 @@ import Testing
         #expect(toldCount >= 40, "\(lie) was told \(toldCount) times")
     }
 
-    @Test("the search agrees with the definition on ten thousand small histories")
+    @Test("the search agrees with brute force on ten thousand small histories")
     func bruteForce() throws {
         var counts = (right: 0, wrong: 0, withUnknown: 0)
         for seed in 0..<10_000 as Range<UInt64> {
@@ -54,7 +54,7 @@ import Testing
         #expect(counts.right > 2_000 && counts.wrong > 2_000 && counts.withUnknown > 3_000, "\(counts)")
     }
 
-    /// Up to eight operations on one register with few values, some of the answers changed.
+    /// Generates up to eight operations on one register with few values, and corrupts some of them.
     static func smallHistory(seed: UInt64) throws -> [Call] {
         var run = RegisterRun(seed: seed, operationCount: 3 + Int(seed % 6))
         run.valueCount = 3
@@ -70,7 +70,7 @@ import Testing
         return calls
     }
 
-    /// Runs the search and follows the order that it gives as proof.
+    /// Runs the search and the sweep, and verifies the linearization that the search returns.
     private static func checkedSearch(_ steps: [RegisterHistory.Step], _ calls: [Call]) -> Bool {
         let relevant = RegisterJudge.relevant(steps)
         let timed = relevant.map { step in

@@ -1,7 +1,7 @@
-// Histories of registers whose verdict is known: valid ones, and each way of spoiling one.
+// Generates register histories with known results: valid ones, and ones with an injected anomaly.
 //
-// A spoiled history contains a false answer that no order can explain. Written values are unique where that depends on
-// it.
+// An injected anomaly is a wrong response that no linearization can explain. Written values are unique where the
+// anomaly depends on that.
 
 import HistoryCheckers
 import JSON
@@ -9,7 +9,7 @@ import JSON
 struct RegisterRun {
     var run: SyntheticRun
     var keyCount = 1
-    /// 0: every value is written once.
+    /// The number of distinct values; 0 makes every written value unique.
     var valueCount = 0
 
     init(seed: UInt64, operationCount: Int = 40) {
@@ -31,7 +31,7 @@ struct RegisterRun {
             case 0, 1: return SyntheticRun.Request(function: "read", key: key, value: .null)
             case 2: return SyntheticRun.Request(function: "write", key: key, value: fresh(&random))
             default:
-                // What is there at this moment is often still there when the request arrives.
+                // Expect the current value, which often still holds when the request takes effect.
                 let old = valueCount == 0 ? registers[key] ?? .null : .integer(Int64(random.below(valueCount)))
                 return SyntheticRun.Request(function: "cas", key: key, value: [old, fresh(&random)])
             }
@@ -52,8 +52,8 @@ struct RegisterRun {
     }
 }
 
-/// Ways to spoil a valid history in which every value is written once. Each finds a place where the lie is certain to
-/// be one, and returns nil when the history has none.
+/// Anomalies to inject into a valid history whose written values are unique. Each is injected where it is certain to be
+/// a violation, and `applied` returns nil if the history has no such point.
 enum RegisterLie: CaseIterable {
     case phantomValue, staleRead, lostWrite, reorderedReads, splitBrain, failedWriteSeen
 
@@ -67,7 +67,7 @@ enum RegisterLie: CaseIterable {
             guard let read = reads.randomElement(using: &random) else { return nil }
             events[read.completed].value = 9_999
         case .staleRead:
-            // Overwritten before the read began, by a write that began after the old value was there.
+            // Return a value that a strictly later write had overwritten before the read was invoked.
             for read in reads.shuffled(using: &random) {
                 let before = writes.filter { $0.key == read.key && $0.completed < read.invoked }
                 for old in before where before.contains(where: { $0.invoked > old.completed }) {
@@ -77,7 +77,7 @@ enum RegisterLie: CaseIterable {
             }
             return nil
         case .lostWrite:
-            // A write that was acknowledged between that of a value and a read of it.
+            // Insert an acknowledged write between the write of a value and a read of that value.
             for read in reads.shuffled(using: &random) {
                 guard
                     let source = writes.first(where: {
@@ -101,7 +101,7 @@ enum RegisterLie: CaseIterable {
             }
             return nil
         case .splitBrain:
-            // Two swaps found the same value, which was there once.
+            // Make two compare-and-sets succeed on the same value, which was written only once.
             guard let swap = calls.filter({ $0.function == "cas" && $0.outcome == .ok }).randomElement(using: &random),
                 let pair = swap.input.arrayValue
             else { return nil }

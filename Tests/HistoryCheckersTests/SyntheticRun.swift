@@ -1,11 +1,11 @@
-// Clients at work on a correct object: histories that are valid by construction.
+// Simulates concurrent clients of a correct object, to generate histories that are valid by construction.
 //
-// Every answer is one that the object gave at some moment between the request and the reply.
+// Every response is one that the object returned at some point between the invocation and the completion.
 
 import HistoryCheckers
 import JSON
 
-/// Numbers that look random and are the same in every run.
+/// A seeded random number generator, so that every test run generates the same histories.
 struct HistoryRandom: RandomNumberGenerator {
     private var state: UInt64
     init(seed: UInt64) { state = seed &* 0x9e37_79b9_7f4a_7c15 &+ 0x1234_5678 }
@@ -28,9 +28,9 @@ struct SyntheticRun {
         var value: JSONValue
     }
     struct Answer {
-        /// nil: refused, nothing happened.
+        /// Nil if the request was refused and had no effect.
         var value: JSONValue?
-        /// Has a place of its own in the log.
+        /// Whether the request is a write, which gets its own log index if it succeeds.
         var isChange: Bool
     }
     private enum Phase {
@@ -42,12 +42,13 @@ struct SyntheticRun {
     var random: HistoryRandom
     var workerCount = 4
     var operationCount = 40
-    /// Of the operations, before they take effect as often as after.
+    /// The rate of indeterminate operations. Half are abandoned before they take effect, and half after.
     var unknownPerThousand = 0
-    /// Refused before anything happened.
+    /// The rate of operations that fail without any effect.
     var failPerThousand = 0
 
-    /// - Parameter apply: the object; called once for each request that takes effect, in the order in which they do.
+    /// - Parameter apply: executes a request on the object. It is called once for each request that takes effect, in
+    ///   linearization order.
     mutating func events(
         next: (inout HistoryRandom) -> Request, apply: (Request) -> Answer
     ) -> [Event] {
@@ -69,7 +70,7 @@ struct SyntheticRun {
             return answer
         }
         while true {
-            // What was given up on may still arrive.
+            // An abandoned request may still take effect later.
             if !late.isEmpty, random.happens(perThousand: 100) { _ = effect(late.removeFirst()) }
             let worker = random.below(workerCount)
             switch phases[worker] {

@@ -3,16 +3,16 @@ import Testing
 
 @testable import LegacyPeer
 
-/// The only repair that v0.6.3 has, with all that it misses.
+/// Tests catch-up, the only repair mechanism of v0.6.3, including the changes that it misses.
 @Suite struct CatchUpTests {
     private static func time(_ second: Int) -> String { "2026-05-20T10:00:\(second < 10 ? "0" : "")\(second)+00:00" }
 
-    /// Puts rows into one node as if they had come from elsewhere.
+    /// Inserts rows directly into one node's store, without pushing them to its peers.
     private func fill(_ peer: FormerPeer, _ rows: [PeerMemory]) throws {
         try peer.store { (store) throws(StoreError) in for row in rows { try store.insert(row) } }
     }
 
-    @Test func `a pass asks for one page behind its mark, without a name`() async throws {
+    @Test func `a pass requests one page after its watermark and sends no credentials`() async throws {
         try await withPeers(2) { peers in
             try fill(peers[1], [row("a", "A", at: Self.time(1))])
             await peers[0].catchUp()
@@ -22,12 +22,12 @@ import Testing
             let first = "/api/v1/sync/since?peer=\(peers[0].senderID)"
             #expect(calls.map(\.target) == [first, first + "&since=2026-05-20T10%3A00%3A01%2B00%3A00"])
             #expect(calls.allSatisfy { $0.header("X-Agent-Id") == nil && $0.header("X-API-Key") == nil })
-            // What appears at or below the mark is never asked for.
+            // A row that later appears at or below the watermark is never fetched.
             #expect(peers[0].memories.map(\.id) == ["a", "b"])
         }
     }
 
-    @Test func `memories alone are healed`() async throws {
+    @Test func `catch-up repairs only memories`() async throws {
         try await withPeers(2) { peers in
             try fill(peers[1], [row("a", "A"), row("b", "B"), row("c", "C")])
             await peers[0].catchUp()
@@ -40,9 +40,9 @@ import Testing
         }
     }
 
-    @Test func `a page of rows that break a rule is fetched forever`() async throws {
+    @Test func `a full page of invalid rows is fetched again on every pass`() async throws {
         try await withPeers(2) { peers in
-            // S16, with a time for each row.
+            // Scenario S16. The valid row has a later timestamp than the invalid ones.
             let bad = (0..<500).map { index in
                 row("bad \(index)", "bad \(index)", at: Self.time(1)) { $0.source = "curator" }
             }
@@ -52,9 +52,9 @@ import Testing
         }
     }
 
-    @Test func `one time from the future hides everything before it`() async throws {
+    @Test func `one future timestamp hides all rows with earlier timestamps`() async throws {
         try await withPeers(2) { peers in
-            // S17
+            // Scenario S17.
             try fill(peers[1], [row("future", "F", at: "2026-05-20T11:00:00+00:00")])
             await peers[0].catchUp()
             try fill(peers[1], [row("present", "P", at: "2026-05-20T10:05:00+00:00")])
@@ -63,7 +63,7 @@ import Testing
         }
     }
 
-    @Test func `an answer that is none leaves the mark where it was`() async throws {
+    @Test func `a failed request leaves the watermark unchanged`() async throws {
         try await withPeers(2) { peers in
             try fill(peers[1], [row("a", "A")])
             peers[1].inject(PeerFault(.unauthorized, times: 1))
@@ -77,7 +77,7 @@ import Testing
         }
     }
 
-    @Test func `the loop runs by itself when it is on`() async throws {
+    @Test func `catch-up runs automatically when its interval is set`() async throws {
         func often(_ index: Int, _ options: inout FormerPeerOptions) {
             options.catchupDelay = .zero
             options.catchupInterval = .milliseconds(20)

@@ -3,7 +3,7 @@ import Testing
 
 @testable import LegacyPeer
 
-/// What clients of one node can do, beyond what the tests of federation use.
+/// Tests the client routes of a single node that the federation tests do not cover.
 @Suite struct ClientTests {
     private func withPeer(_ body: (FormerPeer) async throws -> Void) async throws {
         try await withPeers(1, quorum: 0) { peers in try await body(peers[0]) }
@@ -11,7 +11,7 @@ import Testing
 
     private func name(_ agent: String) -> [PeerHeader] { [PeerHeader("X-Agent-Id", agent)] }
 
-    @Test func `a change keeps titles unique, tiers up and authors known`() async throws {
+    @Test func `an update keeps titles unique, never lowers the tier and preserves the author`() async throws {
         try await withPeer { peer in
             let id = try await peer.remember("one", "text", JSONObject([("agent_id", "alice"), ("tier", "mid")]))
             try await peer.remember("two")
@@ -30,12 +30,12 @@ import Testing
         }
     }
 
-    @Test func `the second create of a title changes the first`() async throws {
+    @Test func `creating an existing title updates the existing memory`() async throws {
         try await withPeer { peer in
             let first = try await peer.remember("T", "old", JSONObject([("agent_id", "alice"), ("priority", 8)]))
             let reply = try await peer.call(
                 "POST", "/api/v1/memories", ["title": "T", "content": "new"], headers: name("bob"))
-            // The answer repeats the request, but for the id.
+            // The response echoes the request, except for the id.
             #expect(reply.json["id"] == .string(first) && reply.json["agent_id"] == "bob")
             #expect(reply.json["quorum_acks"] == nil)
             let stored = try #require(peer.memory(first))
@@ -43,7 +43,7 @@ import Testing
         }
     }
 
-    @Test func `votes are counted once each, from those who are registered`() async throws {
+    @Test func `only registered agents can vote, and each vote counts once`() async throws {
         try await withPeer { peer in
             let policy: JSONValue = ["governance": ["write": "approve", "approver": ["consensus": 2]]]
             #expect(try await peer.call("POST", "/api/v1/namespaces/ops/standard", policy).status == 201)
@@ -51,8 +51,8 @@ import Testing
                 let body: JSONValue = ["agent_id": .string(agent), "agent_type": "human"]
                 #expect(try await peer.call("POST", "/api/v1/agents", body).status == 201)
             }
-            let wish: JSONValue = ["title": "T", "content": "text", "namespace": "ops"]
-            let queued = try await peer.call("POST", "/api/v1/memories", wish)
+            let request: JSONValue = ["title": "T", "content": "text", "namespace": "ops"]
+            let queued = try await peer.call("POST", "/api/v1/memories", request)
             let path = "/api/v1/pending/\(queued.json["pending_id"]?.stringValue ?? "")"
             #expect(try await peer.call("POST", path + "/approve", headers: name("carol")).status == 403)
             for _ in 1...2 {
@@ -68,7 +68,7 @@ import Testing
         }
     }
 
-    @Test func `only an owner deletes where a policy says so`() async throws {
+    @Test func `an owner policy allows only the owner to delete`() async throws {
         try await withPeer { peer in
             let id = try await peer.remember("T", "text", JSONObject([("namespace", "ops"), ("agent_id", "alice")]))
             #expect(try await peer.call("DELETE", "/api/v1/memories/\(id)", headers: name("a b")).status == 400)
@@ -83,7 +83,8 @@ import Testing
         }
     }
 
-    @Test func `a message overwrites the one before it, and renames its sender`() async throws {
+    @Test func `a message overwrites an earlier one with the same title, and its sender id is rewritten`() async throws
+    {
         try await withPeer { peer in
             var ids: Set<String> = []
             for text in ["first", "second"] {
@@ -96,7 +97,7 @@ import Testing
         }
     }
 
-    @Test func `what is impossible is an internal error`() async throws {
+    @Test func `linking or consolidating a missing memory returns 500`() async throws {
         try await withPeer { peer in
             let id = try await peer.remember("T")
             let link: JSONValue = ["source_id": .string(id), "target_id": "none"]

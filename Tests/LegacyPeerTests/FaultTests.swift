@@ -4,7 +4,7 @@ import Testing
 
 @testable import LegacyPeer
 
-/// The faults of the model, its file, its clock, and the way to them from another process.
+/// Tests the model's injected faults, data file, clock offset and control routes.
 @Suite struct FaultTests {
     private static let push = JSONObject([("memories", [row("x", "T").json])])
 
@@ -24,17 +24,17 @@ import Testing
         }
     }
 
-    @Test func `an answer can be lost after the work is done`() async throws {
+    @Test func `a lost response still applies the push`() async throws {
         try await withFault(.lostAnswer) { peer in
             #expect(await isUnanswered { try await peer.push(Self.push) })
             #expect(peer.memories.count == 1)
-            // Once was all.
+            // The fault applied to only one request.
             let again = try await peer.push(Self.push)
             #expect(again.status == 200)
         }
     }
 
-    @Test func `silence applies nothing and leaves clients alone`() async throws {
+    @Test func `a hang blocks a sync request but not client requests`() async throws {
         try await withFault(.hang) { peer in
             let silent = await isUnanswered {
                 try await peer.call("GET", "/api/v1/sync/since", timeout: .milliseconds(50))
@@ -45,7 +45,7 @@ import Testing
         }
     }
 
-    @Test func `a push can be late, or only its answer`() async throws {
+    @Test func `a fault can delay a push or only its response`() async throws {
         try await withFault(.hold(.milliseconds(400))) { peer in
             async let reply = peer.push(Self.push)
             try await eventually("the push arrives") { !peer.receivedPushes.isEmpty }
@@ -63,7 +63,7 @@ import Testing
         }
     }
 
-    @Test func `another process sets faults, shifts the clock and reads everything`() async throws {
+    @Test func `the control routes inject faults, shift the clock and return the state`() async throws {
         try await withPeers(1, quorum: 0) { peers in
             let peer = peers[0]
             #expect(try await peer.call("POST", "/_test/fault", ["fault": "error", "times": 1]).status == 200)
@@ -81,7 +81,7 @@ import Testing
         }
     }
 
-    @Test func `a killed node comes back with what it had, even after half a line`() async throws {
+    @Test func `a restarted node recovers its rows despite a partial last line`() async throws {
         let file = FileManager.default.temporaryDirectory.appendingPathComponent("former-peer-\(Identifier.random())")
             .path
         defer { remove(file) }

@@ -3,12 +3,12 @@ import Testing
 
 @testable import LegacyPeer
 
-/// Two memories with one title, field by field, as v0.6.3 merges them.
+/// Tests how v0.6.3 merges each field of two memories with the same title.
 @Suite struct MergeTests {
     private static let early = "2026-05-20T10:00:00+00:00"
     private static let late = "2026-05-20T11:00:00+00:00"
 
-    /// A store that holds `stored` after `incoming` arrived from a peer.
+    /// Returns the row that results from merging `incoming` from a peer into a store that holds `stored`.
     private func merged(_ stored: PeerMemory, _ incoming: PeerMemory) throws -> PeerMemory {
         var store = PeerStore()
         try store.merge(stored)
@@ -26,23 +26,23 @@ import Testing
         }
     }
 
-    @Test func `a newer row brings its text, and neither its id nor its birth`() throws {
+    @Test func `a newer row replaces the text but not the id or creation time`() throws {
         let result = try merged(full("x", at: Self.early, "old"), full("a", at: Self.late, "new"))
         #expect(result.id == "x" && result.createdAt == Self.early && result.lastAccessedAt == Self.early)
         #expect(result.content == "new" && result.tags == ["new"] && result.source == "hook")
         #expect(result.metadata == ["mark": "new"] && result.updatedAt == Self.late)
     }
 
-    @Test func `an older row changes no text`() throws {
+    @Test func `an older row does not change the text`() throws {
         let result = try merged(full("a", at: Self.late, "new"), full("x", at: Self.early, "old"))
         #expect(result.content == "new" && result.tags == ["new"] && result.source == "hook")
         #expect(result.metadata == ["mark": "new"] && result.updatedAt == Self.late)
     }
 
-    @Test func `of two rows of one time the greater id wins, measured at the stored row`() throws {
+    @Test func `a timestamp tie is broken by comparing with the id of the stored row`() throws {
         #expect(try merged(full("b", at: Self.early, "old"), full("c", at: Self.early, "new")).content == "new")
         #expect(try merged(full("b", at: Self.early, "old"), full("a", at: Self.early, "new")).content == "old")
-        // S6: the row keeps the id a, so what arrives last wins.
+        // Scenario S6: the row keeps the id `a`, so the last arrival wins.
         func end(_ order: [String]) throws -> String? {
             var store = PeerStore()
             for id in order { try store.merge(row(id, "T", "of \(id)")) }
@@ -52,14 +52,14 @@ import Testing
         #expect(try end(["a", "b", "c"]) == "of c")
     }
 
-    @Test func `the stored author stays, and a row without one takes the incoming one`() throws {
+    @Test func `the stored author is kept, and a row without one takes the incoming author`() throws {
         let alice = row("x", "T", at: Self.early) { $0.metadata = ["agent_id": "alice", "old": true] }
         let bob = row("y", "T", at: Self.late) { $0.metadata = ["agent_id": "bob", "new": true] }
         #expect(try merged(alice, bob).metadata == ["agent_id": "alice", "new": true])
         #expect(try merged(row("x", "T", at: Self.early), bob).metadata == ["agent_id": "bob", "new": true])
     }
 
-    @Test func `numbers only grow, whoever is newer`() throws {
+    @Test func `priority, confidence and access count never decrease`() throws {
         let high = row("x", "T", at: Self.early) { memory in
             memory.priority = 9
             memory.confidence = 0.9
@@ -83,7 +83,7 @@ import Testing
         #expect(try merged(row("x", "T") { $0.tier = stored }, row("y", "T") { $0.tier = incoming }).tier == result)
     }
 
-    @Test func `the expiry is that of the last arrival, however old, and a long row has none`() throws {
+    @Test func `the last arrival sets the expiry even if it is older, and a long row has none`() throws {
         let first = row("x", "T", at: Self.late) { $0.expiresAt = "2026-06-01T00:00:00+00:00" }
         let older = row("y", "T", at: Self.early) { $0.expiresAt = "2026-05-21T00:00:00+00:00" }
         #expect(try merged(first, older).expiresAt == older.expiresAt)
@@ -91,14 +91,14 @@ import Testing
         #expect(try merged(first, row("y", "T", at: Self.early) { $0.tier = .long }).expiresAt == nil)
     }
 
-    @Test func `times are texts, so another suffix comes out wrong`() throws {
+    @Test func `timestamps are compared as text, so a different format can be ordered wrongly`() throws {
         let exact = full("x", at: "2026-05-20T10:00:00.123456+00:00", "new")
         #expect(try merged(exact, full("a", at: "2026-05-20T10:00:00.123Z", "old")).content == "old")
-        // Two hours older, but greater as a text.
+        // This timestamp is two hours older, but greater when compared as text.
         #expect(try merged(exact, full("a", at: "2026-05-20T11:00:00+03:00", "old")).content == "old")
     }
 
-    @Test func `a local write wins whatever its time, and counts no accesses`() throws {
+    @Test func `a local write wins regardless of its timestamp and keeps the stored access count`() throws {
         var store = PeerStore()
         try store.merge(full("x", at: Self.late, "old"))
         let again = row("y", "T", "new", at: Self.early) { memory in
@@ -110,16 +110,16 @@ import Testing
         #expect(result.accessCount == 0 && result.priority == 5)
     }
 
-    @Test func `titles identify rows, ids do not`() throws {
+    @Test func `rows are matched by title, not by id`() throws {
         var store = PeerStore()
         try store.merge(row("x", "T"))
-        // Renamed elsewhere: refused for good.
+        // A row that was renamed on another node is always rejected.
         #expect(throws: StoreError.self) { try store.merge(row("x", "T2", at: Self.late)) }
         try store.merge(row("y", "T2", "mine"))
-        // The title is taken by now, so the text goes there, and two rows have it.
+        // Another row now has that title, so the renamed row's text is merged into it.
         try store.merge(row("x", "T2", "renamed", at: Self.late))
         #expect(store.memory("x")?.title == "T" && store.memory("y")?.content == "renamed")
-        // Another id for a known title never exists here.
+        // A new id with an existing title is never stored.
         try store.merge(row("z", "T", "from z", at: Self.late))
         #expect(store.memory("z") == nil && store.memory("x")?.content == "from z")
         #expect(store.memories.count == 2)

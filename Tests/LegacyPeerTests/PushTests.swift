@@ -3,7 +3,7 @@ import Testing
 
 @testable import LegacyPeer
 
-/// What a push does and what it is answered, over the wire.
+/// Tests the effects of a push and its response, over HTTP.
 @Suite struct PushTests {
     private static let time = "2026-05-20T10:00:00+00:00"
 
@@ -13,7 +13,7 @@ import Testing
 
     // MARK: counters
 
-    @Test func `every kind has its counter, and the answer all keys`() async throws {
+    @Test func `each kind of item has a counter, and the response includes every field`() async throws {
         try await withPeer { peer in
             let link = PeerLink(sourceID: "a", targetID: "b", relation: "supersedes", createdAt: Self.time)
             let pending = PeerPending(
@@ -42,7 +42,7 @@ import Testing
         }
     }
 
-    @Test func `a row that loses counts as applied, one that breaks a rule costs only itself`() async throws {
+    @Test func `a row that loses the merge counts as applied, and only invalid items are skipped`() async throws {
         try await withPeer { peer in
             let old = row("x", "T", "old", at: "2020-01-01T00:00:00Z")
             let bad = row("y", "U") { $0.source = "curator" }
@@ -58,7 +58,7 @@ import Testing
         }
     }
 
-    @Test func `a dry run writes nothing, not even the clock`() async throws {
+    @Test func `a dry run writes nothing, including the clock table`() async throws {
         try await withPeer { peer in
             let reply = try await peer.push(
                 JSONObject([
@@ -69,7 +69,7 @@ import Testing
         }
     }
 
-    @Test func `each push without a name leaves a clock row of its own`() async throws {
+    @Test func `each push without an agent id header adds a new clock row`() async throws {
         try await withPeer { peer in
             let body = JSONObject([("memories", [row("x", "T").json])])
             for _ in 1...2 {
@@ -78,10 +78,10 @@ import Testing
                 #expect(reply.json["receiver_agent_id"]?.stringValue?.hasPrefix("anonymous:req-") == true)
             }
             #expect(peer.clockRows.count == 2)
-            // The caller's header is taken for the receiver.
+            // The caller's header is used as the id of the receiver.
             let reply = try await peer.push(body, headers: [PeerHeader("X-Agent-Id", "me")])
             #expect(reply.json["receiver_agent_id"] == "me")
-            // Without a row there is nothing to note.
+            // A push without memories adds no clock row.
             _ = try await peer.push(JSONObject([("deletions", ["x"])]))
             #expect(peer.clockRows.count == 3)
         }
@@ -89,7 +89,7 @@ import Testing
 
     // MARK: refusals
 
-    @Test func `one malformed element refuses the whole push`() async throws {
+    @Test func `one malformed element rejects the whole push`() async throws {
         try await withPeer { peer in
             let changes: [(String, JSONValue?)] = [
                 ("tier", "huge"), ("tags", nil), ("priority", "5"), ("priority", 5.0), ("created_at", nil),
@@ -105,7 +105,7 @@ import Testing
         }
     }
 
-    @Test func `the body is checked in the order of the original`() async throws {
+    @Test func `the request is validated in the same order as in v0_6_3`() async throws {
         try await withPeer { peer in
             func send(_ body: String, type: String? = "application/json") async throws -> PeerReply {
                 try await PeerCall.send(
@@ -120,7 +120,7 @@ import Testing
             #expect(malformed.headers.contains(PeerHeader("content-type", "text/plain; charset=utf-8")))
             #expect(try await send("{}").status == 422)
             #expect(try await send(String(repeating: " ", count: 2 * 1024 * 1024 + 1)).status == 413)
-            // The sender is looked at before the lengths, the lengths before the header.
+            // The sender is validated before the list lengths, and the lengths before the header.
             let many = JSONValue.array(Array(repeating: "x", count: 1001))
             let header = [PeerHeader("X-Agent-Id", "no spaces")]
             let both = JSONObject([("sender_agent_id", "a b"), ("deletions", many)])
@@ -134,7 +134,7 @@ import Testing
         }
     }
 
-    @Test func `a node with a key lets nobody in without it, but for its health`() async throws {
+    @Test func `a node with an API key requires it on every API route except health`() async throws {
         try await withPeers(1, quorum: 0, { $1.apiKey = "secret" }) { peers in
             let peer = peers[0]
             let refused = try await peer.push(JSONObject())
@@ -153,7 +153,7 @@ import Testing
             _ = try await peer.push(JSONObject([("memories", [row("x", "T").json])]))
             _ = try await peer.push(JSONObject([("archives", ["x"])]))
             #expect(peer.archive.first?.reason == "sync_push" && peer.memories.isEmpty)
-            // Back from elsewhere, so live and archived at once.
+            // The memory is pushed again, so it is both live and archived.
             _ = try await peer.push(JSONObject([("memories", [row("x", "T").json])]))
             #expect(try await peer.push(JSONObject([("restores", ["x"])])).counters == ["skipped": 1])
             _ = try await peer.push(JSONObject([("deletions", ["x"]), ("memories", [row("y", "U").json])]))
@@ -167,35 +167,35 @@ import Testing
         }
     }
 
-    @Test func `an old copy of a pending action undoes its decision`() async throws {
+    @Test func `a stale copy of a pending action reverts its decision`() async throws {
         try await withPeer { peer in
-            let wish = PeerPending(
+            let pending = PeerPending(
                 id: "p", actionType: "store", namespace: "global", payload: row("from", "T").json, requestedBy: "bob",
                 requestedAt: Self.time)
             let decision: JSONValue = [["id": "p", "approved": true, "decider": "anybody"]]
-            // Unknown here: nothing happens, and the sender takes it for an acknowledgement.
+            // The action is unknown here, so nothing happens, but the sender treats the response as an acknowledgement.
             #expect(try await peer.push(JSONObject([("pending_decisions", decision)])).counters == ["noop": 1])
-            _ = try await peer.push(JSONObject([("pendings", [wish.json]), ("pending_decisions", decision)]))
+            _ = try await peer.push(JSONObject([("pendings", [pending.json]), ("pending_decisions", decision)]))
             let made = try #require(peer.memory(title: "T"))
             #expect(made.id != "from" && made.createdAt != Self.time, "every node makes a row of its own")
             #expect(peer.pendings.first?.status == "approved")
-            _ = try await peer.push(JSONObject([("pendings", [wish.json])]))
+            _ = try await peer.push(JSONObject([("pendings", [pending.json])]))
             #expect(peer.pendings.first?.status == "pending")
         }
     }
 
-    @Test func `a decision counts even if it cannot be carried out`() async throws {
+    @Test func `a decision is recorded even if its action fails`() async throws {
         try await withPeer { peer in
-            let wishes = ["promote", "store", "delete"].map { action in
+            let pendings = ["promote", "store", "delete"].map { action in
                 PeerPending(
                     id: action, actionType: action, memoryID: "none", namespace: "global", payload: [:],
                     requestedBy: "bob", requestedAt: Self.time)
             }
-            let decisions = wishes.map { wish -> JSONValue in
-                ["id": .string(wish.id), "approved": true, "decider": "a"]
+            let decisions = pendings.map { pending -> JSONValue in
+                ["id": .string(pending.id), "approved": true, "decider": "a"]
             }
             let push = JSONObject([
-                ("pendings", .array(wishes.map(\.json))), ("pending_decisions", .array(decisions)),
+                ("pendings", .array(pendings.map(\.json))), ("pending_decisions", .array(decisions)),
             ])
             let reply = try await peer.push(push)
             #expect(reply.counters == ["pendings_applied": 3, "pending_decisions_applied": 3])
@@ -203,7 +203,7 @@ import Testing
         }
     }
 
-    @Test func `what is sent again undoes what happened in between`() async throws {
+    @Test func `a repeated push reverts the changes made in between`() async throws {
         try await withPeer { peer in
             let rows: JSONValue = [row("x", "T").json, row("y", "U").json]
             let link = PeerLink(sourceID: "x", targetID: "y", relation: "related_to", createdAt: Self.time)
@@ -223,7 +223,7 @@ import Testing
         }
     }
 
-    @Test func `standards need their memory, take the last arrival and guess their parent`() async throws {
+    @Test func `a standard needs its memory, the last arrival wins, and its parent is inferred`() async throws {
         try await withPeer { peer in
             func entry(_ namespace: String, _ id: String, parent: String? = nil) -> JSONValue {
                 PeerStandard(namespace: namespace, standardID: id, parentNamespace: parent, updatedAt: Self.time).json

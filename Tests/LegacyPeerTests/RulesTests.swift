@@ -3,7 +3,7 @@ import Testing
 
 @testable import LegacyPeer
 
-/// What v0.6.3 lets in, at the edges of each limit.
+/// Tests the validation rules of v0.6.3 at the boundary of each limit.
 @Suite struct RulesTests {
     private typealias Change = (inout PeerMemory) -> Void
 
@@ -22,7 +22,7 @@ import Testing
         return value
     }
 
-    @Test func `a row may go to the limit`() {
+    @Test func `a row at each limit is accepted`() {
         let changes: [(String, Change)] = [
             ("id", { $0.id = String(repeating: "é", count: 64) }),
             ("title", { $0.title = " " + String(repeating: "é", count: 512) + "\n" }),
@@ -39,7 +39,7 @@ import Testing
         for (name, change) in changes { #expect(isValid(change), "\(name)") }
     }
 
-    @Test func `a row beyond a limit is refused`() {
+    @Test func `a row beyond a limit is rejected`() {
         let changes: [(String, Change)] = [
             ("long id", { $0.id = String(repeating: "é", count: 65) }),
             ("blank id", { $0.id = " " }),
@@ -70,13 +70,13 @@ import Testing
     }
 
     @Test(arguments: [("host:node-a", true), ("a@b.c/d_e", true), ("", false), ("a b", false), ("a→b", false)])
-    func `names of agents have few signs`(id: String, isValid: Bool) {
-        // The error is the answer here.
+    func `agent ids allow only a restricted character set`(id: String, isValid: Bool) {
+        // Only whether validation throws matters here.
         let accepted: Void? = try? Rules.agentID(id)
         #expect((accepted != nil) == isValid)
     }
 
-    @Test func `a link has two ends and a known relation`() {
+    @Test func `a link needs two different ids and a known relation`() {
         func isValid(_ source: String, _ target: String, _ relation: String) -> Bool {
             do throws(RuleError) {
                 try Rules.link(source: source, target: target, relation: relation)

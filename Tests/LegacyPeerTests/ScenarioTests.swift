@@ -4,15 +4,15 @@ import Testing
 
 @testable import LegacyPeer
 
-/// Situations in which v0.6.3 loses or splits what it acknowledged, under the numbers that the compatibility notes give
-/// them. A model that did better would let the product pass for the wrong reason.
+/// Tests the scenarios in which v0.6.3 loses acknowledged writes or diverges, numbered as in the compatibility notes. A
+/// model without these bugs would let the product pass for the wrong reason.
 @Suite struct ScenarioTests {
-    /// Until every push has arrived everywhere, also those that nobody waits for.
+    /// Waits until every node has the title, including through pushes that outlive their request.
     private func settled(_ peers: [FormerPeer], _ title: String) async throws {
         try await eventually("\(title) is everywhere") { peers.allSatisfy { $0.memory(title: title) != nil } }
     }
 
-    @Test func `S2: a write by a slow clock is acknowledged and ignored`() async throws {
+    @Test func `S2: a write from a node with a slow clock is acknowledged but ignored by peers`() async throws {
         try await withPeers(3, quorum: 3) { peers in
             peers[1].setClockOffset(.seconds(3600))
             let id = try await peers[1].remember("M", "from the future")
@@ -24,30 +24,30 @@ import Testing
         }
     }
 
-    @Test func `S3: a priority that was lowered stays high elsewhere`() async throws {
+    @Test func `S3: a lowered priority stays high on other nodes`() async throws {
         try await withPeers(3, quorum: 3) { peers in
             let id = try await peers[0].remember("M", "text", JSONObject([("priority", 9)]))
             #expect(try await peers[0].call("PUT", "/api/v1/memories/\(id)", ["priority": 1]).status == 200)
             #expect(peers.map { $0.memory(id)?.priority } == [1, 9, 9])
-            // Any later write elsewhere brings the old one back.
+            // Any later write on another node restores the old priority.
             #expect(try await peers[1].call("PUT", "/api/v1/memories/\(id)", ["content": "new"]).status == 200)
             #expect(peers.map { $0.memory(id)?.priority } == [9, 9, 9])
         }
     }
 
-    @Test func `S4: a new title never leaves home`() async throws {
+    @Test func `S4: a rename is never replicated`() async throws {
         try await withPeers(3, quorum: 3) { peers in
             let id = try await peers[0].remember("T1")
             #expect(try await peers[0].call("PUT", "/api/v1/memories/\(id)", ["title": "T2"]).status == 200)
             #expect(peers.map { $0.memory(id)?.title } == ["T2", "T1", "T1"])
-            // Nor does what others write under the old one come back.
+            // Writes that other nodes make under the old title do not reach the renaming node either.
             #expect(try await peers[1].remember("T1", "later") == id)
             for peer in peers { await peer.catchUp() }
             #expect(peers.map { $0.memory(id)?.content } == ["text", "later", "later"])
         }
     }
 
-    @Test func `S5: two who store one title at once keep two ids`() async throws {
+    @Test func `S5: concurrent stores of one title on two nodes keep different ids`() async throws {
         try await withPeers(2) { peers in
             for peer in peers { peer.inject(PeerFault(.hold(.milliseconds(400)), times: 1)) }
             async let first = peers[0].remember("T", "from A")
@@ -61,11 +61,11 @@ import Testing
         }
     }
 
-    @Test func `S8: who missed a deletion brings the memory back`() async throws {
+    @Test func `S8: a node that missed a deletion resurrects the memory`() async throws {
         try await withPeers(3) { peers in
             let id = try await peers[0].remember("M")
             try await settled(peers, "M")
-            // Nodes that have run for a while have asked for M before.
+            // Advance the watermarks past M, as on nodes that have been running for a while.
             for peer in peers { await peer.catchUp() }
             peers[2].inject(PeerFault(.error))
             #expect(try await peers[0].call("DELETE", "/api/v1/memories/\(id)").status == 200)
@@ -78,7 +78,7 @@ import Testing
         }
     }
 
-    @Test func `S10: a deletion that failed cannot be repeated`() async throws {
+    @Test func `S10: a deletion that missed its quorum cannot be retried`() async throws {
         try await withPeers(3) { peers in
             let id = try await peers[0].remember("M")
             try await settled(peers, "M")
@@ -94,7 +94,7 @@ import Testing
         }
     }
 
-    @Test func `S13: a link that was skipped is acknowledged`() async throws {
+    @Test func `S13: a link that a peer skipped counts as acknowledged`() async throws {
         try await withPeers(3) { peers in
             let from = try await peers[0].remember("Y")
             try await settled(peers, "Y")
@@ -110,10 +110,10 @@ import Testing
         }
     }
 
-    @Test func `S15: half of the rows of one time are out of reach`() async throws {
+    @Test func `S15: catch-up never fetches rows beyond a full page with one timestamp`() async throws {
         try await withPeers(3, quorum: 1) { peers in
             try peers[2].setPeers([peers[0].url])
-            // Refused fast, so that the test need not wait for deadlines.
+            // This fault fails immediately, so the test need not wait for timeouts.
             peers[2].inject(PeerFault(.unauthorized))
             let rows = (1...520).map { index -> JSONValue in ["title": .string("row \(index)"), "content": "c"] }
             #expect(try await peers[0].call("POST", "/api/v1/memories/bulk", .array(rows)).json["created"] == 520)
@@ -124,7 +124,7 @@ import Testing
         }
     }
 
-    @Test func `S18: progress belongs to a place in the list`() async throws {
+    @Test func `S18: catch-up progress is stored by position in the peer list`() async throws {
         let file = FileManager.default.temporaryDirectory.appendingPathComponent("former-peer-\(Identifier.random())")
             .path
         defer { remove(file) }
@@ -153,7 +153,7 @@ import Testing
         }
     }
 
-    @Test func `S23: a failed write is read at once, and wins later`() async throws {
+    @Test func `S23: a write that missed its quorum is readable at once and replicates later`() async throws {
         func impatient(_ index: Int, _ options: inout FormerPeerOptions) {
             if index == 0 { options.quorumTimeout = .milliseconds(200) }
         }

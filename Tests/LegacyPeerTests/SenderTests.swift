@@ -4,9 +4,10 @@ import Testing
 
 @testable import LegacyPeer
 
-/// What leaves a node when a client writes, and what the client hears of it.
+/// Tests the pushes that a node sends for client writes, and the responses that the client receives.
 @Suite struct SenderTests {
-    /// The newest push that `peer` got, without what every push has.
+    /// Returns the idempotency key and body of the last push that `peer` received, without the fields common to all
+    /// pushes.
     private func news(_ peer: FormerPeer, from sender: FormerPeer) throws -> (key: String?, fields: JSONObject) {
         let call = try #require(peer.receivedPushes.last)
         #expect(call.header("X-Agent-Id") == nil && call.header("X-API-Key") == nil)
@@ -20,7 +21,7 @@ import Testing
         return (call.header("Idempotency-Key"), body)
     }
 
-    @Test func `all kinds of news have their list and key`() async throws {
+    @Test func `each kind of change is pushed in its own list with an idempotency key`() async throws {
         try await withPeers(2) { peers in
             let (a, b) = (peers[0], peers[1])
             let one = try await a.remember("one", "text", JSONObject([("priority", 7)]))
@@ -32,7 +33,7 @@ import Testing
             let link: JSONValue = ["source_id": .string(one), "target_id": .string(two), "relation": "contradicts"]
             #expect(try await a.call("POST", "/api/v1/links", link).status == 201)
             push = try news(b, from: a)
-            // An arrow in UTF-8, in a header.
+            // The header contains a non-ASCII arrow, encoded as UTF-8.
             #expect(push.key == "\(one)\u{2192}\(two)")
             #expect(push.fields["links"]?.arrayValue?.first?.objectValue?.count == 4 && push.fields.count == 1)
             #expect(b.links.count == 1)
@@ -58,7 +59,7 @@ import Testing
         }
     }
 
-    @Test func `standards, wishes and decisions are told too`() async throws {
+    @Test func `standards, pending actions and decisions are pushed`() async throws {
         try await withPeers(2) { peers in
             let (a, b) = (peers[0], peers[1])
             let policy: JSONValue = ["governance": ["write": "approve"]]
@@ -67,8 +68,8 @@ import Testing
             #expect(push.key == "ops/eu" && push.fields["namespace_meta"]?.arrayValue?.count == 1)
             #expect(a.standards.map(\.standardID) == b.standards.map(\.standardID) && b.standards.count == 1)
 
-            let wish: JSONValue = ["title": "rota", "content": "week 12", "namespace": "ops/eu"]
-            let queued = try await a.call("POST", "/api/v1/memories", wish)
+            let request: JSONValue = ["title": "rota", "content": "week 12", "namespace": "ops/eu"]
+            let queued = try await a.call("POST", "/api/v1/memories", request)
             #expect(queued.status == 202 && queued.json["action"] == "store")
             let id = try #require(queued.json["pending_id"]?.stringValue)
             push = try news(b, from: a)
@@ -79,7 +80,7 @@ import Testing
             #expect(approved.status == 200 && approved.json["decided_by"] == "alice")
             let decisions = b.receivedPushes.compactMap { $0.json["pending_decisions"] }
             #expect(decisions == [[["id": .string(id), "approved": true, "decider": "alice"]]])
-            // Then the row that came of it, which B has made for itself under another id.
+            // The resulting memory is pushed next, although B has already created it under another id.
             push = try news(b, from: a)
             #expect(push.key == approved.json["memory_id"]?.stringValue)
             let made = try #require(b.memory(title: "rota", namespace: "ops/eu"))
@@ -91,7 +92,7 @@ import Testing
         }
     }
 
-    @Test func `registrations, messages and promotions travel as memories`() async throws {
+    @Test func `registrations, messages and promotions are pushed as memories`() async throws {
         try await withPeers(2) { peers in
             let id = try await peers[0].remember("T")
             let agent: JSONValue = ["agent_id": "alice", "agent_type": "ai:model-1"]
@@ -109,7 +110,7 @@ import Testing
 
     // MARK: counting
 
-    @Test func `a refusal is tried twice, and reads as a time-out`() async throws {
+    @Test func `a rejected push is attempted twice and reported as a timeout`() async throws {
         try await withPeers(2) { peers in
             peers[1].inject(PeerFault(.unauthorized))
             let reply = try await peers[0].call("POST", "/api/v1/memories", ["title": "T", "content": "text"])
@@ -120,7 +121,7 @@ import Testing
         }
     }
 
-    @Test func `a peer that is down reads as a time-out, long before the deadline`() async throws {
+    @Test func `a peer that is down is reported as a timeout well before the deadline`() async throws {
         try await withPeers(2) { peers in
             await peers[1].stop()
             let start = ContinuousClock.now
@@ -136,13 +137,13 @@ import Testing
         (200, #"{"ids":["M"]}"#, true, 1),
         (200, #"{"skipped":1}"#, true, 1), (200, #"{"ids":["other"]}"#, false, 1), (404, "{}", false, 2),
     ])
-    func `any answer that is not a failure acknowledges, unless it names other ids`(
+    func `any 2xx response is an acknowledgement unless it lists other ids`(
         status: Int, body: String, isAcknowledged: Bool, attempts: Int
     ) async throws {
         try await withPeers(1) { peers in
-            let errands = Errands()
+            let tasks = Errands()
             let counter = Mutex(0)
-            let other = try await PeerServer(host: "127.0.0.1", port: 0, errands: errands) { _ in
+            let other = try await PeerServer(host: "127.0.0.1", port: 0, errands: tasks) { _ in
                 counter.withLock { $0 += 1 }
                 return .reply(.text(status, body))
             }
@@ -158,7 +159,7 @@ import Testing
         }
     }
 
-    @Test func `one failure is made good by the second attempt`() async throws {
+    @Test func `the second attempt recovers from one failure`() async throws {
         try await withPeers(2) { peers in
             peers[1].inject(PeerFault(.error, times: 1))
             try await peers[0].remember("T")
@@ -166,7 +167,7 @@ import Testing
         }
     }
 
-    @Test func `silence reads as unreachable`() async throws {
+    @Test func `peers that never respond are reported as unreachable`() async throws {
         try await withPeers(3, quorum: 3, timeout: .milliseconds(150)) { peers in
             for peer in peers[1...] { peer.inject(PeerFault(.hang)) }
             let reply = try await peers[0].call("POST", "/api/v1/memories", ["title": "T", "content": "text"])
@@ -174,8 +175,8 @@ import Testing
         }
     }
 
-    @Test func `too few read as a time-out`() async throws {
-        // One peer has to answer within the deadline, also on a busy machine.
+    @Test func `a partial quorum at the deadline is reported as a timeout`() async throws {
+        // The timeout is long enough for one peer to respond, even on a busy machine.
         try await withPeers(3, quorum: 3, timeout: .seconds(3)) { peers in
             peers[2].inject(PeerFault(.hang))
             let reply = try await peers[0].call("POST", "/api/v1/memories", ["title": "T", "content": "text"])
@@ -183,7 +184,7 @@ import Testing
         }
     }
 
-    @Test func `a quorum of one still waits for somebody`() async throws {
+    @Test func `a quorum of one still waits for a peer or the deadline`() async throws {
         try await withPeers(2, quorum: 1, timeout: .milliseconds(150)) { peers in
             peers[1].inject(PeerFault(.hang))
             let start = ContinuousClock.now
@@ -193,7 +194,7 @@ import Testing
         }
     }
 
-    @Test func `deliveries outlive their request, but not their node`() async throws {
+    @Test func `deliveries continue after their request ends, but not after the node stops`() async throws {
         try await withPeers(3) { peers in
             peers[2].inject(PeerFault(.error, times: 1))
             try await peers[0].remember("T")
@@ -208,7 +209,7 @@ import Testing
         }
     }
 
-    @Test func `bulk rows share a time, go out one by one and once more together`() async throws {
+    @Test func `bulk rows share a timestamp and are pushed individually, then again as a batch`() async throws {
         try await withPeers(2) { peers in
             try await peers[0].remember("row 3", "old")
             let rows = (1...9).map { index -> JSONValue in ["title": .string("row \(index)"), "content": "new"] }
@@ -219,7 +220,7 @@ import Testing
             let batch = try #require(peers[1].receivedPushes.last)
             #expect(batch.header("X-Catchup") == "bulk" && batch.header("Idempotency-Key") == nil)
             #expect(batch.json["memories"]?.arrayValue?.count == 9 && peers[1].receivedPushes.count == 11)
-            // The row that was merged went out under an id which nobody has.
+            // The merged row was pushed under an id that no node stores.
             let ids = Set(batch.json["memories"]?.arrayValue?.compactMap { $0["id"]?.stringValue } ?? [])
             #expect(ids.subtracting(peers[0].memories.map(\.id)).count == 1)
 
@@ -232,7 +233,7 @@ import Testing
         }
     }
 
-    @Test func `the same peer twice is refused`() throws {
+    @Test func `a duplicate peer URL is rejected`() throws {
         var options = FormerPeerOptions()
         options.quorumPeers = ["http://a:1/", "http://A:1"]
         #expect(throws: FormerPeerError.self) { try options.peers() }

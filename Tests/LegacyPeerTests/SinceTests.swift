@@ -3,7 +3,7 @@ import Testing
 
 @testable import LegacyPeer
 
-/// The pull of v0.6.3, asked as others ask it.
+/// Tests `GET /api/v1/sync/since`, the route through which peers pull from a v0.6.3 node.
 @Suite struct SinceTests {
     private func withRows(_ body: (FormerPeer) async throws -> Void) async throws {
         try await withPeers(1, quorum: 0) { peers in
@@ -16,7 +16,7 @@ import Testing
         }
     }
 
-    @Test func `rows come by time, expired ones too, and strictly after the mark`() async throws {
+    @Test func `rows strictly after the watermark are returned in time order, including expired ones`() async throws {
         try await withRows { peer in
             let all = try await peer.call("GET", "/api/v1/sync/since")
             #expect(all.json["memories"]?.arrayValue?.compactMap { $0["id"]?.stringValue } == ["a", "b", "c"])
@@ -32,14 +32,14 @@ import Testing
     }
 
     @Test(arguments: ["limit=abc", "limit=-1", "limit=", "limit=1&limit=1"])
-    func `a bad parameter is refused in plain text`(query: String) async throws {
+    func `an invalid parameter is rejected with a plain-text error`(query: String) async throws {
         try await withRows { peer in
             let reply = try await peer.call("GET", "/api/v1/sync/since?\(query)")
             #expect(reply.status == 400 && reply.text.hasPrefix("Failed to deserialize query string: "))
         }
     }
 
-    @Test func `a plus sign that is not encoded makes a bad time`() async throws {
+    @Test func `an unencoded plus sign makes the timestamp invalid`() async throws {
         try await withRows { peer in
             let reply = try await peer.call("GET", "/api/v1/sync/since?since=2026-05-20T10:00:00+00:00")
             #expect(reply.status == 400)
@@ -47,7 +47,7 @@ import Testing
         }
     }
 
-    @Test func `a caller with a valid label is noted under a name of its own`() async throws {
+    @Test func `progress is recorded only for a valid peer id and a non-empty page`() async throws {
         try await withRows { peer in
             let before = peer.clockRows.count
             _ = try await peer.call("GET", "/api/v1/sync/since?peer=host:me")

@@ -1,6 +1,6 @@
 // Starts model nodes on free ports for one test.
 //
-// Its helpers wait for events, never for a fixed time.
+// These helpers wait for conditions, never for a fixed time.
 
 import Foundation
 import JSON
@@ -8,7 +8,8 @@ import Testing
 
 @testable import LegacyPeer
 
-/// Starts nodes that know each other, and ends them with the test. No loop catches up by itself: tests say when.
+/// Runs `body` with nodes that are each other's peers, then stops them. Automatic catch-up is off, so that tests
+/// trigger it explicitly.
 func withPeers(
     _ count: Int, quorum: Int = 2, timeout: Duration = .seconds(20),
     _ configure: (Int, inout FormerPeerOptions) -> Void = { _, _ in },
@@ -36,7 +37,7 @@ func withPeers(
     try outcome.get()
 }
 
-/// Asks again and again until it is so, and fails after the deadline.
+/// Polls `condition` until it is true, and records a test failure if the deadline passes first.
 func eventually(
     within limit: Duration = .seconds(10), _ words: Comment, sourceLocation: SourceLocation = #_sourceLocation,
     _ condition: () throws -> Bool
@@ -50,7 +51,7 @@ func eventually(
 }
 
 extension FormerPeer {
-    /// `POST /memories`, as a client that expects success.
+    /// Creates a memory with `POST /memories`, expects success, and returns its id.
     @discardableResult
     func remember(_ title: String, _ content: String = "text", _ more: JSONObject = JSONObject()) async throws -> String
     {
@@ -70,7 +71,7 @@ extension FormerPeer {
 }
 
 extension PeerReply {
-    /// The counters of a push that are not zero.
+    /// The non-zero counters in the response to a push.
     var counters: [String: Int] {
         var found: [String: Int] = [:]
         for member in json.objectValue?.members ?? [] {
@@ -80,7 +81,7 @@ extension PeerReply {
     }
 }
 
-/// A row as a peer would send it.
+/// Builds a memory row as a peer would send it.
 func row(
     _ id: String, _ title: String, _ content: String = "text", at time: String = "2026-05-20T10:00:00+00:00",
     _ change: (inout PeerMemory) -> Void = { _ in }

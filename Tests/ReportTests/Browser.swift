@@ -3,7 +3,7 @@ import Testing
 
 @testable import Report
 
-/// A real browser that opens pages without a window and gives back what became of them.
+/// Opens pages in a real headless browser and returns the resulting documents.
 ///
 /// The browser runs under a deadline and must leave no process or file behind.
 enum Browser {
@@ -20,12 +20,12 @@ enum Browser {
 
     struct Page: Sendable {
         let html: String
-        /// Followed after the page is there, such as `#timeline`.
+        /// A fragment, such as `#timeline`, to navigate to after the page has loaded.
         var link = ""
     }
 
-    /// All pages in one start of the browser, which takes longer than they do.
-    /// - Returns: for each page its document as HTML, after its scripts ran.
+    /// Renders all pages in one browser launch, because launching takes longer than rendering.
+    /// - Returns: each page's document as HTML, after its scripts have run.
     static func documents(of pages: [Page], deadline: Duration = .seconds(180)) async throws -> [String] {
         let directory = FileManager.default.temporaryDirectory.appending(path: "report-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
@@ -38,13 +38,13 @@ enum Browser {
             return try JSONDecoder().decode(
                 [String].self, from: Data(base64Encoded: String(document[start..<end])) ?? Data())
         } catch {
-            // The failure of the pages says more than one of the clean-up.
+            // The original error is more informative than a cleanup failure.
             try? FileManager.default.removeItem(at: directory)
             throw error
         }
     }
 
-    /// One page that has the others inside and collects what became of them.
+    /// Builds one page that embeds the others in frames and collects their resulting documents.
     private static func frames(_ pages: [Page]) -> String {
         let frames = pages.map { page -> Markup in
             "<iframe width=\"1200\" height=\"900\" data-link=\"\(page.link)\" srcdoc=\"\(page.html)\"></iframe>"
@@ -75,13 +75,13 @@ enum Browser {
         try Data().write(to: output)
         let process = Process()
         process.executableURL = URL(fileURLWithPath: try #require(executable))
-        // A profile of its own, so that it does not hand the page to a browser that is open already. The sandbox is of
-        // no use for a page that the test made, and not to be had for root.
+        // Use a separate profile, so that the page is not handed to a browser that is already running. The sandbox is
+        // unnecessary for a page that the test generated, and unavailable to root.
         process.arguments = [
             "--headless", "--no-sandbox", "--disable-gpu", "--no-first-run", "--window-size=1300,900",
             "--user-data-dir=\(directory.appending(path: "profile").path)", "--dump-dom", file.absoluteString,
         ]
-        // A file, because a full pipe would stop the browser.
+        // Write to a file, because a full pipe would block the browser.
         process.standardOutput = try FileHandle(forWritingTo: output)
         process.standardError = FileHandle.nullDevice
         try await run(process, deadline: deadline)
@@ -93,13 +93,13 @@ enum Browser {
         process.terminationHandler = { _ in exit.finish() }
         try process.run()
         let identifier = process.processIdentifier
-        let guardian = Task {
+        let watchdog = Task {
             try await Task.sleep(for: deadline)
             kill(identifier, SIGKILL)
             throw DeadlineExceeded()
         }
         for await _ in exits {}
-        guardian.cancel()
-        if case .failure(let error) = await guardian.result, error is DeadlineExceeded { throw error }
+        watchdog.cancel()
+        if case .failure(let error) = await watchdog.result, error is DeadlineExceeded { throw error }
     }
 }

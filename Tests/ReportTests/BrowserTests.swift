@@ -5,7 +5,7 @@ import Testing
 
 /// Tests that open the pages in a browser.
 ///
-/// They check that scripts run to their end and react to a link. They must not pass if no browser ran.
+/// They check that scripts run to completion and react to a link. They must not pass if no browser ran.
 @Suite(.enabled(if: Browser.executable != nil, Browser.reason))
 struct BrowserTests {
     private enum Sample: Int, CaseIterable {
@@ -32,7 +32,7 @@ struct BrowserTests {
             }
         }
 
-        /// One start of the browser for all tests.
+        /// All tests share one browser launch.
         private static let documents = Task { try await Browser.documents(of: allCases.map(\.page)) }
 
         var document: String {
@@ -40,44 +40,45 @@ struct BrowserTests {
         }
     }
 
-    /// The opening tag of the document, where scripts leave their marks.
+    /// Returns the document's opening tag, on which the scripts set their status attributes.
     private func root(_ document: String) -> Substring { document.prefix { $0 != ">" } }
 
-    @Test func aReportDrawsEverythingWithoutAnError() async throws {
+    @Test func `a report draws all charts without a script error`() async throws {
         for sample in [Sample.plain, .hostile] {
             let document = try await sample.document
             #expect(!root(document).contains("data-errors"), "\(root(document))")
-            // Faults, durations, rates and leaders.
+            // The four charts are faults, durations, rates and leaders.
             #expect(root(document).contains("data-drawn=\"4\""))
             #expect(!document.contains("<img"))
             #expect(document.contains("3 operations"))
         }
     }
 
-    @Test func aLinkOfAViolationShowsItsCallsInTheTimeline() async throws {
+    @Test func `a violation's link shows its calls in the timeline`() async throws {
         let document = try await Sample.linked.document
         #expect(!root(document).contains("data-errors"), "\(root(document))")
         let details = try #require(document.firstRange(of: "id=\"call-details\"")).upperBound
         #expect(document[details...].prefix(400).contains("<dd>write plain</dd>"))
     }
 
-    @Test func aReportWithoutOperationsHasNoErrorEither() async throws {
+    @Test func `a report without operations renders without a script error`() async throws {
         let document = try await Sample.empty.document
         #expect(document.contains("There were no operations to draw."))
         #expect(!root(document).contains("data-errors"), "\(root(document))")
     }
 
-    @Test func anErrorInAScriptIsSeen() async throws {
+    @Test func `a script error is recorded in the document`() async throws {
         let document = try await Sample.broken.document
         #expect(root(document).contains("gone is not defined"))
         #expect(!root(document).contains("data-drawn"))
     }
 
-    @Test func theIndexDrawsItsTrends() async throws {
+    @Test func `the index page draws its trend charts`() async throws {
         let document = try await Sample.index.document
         #expect(!root(document).contains("data-errors"), "\(root(document))")
         #expect(root(document).contains("data-drawn=\"3\""))
-        // Two runs have a recovery, three a share of unknown outcomes; each mark is a link, as is each row.
+        // Two runs have a recovery time and three have a share of unknown outcomes. Each chart mark and each row is a
+        // link.
         #expect(document.split(separator: "href=\"./run.html\"").count - 1 == 2 + 3 + 3)
     }
 }

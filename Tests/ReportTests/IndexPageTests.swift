@@ -1,12 +1,12 @@
 import HistoryCheckers
-/// Tests of the page over several runs, as text.
-///
-/// They cover order, escaping and links, and need no browser.
 import JSON
 import Testing
 
 @testable import Report
 
+/// Tests the HTML of the index page, which lists several runs.
+///
+/// The tests cover order, escaping and links, and need no browser.
 @Suite struct IndexPageTests {
     static func row(_ started: String, path: String = "run.html", recovery: Double? = 1_500) -> IndexPage.Row {
         IndexPage.Row(
@@ -15,7 +15,7 @@ import Testing
             recoveryP99Milliseconds: recovery, unknownShare: 0.005, path: path)
     }
 
-    @Test func theLatestRunComesFirst() throws {
+    @Test func `the latest run is listed first`() throws {
         let page = IndexPage(rows: ["2026-01", "2026-03", "2026-02"].map { Self.row($0) }, title: "Runs").html()
         let places = try ["2026-03", "2026-02", "2026-01"].map { try #require(page.firstRange(of: $0)).lowerBound }
         #expect(places == places.sorted())
@@ -24,7 +24,7 @@ import Testing
         #expect(page.contains("0.50 %"))
     }
 
-    @Test func noTextBecomesHTMLAndNoPathAnotherAddress() {
+    @Test func `text is escaped and paths stay relative links`() {
         let page = IndexPage(
             rows: [Self.row(SampleRun.hostileText, path: "javascript:alert(1)")], title: SampleRun.hostileText
         ).html()
@@ -33,7 +33,7 @@ import Testing
         #expect(IndexPage.link("a b/run#1?.html") == "./a%20b/run%231%3F.html")
     }
 
-    @Test func aRowTakesItsFiguresFromTheRun() {
+    @Test func `a row takes its figures from the run`() {
         let row = IndexPage.Row(
             history: SampleRun.history("pause"), judgements: SampleRun.judgements(), recoveryP99Milliseconds: nil,
             path: "run.html")

@@ -1,12 +1,12 @@
 import HistoryCheckers
-/// Tests of what the report works out from a history.
-///
-/// They cover the spans of faults and roles, the figures per second and the choice of calls.
 import JSON
 import Testing
 
 @testable import Report
 
+/// Tests the data that the report derives from a history.
+///
+/// The tests cover fault and role spans, per-second statistics, and the selection of calls.
 @Suite struct RunAnalysisTests {
     private func nemesis(_ second: Int64, _ function: String, _ value: JSONValue, node: String? = nil) -> Event {
         Event(
@@ -20,7 +20,7 @@ import Testing
             second, "any", ["kind": .string(kind), "phase": .string(phase), "nodes": nodes, "evidence": evidence])
     }
 
-    @Test func aFaultEndsWithTheEventThatUndoesItOnTheSameNodes() {
+    @Test func `a fault ends with the stop event for the same nodes`() {
         let spans = FaultSpan.spans(of: [
             fault(1, "kill", "start", ["n1"]), fault(2, "kill", "start", ["n2"]), fault(3, "pause", "start", ["n2"]),
             fault(4, "kill", "stop", ["n2"]), fault(5, "corrupt", "done", ["n3"]), fault(6, "kill", "stop", []),
@@ -31,12 +31,12 @@ import Testing
         #expect(spans[1].evidence == ["start seen", "stop seen"])
     }
 
-    @Test func bothSidesOfAPartitionAreItsNodes() {
+    @Test func `a partition's nodes include both sides`() {
         let spans = FaultSpan.spans(of: [fault(1, "partition", "start", [["n1", "n2"], ["n3"]])])
         #expect(spans.map(\.nodes) == [["n1", "n2", "n3"]])
     }
 
-    @Test func observationsAreNoFaults() {
+    @Test func `status observations are not faults`() {
         let events = [
             nemesis(1, "leader", ["node": "n1", "term": 1]), nemesis(2, "status", ["node": "n1", "role": "leader"]),
             nemesis(3, "final", [:]),
@@ -44,12 +44,12 @@ import Testing
         #expect(FaultSpan.spans(of: events).isEmpty)
     }
 
-    @Test func aLeaderOfAnEarlierTermIsShownAsFormer() {
+    @Test func `a leader of an earlier term is shown as a former leader`() {
         let spans = RoleSpan.spans(
             of: [
                 nemesis(1, "leader", ["node": "n1", "term": 4]),
                 nemesis(3, "status", ["node": "n2", "role": "leader", "term": 5]),
-                // Cut off, and not aware of it.
+                // n1 is partitioned and does not know that it was replaced.
                 nemesis(4, "status", ["node": "n1", "role": "leader", "term": 4]),
                 nemesis(6, "status", ["node": "n1", "role": "follower", "term": 5]),
             ], endingAt: 9_000_000_000)
@@ -59,7 +59,7 @@ import Testing
         #expect(spans.map { $0.endedNanoseconds / 1_000_000_000 } == [3, 6, 9, 9])
     }
 
-    @Test func secondsCountByFunctionAndOutcomeAndMeasureSuccessOnly() {
+    @Test func `per-second series count all outcomes and take latency only from successes`() {
         let call = { (function: String, outcome: Call.Outcome, milliseconds: Int64, duration: Int64) in
             Call(
                 process: 0, function: function, outcome: outcome, invoked: 0, completed: 1,
@@ -78,7 +78,7 @@ import Testing
         #expect(seconds.p99Nanoseconds == [99_000_000, nil, nil, 4_000_000])
     }
 
-    @Test func surroundingsHaveNeighboursOnTheSameKeyAndPendingCalls() {
+    @Test func `the context of a call has its neighbours on the same key and pending calls`() {
         let calls = (0..<100).map { number in
             Call(
                 process: number, function: "write", key: number % 2 == 0 ? "even" : "odd",
@@ -88,7 +88,7 @@ import Testing
         #expect(Surroundings.calls(around: [], in: calls).isEmpty)
     }
 
-    @Test func aLongRunKeepsTheCallsThatFindingsNeed() {
+    @Test func `a sampled long run keeps the calls that findings refer to`() {
         let embedded = EmbeddedCalls(count: 1_000, needed: [501, 503], countMax: 100)
         #expect(embedded.interval == 10)
         #expect(embedded.numbers.count == 102)
@@ -97,7 +97,7 @@ import Testing
         #expect(whole.numbers == Array(0..<100))
     }
 
-    @Test func figuresNeverRoundAwayWhatMatters() {
+    @Test func `formatting never rounds a share to zero or to the whole`() {
         #expect(Format.share(1, of: 1_000_000) == "< 0.1 %")
         #expect(Format.share(999_999, of: 1_000_000) == "> 99.9 %")
         #expect(Format.share(1, of: 8) == "12.5 %")

@@ -1,35 +1,36 @@
 import HistoryCheckers
-/// Tests of the report's page as text.
-///
-/// They check that the page has the required parts and that a run cannot inject markup. They never compare whole pages.
 import JSON
 import Testing
 
 @testable import Report
 
+/// Tests the HTML of a run's report page.
+///
+/// The tests check that the page has the required parts and that a run cannot inject markup. They never compare whole
+/// pages.
 @Suite struct RunReportTests {
     private func count(_ part: String, in text: String) -> Int {
         text.split(separator: part, omittingEmptySubsequences: false).count - 1
     }
 
-    @Test func noTextOfARunBecomesHTML() {
+    @Test func `text from a run is always escaped`() {
         let page = SampleRun.report(SampleRun.hostileText).html()
         #expect(!page.contains("<img"))
         #expect(!page.contains(#"onerror=""#))
-        // Those of the page itself: the data and two scripts.
+        // Only the page's own script elements may appear: the data and two scripts.
         #expect(count("</script>", in: page) == count("</script>", in: SampleRun.report().html()))
         #expect(page.contains("&lt;img src=x onerror=&quot;"))
     }
 
-    /// Markup that passed through a `String` by mistake would show as text.
-    @Test func noHTMLOfThePageIsEscaped() {
+    /// Markup that was accidentally passed as a `String` would be escaped and displayed as text.
+    @Test func `the page's own markup is not escaped`() {
         let page = SampleRun.report().html()
         #expect(!page.contains("&lt;"))
         #expect(!page.contains("&amp;"))
     }
 
     @Test(arguments: ["plain", SampleRun.hostileText, "\u{2028} \u{0} \u{202e} \\u003c \"quoted\" 😀"])
-    func embeddedDataReadsBackAsTheCalls(text: String) throws {
+    func `the embedded data decodes to the original calls`(text: String) throws {
         let page = SampleRun.report(text).html()
         let start = try #require(page.firstRange(of: #"id="run-data">"#)?.upperBound)
         let end = try #require(page[start...].firstRange(of: "</script>")?.lowerBound)
@@ -46,18 +47,18 @@ import Testing
             column("input").map { $0 < 0 ? nil : texts[$0] } == [
                 .string("1"), .string(JSONValue.string(text).text), nil,
             ])
-        // A read that found nothing answered null; a write only said yes.
+        // A read that found nothing has the output null, whereas a write has no output.
         #expect(column("output").map { $0 < 0 ? nil : texts[$0] } == [nil, nil, .string("null")])
         #expect(column("error").map { $0 < 0 ? nil : texts[$0] } == [nil, .string(text), nil])
         let functions = try #require(data["functions"]?.arrayValue)
         #expect(column("function").map { functions[$0] } == calls.map { .string($0.function) })
     }
 
-    @Test func everyJudgementHasItsVerdictAndFindings() throws {
+    @Test func `every checker result is shown with its validity and findings`() throws {
         let page = SampleRun.report().html()
         let table = try #require(page.firstRange(of: "id=\"promises\"")).upperBound
         let body = page[table...]
-        // The worst comes first.
+        // The worst result is listed first.
         let places = try ["registers", "plain", "counter"].map { name in
             try #require(body.firstRange(of: "<th scope=\"row\">\(name)")).lowerBound
         }
@@ -68,40 +69,40 @@ import Testing
         #expect(body.contains("12,345"))
     }
 
-    @Test func aViolationLeadsToItsCalls() {
+    @Test func `a violation links to its calls`() {
         let page = SampleRun.report().html()
         #expect(page.contains("href=\"#violation-1\""))
         #expect(page.contains("id=\"violation-1\""))
-        // The write, and the read that missed it; the event of the fault injector is a moment.
+        // The links select the write and the read that missed it. The nemesis event links to a point in time.
         #expect(page.contains("href=\"#calls-0,2\""))
         #expect(page.contains("href=\"#time-200000\""))
         #expect(page.contains("data-marked=\"0,2\""))
     }
 
-    @Test func theFirstSentenceSaysWhetherThePromisesHeld() {
+    @Test func `the summary sentence says whether the checks passed`() {
         let run = RunAnalysis(SampleRun.history("kill"))
         let story = { (judgements: [Judgement]) in Story(header: JSONObject(), run: run, judgements: judgements) }
-        var doubtful = Judgement("set")
-        doubtful.doubt("nothing was read")
+        var inconclusive = Judgement("set")
+        inconclusive.doubt("nothing was read")
         var broken = Judgement("bank")
         broken.violated("money is gone")
         #expect(story([Judgement("a"), Judgement("b")]).result == "All 2 promises held.")
-        #expect(story([Judgement("a"), doubtful]).result.hasPrefix("No promise was seen broken, but 1 of 2"))
-        #expect(story([Judgement("a"), doubtful, broken]).result == "1 of 3 promises was broken.")
+        #expect(story([Judgement("a"), inconclusive]).result.hasPrefix("No promise was seen broken, but 1 of 2"))
+        #expect(story([Judgement("a"), inconclusive, broken]).result == "1 of 3 promises was broken.")
         #expect(story([broken]).events.hasSuffix("for 3 operations, while nodes were killed once."))
-        #expect([Judgement("a"), doubtful].overallResult == .unknown)
-        #expect([doubtful, broken].overallResult == .invalid)
+        #expect([Judgement("a"), inconclusive].overallResult == .unknown)
+        #expect([inconclusive, broken].overallResult == .invalid)
         #expect([Judgement]().overallResult == .unknown)
     }
 
-    @Test func aHistoryThatCannotBePairedSaysSo() {
+    @Test func `a history that cannot be paired is reported with its error`() {
         let history = RunHistory(events: [SampleRun.client(3, 1, .ok, "read")])
         let page = RunReport(history: history, judgements: [], command: "run").html()
         #expect(page.contains("process 3 ends an operation that it never began"))
         #expect(page.contains("There were no operations to draw."))
     }
 
-    @Test func whatWasSkippedAndWhatHasNoEvidenceIsNamed() {
+    @Test func `skipped faults and faults without evidence are reported`() {
         var history = SampleRun.history()
         history.events[2].value = ["kind": "kill", "phase": "start"]
         let page = RunReport(history: history, judgements: [], command: "run").html()

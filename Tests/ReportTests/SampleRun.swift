@@ -1,16 +1,14 @@
 import HistoryCheckers
-/// A small run for the tests of the report, with a text in every place that a run can put one.
-///
-/// Nothing in it is random.
 import JSON
 import Report
 
+/// A small, deterministic run for the report tests, with configurable text in every field where a run can supply text.
 enum SampleRun {
-    /// Ends a script, opens an element that runs code, and leaves an attribute.
+    /// Text that tries to close a script, open an element that runs code, and escape from an attribute.
     static let hostileText = #"</script><img src=x onerror="reportError('injected')">'&"#
 
-    /// Three processes on two keys, a partition, and a leader of which the second node hears.
-    /// - Parameter text: stands wherever the run has a text of its own.
+    /// Returns a history with three client processes, one fault, and a leader observed by the second node.
+    /// - Parameter text: the value of every text field that the run controls.
     static func history(_ text: String = "plain") -> RunHistory {
         let header: JSONObject = JSONObject([
             ("database", .string(text)), ("workload", .string(text)), ("nemesis", [.string(text)]), ("seed", 8812739),

@@ -1,9 +1,9 @@
 import SimulationCheckers
 
-/// Linearizability by its definition: tries every order that real time allows. Slow, short, and unlike the checkers it
-/// judges in everything but the question.
+/// Decides linearizability by trying every order that real time allows. It is slow and simple, and shares no logic with
+/// the checkers that it tests.
 struct BruteForce {
-    /// What one key holds.
+    /// The state of one key.
     struct Object: Hashable {
         var value: UInt32 = 0
         var list: [UInt32] = []
@@ -16,12 +16,12 @@ struct BruteForce {
         BruteForce(operations: operations).extend(Object(), left: Array(operations.indices))
     }
 
-    /// Whether some order of `left`, from `object` on, explains everything that ended.
+    /// Whether some order of the operations in `left`, starting from `object`, explains every completed operation.
     private func extend(_ object: Object, left: [Int]) -> Bool {
         if left.allSatisfy({ operations[$0].end == .open }) { return true }
         for number in left {
             let operation = operations[number]
-            // Something that ended before this one began has to come first.
+            // An operation that completed before this one was invoked must come first.
             if left.contains(where: { operations[$0].completedOrder < operation.invokedOrder }) { continue }
             for next in outcomes(operation, object) where extend(next, left: left.filter { $0 != number }) {
                 return true
@@ -30,7 +30,7 @@ struct BruteForce {
         return false
     }
 
-    /// What `operation` may leave behind if its answer was right; nothing if it cannot have been.
+    /// Returns the possible states after `operation`; empty if its response is impossible in `object`.
     private func outcomes(_ operation: Operation, _ object: Object) -> [Object] {
         var changed = object
         switch operation.action {

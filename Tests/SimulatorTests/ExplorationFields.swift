@@ -1,11 +1,12 @@
 @testable import RaftCore
 
-/// The stored properties that the exploration's encoding was written for: each is encoded, fixed by
-/// `forgetElapsedTime`, empty between steps, or of no influence on later steps.
+/// Lists the stored properties that the model checker's state encoding accounts for. Each is encoded, reset by
+/// `forgetElapsedTime`, empty between steps, or irrelevant to later steps.
 ///
-/// The list is compared with what the types really hold, so that the encoding cannot miss a new property.
+/// The list is compared with the types' actual properties, so that the encoding cannot miss a new one.
 extension RaftCore {
-    /// Properties that the encoding does not know of, and known ones that are gone; empty when the two agree.
+    /// Returns the properties that are missing from the lists and the listed ones that no longer exist; empty if they
+    /// match.
     static func fieldsUnknownToExploration() -> [String] {
         let node = NodeID(1)
         let core = RaftCore(
@@ -35,24 +36,24 @@ extension RaftCore {
     }
 
     private static let coreFields = [
-        // Encoded, or the same for a node's whole life.
+        // Encoded, or constant for the lifetime of a node.
         "nodeID", "options", "configuration", "history", "hardState", "log", "role", "leader", "commit", "applied",
         "applyIssued", "durableIndex", "nextSequence", "durableSequence", "hardStateSequence", "pendingWrites", "held",
         "verified", "acknowledged", "refusedForSpace", "storageIsLow", "granted", "refused", "leaderTerm", "peers",
         "commitCheckNeeded", "seenProposals", "transfer", "reads",
-        // Follows from the configurations.
+        // Derived from the configurations.
         "standing",
-        // Time and chance, fixed.
+        // Timers and randomness, which are reset to fixed values.
         "nowTicks", "electionElapsedTicks", "electionDeadlineTicks", "heartbeatElapsedTicks", "quorumElapsedTicks",
         "random", "nextHandoverTicks", "handoverFailures", "applyStalledTicks", "lastIndexBefore", "lastIndexLately",
-        // Explorations begin with a founded cluster.
+        // Explorations start from a bootstrapped cluster.
         "isFresh",
-        // Always zero, because explorations leave `graceEntriesMax` at that.
+        // Always zero, because explorations leave `graceEntriesMax` at zero.
         "graceEntries",
-        // Empty between steps, or only for observers.
+        // Empty between steps, or used only by observers.
         "staged", "outbox", "ignoredMessages", "reported", "configurationIsNews", "reportedConfiguration",
         "removalIsReported",
-        // Explorations have no leases: they would need clocks.
+        // Explorations do not use leader leases, which would need clocks.
         "lease",
     ]
     private static let progressFields = [
@@ -60,7 +61,7 @@ extension RaftCore {
         "catchUp",
         "departure", "incarnation", "featureLevelMax", "steadyTicks", "probeOutstanding", "waitedTicks", "toldCommit",
         "confirmedRound", "promisedRound", "hasNoRoom", "storageIsLow",
-        // Time and chance, fixed.
+        // Timers and randomness, which are reset to fixed values.
         "failedTransfers", "sentBefore", "sentLately",
     ]
     private static let readFields = [

@@ -2,9 +2,9 @@ import RaftCore
 import SimulationCheckers
 import Testing
 
-/// The list checker against histories whose truth is known.
+/// Tests the simulator's list checker against histories with known results.
 @Suite struct ListCheckerTests {
-    @Test("histories that are linearizable by construction pass, with open appends among them")
+    @Test("linearizable histories with indeterminate appends are valid")
     func validHistories() {
         for seed in 0..<200 as Range<UInt64> {
             var synthetic = SyntheticHistory(seed: seed)
@@ -16,7 +16,7 @@ import Testing
         }
     }
 
-    @Test("the linear check agrees with the definition on ten thousand small histories")
+    @Test("the linear-time check agrees with brute force on ten thousand small histories")
     func bruteForce() {
         var (right, wrong) = (0, 0)
         for seed in 0..<10_000 as Range<UInt64> {
@@ -33,7 +33,7 @@ import Testing
 
     private enum Spoil: CaseIterable { case lostElement, swapped, phantom, doubled, shortened }
 
-    @Test("a lost, exchanged, invented, doubled or outdated element is found", arguments: 0..<5)
+    @Test("lost, swapped, phantom, duplicate and stale elements are detected", arguments: 0..<5)
     func spoiled(kind: Int) throws {
         var spoiledCount = 0
         for seed in 0..<60 as Range<UInt64> {
@@ -42,7 +42,8 @@ import Testing
             synthetic.operations = 60
             synthetic.openPerThousand = 0
             let history = synthetic.valid()
-            // The last read with enough in it: everything before has ended, so nothing excuses it.
+            // Corrupt the last read with at least four elements. No operation is indeterminate, so none can explain the
+            // change.
             guard
                 let read = history.operations.indices.last(where: {
                     history.operations[$0].action == .read && history.operations[$0].list.count >= 4
@@ -63,7 +64,7 @@ import Testing
         #expect(spoiledCount >= 40)
     }
 
-    @Test("a failed append that is seen is found, an open one is not")
+    @Test("reading a failed append is a violation, but reading an indeterminate one is not")
     func failedAppend() {
         func history(failing: Bool) -> History {
             var history = History()
@@ -77,7 +78,7 @@ import Testing
         #expect(ListChecker.check(history(failing: false)).isValid)
     }
 
-    @Test("stale reads may be short, but no other order and nothing from the future")
+    @Test("a stale read may return a prefix, but not another order or a future element")
     func staleReads() {
         func history(stale: [UInt32], appendLater: Bool) -> Verdict {
             var history = History()

@@ -1,9 +1,9 @@
 import SimulationCheckers
 import Testing
 
-/// The checks that use indexes and ages, against small histories made by hand.
+/// Tests the checkers that use log indexes and read ages against small handwritten histories.
 @Suite struct LogCheckerTests {
-    /// Client 1 opens a session (index 1) and writes 5 to key 0 (index 2).
+    /// A history and its log. In `plain`, client 1 opens a session (index 1) and writes 5 to key 0 (index 2).
     private struct Story {
         var history = History()
         var log: [LoggedRequest] = []
@@ -44,7 +44,7 @@ import Testing
         }
     }
 
-    @Test("a plain story passes; reads see what the log says at their index")
+    @Test("a read must return the state of the log at its index")
     func plain() {
         var story = Story.plain
         story.read(2, 5, index: 2)
@@ -54,7 +54,7 @@ import Testing
         #expect(story.check().description.contains("the log up to there makes it 0"))
     }
 
-    @Test("an acknowledged write that is not in the log, or another one at its place, is a lost write")
+    @Test("an acknowledged write that is missing from the log or replaced is reported as lost")
     func lost() {
         var story = Story.plain
         story.acknowledged(3, .write, index: 3, value: 6)
@@ -64,7 +64,7 @@ import Testing
         #expect(other.check().description.contains("acknowledged write lost"))
     }
 
-    @Test("a request that takes effect twice, a refused or doubled copy, and a failed one that was decided are found")
+    @Test("duplicate application, duplicate entries, and refused or failed requests in the log are detected")
     func copies() {
         var twice = Story.plain
         twice.logged(3, 2, .write, Outcome(status: .done, index: 3), value: 5)
@@ -92,7 +92,7 @@ import Testing
         #expect(failed.check().description.contains("failed, yet decided at 3"))
     }
 
-    @Test("real time by index: a later read sees no earlier state, a later write has a higher index")
+    @Test("indexes that contradict real time or a session guarantee are detected")
     func realTime() {
         var story = Story.plain
         story.read(2, 0, index: 1)
@@ -107,7 +107,7 @@ import Testing
         #expect(SessionChecker.check(monotonic.history).description.contains("monotonic reads"))
     }
 
-    @Test("a stale read may be as old as it says, and no older")
+    @Test("a stale read may be no older than its reported age")
     func staleness() {
         // The write was acknowledged at 20.
         for (time, age, isValid) in [(100, 85, true), (100, 70, false), (25, 10, true)] as [(UInt64, UInt64, Bool)] {
@@ -119,7 +119,7 @@ import Testing
         }
     }
 
-    @Test("the exported history has every beginning and end once, and what stays open as info")
+    @Test("the exported history has each event once and marks pending operations as info")
     func export() {
         var story = Story.plain
         _ = story.history.invoke(Operation(client: 3, action: .write, key: 1, value: 2), atNanoseconds: 50)

@@ -3,7 +3,8 @@ import Testing
 
 @testable import ModelChecker
 
-/// The exhaustive check: small settings explored completely, the check's own parts, and whether it can fail at all.
+/// Tests the model checker: complete explorations of small settings, its components, and its ability to find
+/// violations.
 @Suite struct ModelCheckerTests {
     private func explore(_ setting: ModelSetting) -> ExplorationReport {
         var explorer = Explorer(setting)
@@ -15,7 +16,7 @@ import Testing
         #expect(report.violation == nil, sourceLocation: location)
     }
 
-    @Test func `every interleaving of a first election keeps the promises`() {
+    @Test func `every interleaving of a first election keeps the invariants`() {
         var setting = ModelSetting.elections
         setting.termMax = 1
         setting.restartsMax = 0
@@ -25,7 +26,7 @@ import Testing
         #expect(report.states > 1000)
     }
 
-    @Test func `every interleaving of a node joining in place of a voter keeps the promises`() {
+    @Test func `every interleaving of replacing a voter keeps the invariants`() {
         let setting = ModelSetting.joiningPair
         let report = explore(setting)
         expectComplete(report)
@@ -33,7 +34,7 @@ import Testing
         #expect(report.coverage.leadersMax == 2)
     }
 
-    @Test func `every interleaving of replication in one term keeps the promises`() {
+    @Test func `every interleaving of replication in one term keeps the invariants`() {
         var setting = ModelSetting.replication
         setting.termMax = 1
         setting.proposalsMax = 1
@@ -56,8 +57,8 @@ import Testing
         #expect(first.depth == second.depth)
     }
 
-    /// With renaming, each class of states that are each other's image counts once; without, each image does.
-    @Test func `symmetry changes the number of states and nothing else`() {
+    /// With symmetry reduction, states that differ only by node names count once. Without it, each counts separately.
+    @Test func `symmetry reduction changes only the number of states`() {
         var setting = ModelSetting.elections
         setting.termMax = 1
         setting.restartsMax = 0
@@ -68,13 +69,13 @@ import Testing
         let unfolded = explore(setting)
         expectComplete(folded)
         expectComplete(unfolded)
-        // Nearly all classes have all six members.
+        // Almost every equivalence class contains all six permutations of the three nodes.
         #expect(folded.states * 5 < unfolded.states)
         #expect(folded.states * 6 >= unfolded.states)
         #expect(folded.depth == unfolded.depth)
     }
 
-    @Test func `a stop before the end is told`() {
+    @Test func `an exploration that reaches its state limit is reported as incomplete`() {
         var setting = ModelSetting.elections
         setting.statesMax = 100
         let report = explore(setting)
@@ -83,10 +84,11 @@ import Testing
         #expect(report.lines.contains { $0.contains("NOT complete") })
     }
 
-    // MARK: The check can fail
+    // MARK: Detecting violations
 
-    /// Node 2 already holds, at the same index and term, another predecessor: no correct history leads here.
-    @Test func `a world whose logs contradict each other is found out, with the way to it`() {
+    /// Both nodes have an entry with the same index and term, but different predecessors. No correct execution reaches
+    /// this state.
+    @Test func `contradictory logs are reported as a violation with a trace`() {
         var setting = ModelSetting.divergence
         setting.startingLogs = [1: [1, 2], 2: [2, 2]]
         let report = explore(setting)
@@ -95,7 +97,7 @@ import Testing
         #expect(report.trace.first?.contains("start") == true)
     }
 
-    @Test func `a promise broken in the history is reported by its number`() throws {
+    @Test func `a second leader, a second vote and a missing committed entry are violations`() throws {
         var history = History(nodeCount: 3, termMax: 3)
         let facts = NodeFacts(
             id: NodeID(1), role: .leader, term: Term(2), commit: .zero, log: [], durableLog: [],
@@ -111,7 +113,7 @@ import Testing
         #expect(throws: Violation.self) { try history.check(leader: facts) }
     }
 
-    // MARK: Parts
+    // MARK: Components
 
     @Test func `a disk reports a vote that changes within a term`() {
         var disk = ModelDisk()
@@ -122,7 +124,7 @@ import Testing
         #expect(older?.invariant == .termNeverDecreases)
     }
 
-    @Test func `states that differ only by names get the same words under the names`() {
+    @Test func `states that differ only by node names have equal encodings after renaming`() {
         func words(_ vote: UInt64, names: [UInt64]) -> [UInt64] {
             var encoder = ExplorationEncoder(names: names)
             encoder.hardState(HardState(term: Term(3), vote: NodeID(vote)))
@@ -133,12 +135,12 @@ import Testing
         #expect(words(2, names: [0, 1, 2, 3]) == words(3, names: [0, 1, 3, 2]))
     }
 
-    /// A field that the encoding does not know could make two different states look like one.
-    @Test func `the encoding knows every field of the core`() {
+    /// A field that the encoding omits could make two different states appear equal.
+    @Test func `the encoding covers every field of the core`() {
         #expect(RaftCore.fieldsUnknownToExploration() == [])
     }
 
-    @Test func `a visited set knows what it has seen, through growth`() {
+    @Test func `the visited set keeps its states when it grows`() {
         var set = VisitedSet()
         for number in 0..<10_000 as Range<UInt64> {
             #expect(set.insert(StateKey(words: [number], salt: 0), parent: 0) == UInt32(number))

@@ -2,10 +2,10 @@ import Raft
 import SimulationCheckers
 import Simulator
 
-/// A cluster without consensus: one log in one place, three machines that follow it at their own pace, and a switch for
-/// each way of breaking the promises, so that it can be seen whether the workload and its judges notice.
+/// A fake cluster without consensus: one shared log, and three state machines that apply it at their own pace. It can
+/// inject one bug at a time, to test that the workload and its checkers detect it.
 final class PretendCluster: WorkloadCluster, @unchecked Sendable {
-    // Sendable: used by one test on one thread.
+    // Sendable because only one test uses it, on one thread.
     enum Lie: CaseIterable {
         case none, losesAcknowledged, readsWithoutWaiting, appliesRefused, appendsTwice, reordersOnOneNode
         case answersAnother, forgetsOnRestart
@@ -29,7 +29,7 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
     private var waiting: [NodeID: [(index: UInt64, done: @Sendable (RegisterMachine, [UInt8]) -> Void)]] = [:]
     private let limits: RegisterLimits
     private(set) var lies = 0
-    /// Nodes that follow the log after this event.
+    /// The nodes that apply log entries after the current event.
     private var due: [NodeID] = []
 
     init(seed: UInt64, limits: RegisterLimits, lie: Lie) {
@@ -45,7 +45,7 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
 
     func featureLevel(on node: NodeID) -> UInt16 { 1 }
 
-    /// Runs until the workload has finished; false when it does not within an hour of virtual time.
+    /// Runs until the workload finishes. Returns false if it does not finish within an hour of virtual time.
     func run(_ workload: Workload) throws -> Bool {
         workload.start()
         while !workload.isFinished, nowNanoseconds < 3_600_000_000_000, !events.isEmpty {
@@ -67,7 +67,7 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
     func schedule(afterNanoseconds delay: UInt64, _ work: @escaping @Sendable () -> Void) {
         eventCount += 1
         let event = Event(at: nowNanoseconds + delay, order: eventCount, work: work)
-        // Latest first, so that the next one is the last.
+        // Events are sorted latest first, so that the next one can be removed from the end.
         var (low, high) = (0, events.count)
         while low < high {
             let middle = (low + high) / 2
@@ -92,9 +92,9 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
             }
             return done(.refused(.notLeader))
         }
-        // Lost on the way.
+        // The request is lost in transit.
         if fate == 1 { return schedule(afterNanoseconds: timeoutNanoseconds) { done(.unknown) } }
-        // Now and then it arrives when nobody waits for it any more.
+        // Occasionally the request arrives after the client has timed out.
         let delay = random.between(1, fate == 4 ? 3 * timeoutNanoseconds : 3_000_000)
         schedule(afterNanoseconds: delay) { [self] in
             if lie == .losesAcknowledged, isLie {
@@ -110,7 +110,7 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
                 append(command)
             }
             let index = UInt64(log.count)
-            // Appended, and nobody is told.
+            // The command is appended, but the client never learns the outcome.
             if fate == 2 { return done(.unknown) }
             if fate == 3 { return }
             wait(node, index) { [self] _, outcome in
@@ -134,7 +134,7 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
     private func scheduleFollow(_ node: NodeID) {
         schedule(afterNanoseconds: random.between(1, 8_000_000)) { [self] in
             due.append(node)
-            // More often than entries come, or a restart would never be made up for.
+            // Apply faster than entries arrive, or a restarted node would never catch up.
             if let machine = machines[node], machine.position.index.rawValue < UInt64(log.count) {
                 scheduleFollow(node)
             }
@@ -163,7 +163,7 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
         }
     }
 
-    /// Applies the next entry on `node`; false when there is none.
+    /// Applies the next entry on `node`. Returns false if there is none.
     @discardableResult
     private func follow(_ node: NodeID) throws -> Bool {
         guard let machine = machines[node] else { return false }
@@ -182,18 +182,18 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
         return true
     }
 
-    /// Back to the last checkpoint; what was applied since is applied again.
+    /// Restarts a node from its last checkpoint, so that later entries are applied again.
     private func restart(_ node: NodeID) throws {
         guard let machine = machines[node], let storage = storages[node] else { return }
         if random.next(below: 4) > 0 { _ = try machine.checkpoint() }
         if lie == .forgetsOnRestart, !log.isEmpty {
             lies += 1
             let empty = RegisterMachine(storage: RegisterMachine.Storage(), limits: limits, node: node, log: nil)
-            // The right position, and nothing of what led there.
-            let blanks = log.prefix(Int(machine.position.index.rawValue)).map {
+            // Build a state machine with the correct log position but none of the data.
+            let noops = log.prefix(Int(machine.position.index.rawValue)).map {
                 CommittedCommand(position: $0.position, kind: .noop, command: [])
             }
-            _ = try empty.apply(blanks)
+            _ = try empty.apply(noops)
             empty.surviveKill()
             let image = try Self.image(of: empty)
             let target = RegisterMachine(storage: storage, limits: limits, node: node, log: canonical)

@@ -2,9 +2,9 @@ import RaftCore
 import SimulationCheckers
 import Testing
 
-/// The linearizability search against histories whose truth is known.
+/// Tests the simulator's linearizability search against histories with known results.
 @Suite struct RegisterCheckerTests {
-    @Test("histories that are linearizable by construction pass, with open operations among them")
+    @Test("linearizable histories with indeterminate operations are valid")
     func validHistories() {
         for seed in 0..<200 as Range<UInt64> {
             var synthetic = SyntheticHistory(seed: seed)
@@ -17,7 +17,7 @@ import Testing
         }
     }
 
-    @Test("a read of a value that was never there is found in every history")
+    @Test("a read of a value that was never written is detected in every history")
     func impossibleReads() {
         var spoiledCount = 0
         for seed in 0..<200 as Range<UInt64> {
@@ -39,7 +39,7 @@ import Testing
         #expect(spoiledCount >= 190)
     }
 
-    @Test("the search agrees with the definition on ten thousand small histories")
+    @Test("the search agrees with brute force on ten thousand small histories")
     func bruteForce() {
         var (right, wrong, withOpen) = (0, 0, 0)
         for seed in 0..<10_000 as Range<UInt64> {
@@ -55,7 +55,7 @@ import Testing
         #expect(right > 2_000 && wrong > 2_000 && withOpen > 2_000, "\(right) right, \(wrong) wrong, \(withOpen) open")
     }
 
-    @Test("a write that nobody heard of may take effect late, or never, but not before it began")
+    @Test("an indeterminate write may take effect late or never, but not before its invocation")
     func openWrites() {
         func history(readsBefore: UInt32, readsAfter: [UInt32]) -> History {
             var history = History()
@@ -74,7 +74,7 @@ import Testing
         #expect(!RegisterChecker.check(history(readsBefore: 0, readsAfter: [7, 0])).isValid)
     }
 
-    @Test("too much to search is undecided, and undecided is not valid")
+    @Test("a search that exceeds its limits is undecided, not valid")
     func undecided() {
         var history = History()
         for client in 0..<70 as Range<UInt32> {
@@ -92,7 +92,7 @@ import Testing
         #expect(limited.violations.isEmpty && !limited.undecided.isEmpty)
     }
 
-    @Test("a counter-example names key, operation, times and what the register could hold")
+    @Test("a counterexample names the key, the operation, its times and the possible values")
     func counterExample() {
         var history = History()
         let write = history.invoke(

@@ -3,7 +3,7 @@ import SimulationCheckers
 import Simulator
 import Testing
 
-/// The register machine: exactly once, bounded sessions, snapshots, crashes.
+/// Tests the register state machine: exactly-once semantics, session limits, snapshots and crashes.
 @Suite struct RegisterMachineTests {
     private final class Log {
         let machine: RegisterMachine
@@ -40,7 +40,7 @@ import Testing
             value: value, expected: expected)
     }
 
-    @Test("bug 69: a retry is answered as the first time and applied once, also across a snapshot and a crash")
+    @Test("bug 69: a retry gets the first response and is applied once, even across a snapshot and a crash")
     func exactlyOnce() throws {
         let storage = RegisterMachine.Storage()
         let limits = RegisterLimits()
@@ -52,13 +52,13 @@ import Testing
         #expect(try first.apply(append) == outcome)
         #expect(first.machine.read(key: 0).list == [7])
 
-        // A crash back to the checkpoint.
+        // Crash and recover from the checkpoint.
         _ = try first.machine.checkpoint()
         let reopened = Log(RegisterMachine(storage: storage, limits: limits, node: NodeID(1), log: nil))
         #expect(reopened.machine.stateHash() == first.machine.stateHash())
         #expect(try reopened.apply(append) == outcome)
 
-        // A snapshot onto an empty machine.
+        // Install a snapshot on an empty machine.
         let (file, image) = try PretendCluster.image(of: reopened.machine)
         let target = RegisterMachine(storage: RegisterMachine.Storage(), limits: limits, node: NodeID(2), log: nil)
         try target.writeIncoming(identifier: 5, atBytes: 0, bytes: Array(image.prefix(20)))
@@ -70,7 +70,7 @@ import Testing
         #expect(target.read(key: 0).list == [7])
     }
 
-    @Test("a session dropped for room, or by logged time, refuses retries and never applies them")
+    @Test("a session that is evicted or expires by logged time refuses retries without applying them")
     func dropped() throws {
         let full = log { $0.sessionsMax = 2 }
         let first = try full.apply(request(1, 0, .open)).index
@@ -85,13 +85,13 @@ import Testing
         let timed = log { $0.sessionTTLNanoseconds = 100 }
         let session = try timed.apply(request(1, 0, .open, at: 1_000)).index
         #expect(try timed.apply(request(2, session, .write, value: 4, at: 1_099)).status == .done)
-        // Logged time never goes back, whatever a node's clock says.
+        // Logged time never decreases, even if a node's clock does.
         #expect(try timed.apply(request(3, session, .write, value: 5, at: 5)).status == .done)
         #expect(try timed.apply(request(4, session, .write, value: 6, at: 1_199)).status == .expired)
         #expect(timed.machine.read(key: 0).value == 5)
     }
 
-    @Test("only so many outcomes are kept per session; an older copy is refused, not applied")
+    @Test("a session retains a limited number of outcomes, and an older retry is refused")
     func keptOutcomes() throws {
         let log = log { $0.outcomesPerSession = 2 }
         let session = try log.apply(request(1, 0, .open)).index
@@ -103,7 +103,7 @@ import Testing
         #expect(log.machine.read(key: 0).list == [2, 3, 4])
     }
 
-    @Test("another client's session is not one's own, same sequence or not")
+    @Test("a client cannot use another client's session")
     func otherClient() throws {
         let log = log()
         let session = try log.apply(request(1, 0, .open)).index
@@ -111,7 +111,7 @@ import Testing
         #expect(log.machine.read(key: 0).value == 0)
     }
 
-    @Test("a later key of a slot retires the earlier one; lists end at their limit")
+    @Test("a newer key in a slot retires the older one, and a full list refuses appends")
     func retiredAndFull() throws {
         let log = log {
             $0.slots = 2
@@ -127,7 +127,7 @@ import Testing
         #expect(log.machine.read(key: 3).list == [1])
     }
 
-    @Test("the configuration is part of the state and of its snapshot; commands that cannot be read are refused")
+    @Test("the configuration is included in snapshots, and malformed commands are refused")
     func configuration() throws {
         let log = log()
         try log.apply(.configuration, [1, 2, 3])
@@ -138,7 +138,7 @@ import Testing
         let (file, image) = try PretendCluster.image(of: log.machine)
         let target = RegisterMachine(
             storage: RegisterMachine.Storage(), limits: RegisterLimits(), node: NodeID(2), log: nil)
-        // Cut short or altered, it is refused and the old state stands.
+        // A corrupted snapshot is rejected, and the old state is kept.
         var damaged = image
         damaged[30] ^= 1
         try target.writeIncoming(identifier: 1, atBytes: 0, bytes: damaged)
@@ -154,7 +154,7 @@ import Testing
         #expect(target.appliedPosition().installed == file.position)
     }
 
-    @Test("machine and reference model, written apart, agree on random commands")
+    @Test("the machine agrees with an independent reference model on random commands")
     func referenceModel() throws {
         for seed in 0..<40 as Range<UInt64> {
             var random = SplitMix64(seed: seed)

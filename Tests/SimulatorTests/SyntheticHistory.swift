@@ -1,7 +1,7 @@
 import RaftCore
 import SimulationCheckers
 
-/// Histories made up by dice: some right by construction, some of which nobody knows.
+/// Generates random histories: some are valid by construction, and others are corrupted and may or may not be.
 struct SyntheticHistory {
     enum Content { case registers, lists, both }
     var random: SplitMix64
@@ -38,8 +38,8 @@ struct SyntheticHistory {
         return Operation(client: name.client, sequence: name.sequence, action: .write, key: key, value: few)
     }
 
-    /// Each operation takes effect at one moment between its ends, so the history is linearizable. The index is the number
-    /// of effects so far.
+    /// Generates a linearizable history, in which each operation takes effect at one point between its invocation and
+    /// its completion. An operation's index is the number of writes applied so far.
     mutating func valid() -> History {
         var history = History()
         var objects = [BruteForce.Object](repeating: BruteForce.Object(), count: Int(keys))
@@ -57,7 +57,7 @@ struct SyntheticHistory {
                 continue
             }
             if current.isLost || !current.tookEffect && random.next(below: 1_000) < openPerThousand {
-                // Half of the lost ones take effect at some later time, unseen; then a new client takes the place.
+                // Half of the lost operations take effect later, unobserved. A new client then replaces the old one.
                 if !current.isLost, random.next(below: 2) == 0 {
                     current.isLost = true
                     pending[client] = current
@@ -108,14 +108,15 @@ struct SyntheticHistory {
         }
     }
 
-    /// One key, few operations, results by dice: linearizable or not, only the brute force knows.
+    /// Generates a short history on one key with some random results. Only a search can tell whether it is
+    /// linearizable.
     mutating func anything() -> History {
         keys = 1
         clients = 2 + random.next(below: 3)
         operations = 2 + random.next(below: 7)
         openPerThousand = [0, 150, 400][random.next(below: 3)]
         let base = valid()
-        // The same intervals, with some answers replaced.
+        // Keep the same intervals, but replace some responses.
         var spoiled: [Int: Operation] = [:]
         for (number, operation) in base.operations.enumerated() where operation.end == .ok {
             guard random.next(below: 5) == 0 else { continue }
@@ -138,7 +139,8 @@ struct SyntheticHistory {
 }
 
 extension History {
-    /// The same history with other answers; invocations, ends and their order stay.
+    /// Returns the history with some responses replaced. The invocations, the completions and their order are
+    /// unchanged.
     func replacing(_ answers: [Int: Operation]) -> History {
         var events: [(order: UInt32, number: Int, isEnd: Bool)] = []
         for (number, operation) in operations.enumerated() {
@@ -165,7 +167,7 @@ extension History {
 }
 
 extension Operation {
-    /// As it was before anything was answered.
+    /// The operation as it was invoked, without its response.
     var invocation: Operation {
         Operation(
             client: client, sequence: sequence, action: action, key: key, value: value, expected: expected,

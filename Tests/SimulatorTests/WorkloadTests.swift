@@ -3,7 +3,7 @@ import SimulationCheckers
 import Simulator
 import Testing
 
-/// The virtual clients and their judges, on a cluster that keeps its promises and on ones that break one each.
+/// Tests the simulated clients and their checkers, on a correct cluster and on clusters with one injected bug each.
 @Suite struct WorkloadTests {
     private struct Run {
         var isFinished: Bool
@@ -28,7 +28,7 @@ import Testing
             history: workload.history, lies: cluster.lies)
     }
 
-    @Test("a cluster that keeps its promises is never accused, and every request is answered")
+    @Test("a correct cluster has no violations, and the workload finishes")
     func honest() throws {
         var total = Workload.Statistics()
         for seed in 0..<100 as Range<UInt64> {
@@ -43,12 +43,12 @@ import Testing
             total.unknown += run.statistics.unknown
             total.late += run.statistics.late
         }
-        // All that makes the judging hard took place.
+        // The runs must have exercised all cases that are hard to check.
         #expect(total.answered > 15_000 && total.expired > 200 && total.leftOpen > 20, "\(total)")
         #expect(total.repeatedAnswered > 500 && total.unknown > 1_000 && total.late > 10, "\(total)")
     }
 
-    @Test("the same seed is the same history")
+    @Test("the same seed produces the same history")
     func determinism() throws {
         for seed in 0..<5 as Range<UInt64> {
             let (first, second) = (try run(seed, .none), try run(seed, .none))
@@ -58,7 +58,7 @@ import Testing
     }
 
     @Test(
-        "each broken promise is noticed, by the check that names it",
+        "each injected bug is detected by the matching check",
         arguments: [
             (PretendCluster.Lie.losesAcknowledged, "acknowledged write lost"),
             (.readsWithoutWaiting, "real time"), (.appliesRefused, "refused, yet in the log"),
@@ -81,12 +81,12 @@ import Testing
             if run.verdict.violations.contains(where: { $0.contains(property) }) { named += 1 }
         }
         #expect(told >= 10, "\(lie) was told in \(told) runs")
-        // A read that did not wait may still have missed nothing.
+        // A read that did not wait may still have returned the latest value.
         let least = lie == .readsWithoutWaiting ? told * 7 / 10 : told
         #expect(caught >= least && named >= caught * 9 / 10, "\(lie): told \(told), caught \(caught), named \(named)")
     }
 
-    @Test("stale reads of linearizable kind are found without any index: registers and lists each by themselves")
+    @Test("the register and list checkers each detect stale linearizable reads without using indexes")
     func staleWithoutIndexes() throws {
         var (registers, lists) = (0, 0)
         for seed in 0..<20 as Range<UInt64> {

@@ -1,7 +1,7 @@
-// A node of ai-memory v0.6.3 as its peers and clients see it, written from the description of its protocol alone.
+// A model of an ai-memory v0.6.3 node, written only from the description of its protocol.
 //
-// It is used to judge the product, so it must share no code with it. Nor may it be better than the original: what
-// v0.6.3 loses, it loses too.
+// It is used to test the product, so it must share no code with it. It must also reproduce the bugs of v0.6.3: any data
+// that v0.6.3 loses, the model loses too.
 
 import JSON
 import Synchronization
@@ -12,6 +12,7 @@ import Glibc
 import Darwin
 #endif
 
+/// A model of an ai-memory v0.6.3 node that serves its HTTP API and federation protocol, with injectable faults.
 public final class FormerPeer: Sendable {
     private struct State {
         var server: PeerServer?
@@ -20,11 +21,11 @@ public final class FormerPeer: Sendable {
         var callBytes = 0
         var quorumPeers: [String] = []
     }
-    /// Of the calls that are remembered; the oldest are forgotten first.
+    /// The limit on the total body size of the recorded calls. The oldest calls are dropped first.
     private static let callBytesMax = 64 * 1024 * 1024
 
     let options: FormerPeerOptions
-    /// How it names itself to others; never checked against what they accept.
+    /// The id that this node sends to its peers. It is never validated against the ids that they accept.
     let senderID: String
     let errands = Errands()
     private let state = Mutex(State())
@@ -35,15 +36,15 @@ public final class FormerPeer: Sendable {
         senderID = "host:" + (options.hostName ?? FormerPeer.machineName())
     }
 
-    /// A node that never listens and has no peers, for a simulator that carries its requests and owns its clock.
+    /// Creates a node without a listener or peers, for a simulator that delivers its requests and controls its clock.
     public convenience init(clockNanoseconds: @escaping @Sendable () -> Int64) {
         self.init()
         rows.withLock { $0.machineClock = clockNanoseconds }
     }
 
-    // MARK: life
+    // MARK: lifecycle
 
-    /// Reads its file, listens, and begins to catch up. A node starts once.
+    /// Loads the data file, starts listening, and starts the catch-up loop. A node can be started only once.
     public func start() async throws(FormerPeerError) {
         let peers = try options.peers()
         state.withLock { $0.quorumPeers = peers }
@@ -61,13 +62,13 @@ public final class FormerPeer: Sendable {
         } catch {
             throw FormerPeerError("cannot start: \(error)")
         }
-        // Without peers a pass has nobody to ask.
+        // The loop may start without peers, in which case a pass does nothing.
         if options.quorumWrites >= 1 && options.catchupInterval > .zero {
             errands.start { await self.catchUpForever() }
         }
     }
 
-    /// Like the end of a process: what was under way, deliveries to peers above all, is lost.
+    /// Stops the node as if its process had died. Work in progress, including deliveries to peers, is lost.
     public func stop() async {
         let server = state.withLock { state in
             defer { state.server = nil }
@@ -77,20 +78,21 @@ public final class FormerPeer: Sendable {
         await errands.stop()
     }
 
-    /// For a process that has nothing else to do.
+    /// Waits until the listener closes. Intended for a process that only runs this node.
     public func waitUntilStopped() async { await state.withLock { $0.server }?.ended() }
 
-    /// The one it listens on; 0 before it does.
+    /// The listening port; 0 while the node is not listening.
     public var port: Int { state.withLock { $0.server?.port ?? 0 } }
     public var url: String { "http://\(options.host):\(port)" }
 
     // MARK: federation
 
-    /// Without trailing slashes, in the order they were given.
+    /// The peer URLs in their configured order, without trailing slashes.
     var quorumPeers: [String] { state.withLock { $0.quorumPeers } }
     var isFederated: Bool { options.quorumWrites >= 1 && !quorumPeers.isEmpty }
 
-    /// Tests start nodes on free ports, and tell them about each other afterwards. v0.6.3 needs a restart for that.
+    /// Replaces the peer list, so that tests can start nodes on free ports and connect them afterwards. v0.6.3 needs a
+    /// restart for this.
     public func setPeers(_ urls: [String]) throws(FormerPeerError) {
         var options = options
         options.quorumPeers = urls
@@ -100,7 +102,7 @@ public final class FormerPeer: Sendable {
 
     // MARK: rows
 
-    /// Everything happens under this lock, as in the original.
+    /// Runs `body` on the store and commits its changes. All store access holds one lock, as in v0.6.3.
     func store<Value, Failure: Error>(
         _ body: (inout PeerStore) throws(Failure) -> sending Value
     ) throws(Failure) -> Value {
@@ -117,26 +119,28 @@ public final class FormerPeer: Sendable {
     public var standards: [PeerStandard] { rows.withLock { $0.standards.rows } }
     public var clockRows: [PeerClockRow] { rows.withLock { $0.clock.rows } }
 
+    /// Returns the live memory with this exact id.
     public func memory(_ id: String) -> PeerMemory? { rows.withLock { $0.memory(id) } }
+    /// Returns the live memory that has this title in the namespace.
     public func memory(title: String, namespace: String = "global") -> PeerMemory? {
         rows.withLock { $0.memory(title: title, namespace: namespace) }
     }
 
-    /// As if the machine's clock were off by so much.
+    /// Shifts this node's wall clock by `offset` from the machine's clock.
     public func setClockOffset(_ offset: Duration) {
         rows.withLock { $0.clockOffsetNanoseconds = FormerPeer.nanoseconds(offset) }
     }
-    /// This node's time as it would write it into a row.
+    /// This node's current time, in the format that it writes into rows.
     public var now: String { rows.withLock { $0.now } }
 
-    // MARK: faults and evidence
+    // MARK: faults and recorded calls
 
-    /// Replaces the fault that is there; nil heals.
+    /// Replaces the active fault; nil clears it.
     public func inject(_ fault: PeerFault?) { state.withLock { $0.fault = fault } }
 
     var isCutOff: Bool { state.withLock { $0.fault?.kind == .cutOff } }
 
-    /// The fault that hits the next request; one with a number of times wears out.
+    /// Returns the fault to apply to the next request, and counts down a fault that has a limited number of uses.
     func nextFault() -> PeerFault.Kind? {
         state.withLock { state in
             guard let fault = state.fault else { return nil }
@@ -148,9 +152,10 @@ public final class FormerPeer: Sendable {
         }
     }
 
-    /// What other nodes sent, oldest first, whatever became of it.
+    /// The sync requests received from other nodes, oldest first, whether or not they were applied.
     public var received: [ReceivedCall] { state.withLock { $0.calls } }
     public var receivedPushes: [ReceivedCall] { received.filter(\.isPush) }
+    /// Clears the recorded sync requests.
     public func forgetReceived() {
         state.withLock { state in
             state.calls = []
@@ -170,7 +175,7 @@ public final class FormerPeer: Sendable {
 
     // MARK: helpers
 
-    /// Asks this node as a client would, over its socket.
+    /// Sends a client request to this node over its socket.
     public func call(
         _ method: String, _ path: String, _ body: JSONValue? = nil, headers: [PeerHeader] = [],
         timeout: Duration = .seconds(30)

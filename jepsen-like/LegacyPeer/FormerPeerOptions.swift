@@ -1,31 +1,33 @@
-/// How a node is started.
+/// The startup options of a model v0.6.3 node.
 ///
-/// The defaults are those of v0.6.3, and nothing is checked that the original does not check.
+/// The defaults are those of v0.6.3, and only the checks that v0.6.3 performs are applied.
 public struct FormerPeerOptions: Sendable {
     public var host = "127.0.0.1"
-    /// 0 takes a free one.
+    /// The port to listen on; 0 selects a free port.
     public var port = 9077
-    /// W: how many nodes have to have a write, this one included. 0 turns federation off, and with it the catch-up.
+    /// The write quorum W: the number of nodes, including this one, that must have a write. 0 disables federation and
+    /// catch-up.
     public var quorumWrites = 0
-    /// Base URLs. Their order matters: it is how progress is remembered.
+    /// The base URLs of the peers. The order matters, because catch-up progress is stored by list position.
     public var quorumPeers: [String] = []
     public var quorumTimeout: Duration = .seconds(2)
-    /// Zero turns the loop off.
+    /// The time between catch-up passes; zero disables the loop.
     public var catchupInterval: Duration = .seconds(30)
-    /// Before the first pass.
+    /// The delay before the first catch-up pass.
     public var catchupDelay: Duration = .seconds(5)
-    /// Asked of every caller, but never sent to a peer.
+    /// The API key required from every caller. It is never sent to a peer.
     public var apiKey: String?
-    /// Rows are kept here; nil: they die with the node.
+    /// The file that persists the rows. If nil, the rows are lost when the node stops.
     public var file: String?
-    /// Added to the machine's clock.
+    /// The offset added to the machine's clock.
     public var clockOffset: Duration = .zero
-    /// Names this node to others; nil: the machine's. Nodes on one machine share it, as they do in v0.6.3.
+    /// The host name in this node's sender id; nil uses the machine's. Nodes on one machine then share an id, as in
+    /// v0.6.3.
     public var hostName: String?
 
     public init(port: Int = 9077) { self.port = port }
 
-    /// What the original refuses to start with.
+    /// Returns the normalized peer URLs. Throws for a duplicate, with which v0.6.3 refuses to start.
     func peers() throws(FormerPeerError) -> [String] {
         var seen: Set<String> = []
         var peers: [String] = []
@@ -42,7 +44,7 @@ public struct FormerPeerOptions: Sendable {
     }
 }
 
-/// The node cannot start.
+/// An error for a node that cannot start or has an invalid peer list.
 public struct FormerPeerError: Error, CustomStringConvertible {
     public var description: String
     init(_ description: String) { self.description = description }

@@ -1,33 +1,33 @@
 import JSON
 
-/// What can go wrong with a node's peers, on demand.
+/// A fault that a test injects into a node's federation traffic. It is not part of the behaviour of v0.6.3.
 ///
-/// These faults are injected by tests; they are not part of the behaviour of v0.6.3.
-///
-/// Applies to `/api/v1/sync/…`, that is to what other nodes ask; clients are served as ever.
+/// It applies to requests from other nodes, under `/api/v1/sync/…`. Client requests are served normally.
 public struct PeerFault: Hashable, Sendable {
+    /// The effect of a fault on a sync request.
     public enum Kind: Hashable, Sendable {
-        /// 500, and nothing is applied.
+        /// Responds with 500 and applies nothing.
         case error
-        /// 401, as from a node with an API key; nothing is applied.
+        /// Responds with 401, like a node that requires an API key, and applies nothing.
         case unauthorized
-        /// 413 for a push, as from a proxy with a small body limit; nothing is applied. Rows can still be fetched.
+        /// Responds to a push with 413, like a proxy with a small body limit, and applies nothing. Rows can still be
+        /// fetched.
         case rejection
-        /// 200 with an `ids` array that lacks the pushed id; nothing is applied.
+        /// Responds with 200 and an `ids` array that lacks the pushed id, and applies nothing.
         case wrongIDs
-        /// The request is read and forgotten; no answer, ever.
+        /// Reads and discards the request, and never responds.
         case hang
-        /// Applied at once, answered after the delay.
+        /// Applies the request immediately and responds after the delay.
         case slowAnswer(Duration)
-        /// Lies on the way for so long, then is applied and answered, even if the sender has given up.
+        /// Delays the request, then applies it and responds, even if the sender has timed out.
         case hold(Duration)
-        /// Applied, and then the connection ends without an answer.
+        /// Applies the request, then closes the connection without a response.
         case lostAnswer
-        /// As `hang`, and this node's own requests to its peers go nowhere either.
+        /// Like `hang`, but the node's own requests to its peers are dropped too.
         case cutOff
     }
     public var kind: Kind
-    /// How many requests it hits before it is over; nil: until it is taken back.
+    /// The number of requests that the fault affects; nil means until it is cleared.
     public var times: Int?
 
     public init(_ kind: Kind, times: Int? = nil) {
@@ -35,8 +35,8 @@ public struct PeerFault: Hashable, Sendable {
         self.times = times
     }
 
-    /// From the body of `POST /_test/fault`, such as `{"fault":"hold","milliseconds":300,"times":1}`.
-    /// - Returns: nil for `none`.
+    /// Parses the body of `POST /_test/fault`, such as `{"fault":"hold","milliseconds":300,"times":1}`.
+    /// - Returns: nil for the fault `none`.
     static func read(_ value: JSONValue) throws(ShapeError) -> PeerFault? {
         let fields = try Fields(value, at: "")
         let delay = Duration.milliseconds(try fields.optional("milliseconds", Read.integer) ?? 1000)
@@ -61,7 +61,7 @@ public struct PeerFault: Hashable, Sendable {
     }
 }
 
-/// One request that another node sent, as it arrived.
+/// A sync request from another node, recorded exactly as it arrived.
 public struct ReceivedCall: Hashable, Sendable {
     public var method: String
     /// Path and query, undecoded.
@@ -69,10 +69,11 @@ public struct ReceivedCall: Hashable, Sendable {
     public var headers: [PeerHeader]
     public var body: [UInt8]
 
+    /// Returns the first header with this name, ignoring case.
     public func header(_ name: String) -> String? { headers.first { $0.name.lowercased() == name.lowercased() }?.value }
-    /// JSON null when it is none.
+    /// The parsed body, or JSON null if it is not valid JSON.
     public var json: JSONValue {
-        // A body that is no JSON is part of what tests send.
+        // Tests send invalid JSON on purpose, so a parse failure is expected.
         (try? JSONValue.parse(body)) ?? .null
     }
     public var isPush: Bool { target == "/api/v1/sync/push" }

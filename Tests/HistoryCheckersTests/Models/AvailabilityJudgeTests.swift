@@ -1,13 +1,13 @@
 import HistoryCheckers
-/// What is measured after faults, and what the judge of availability finds.
 import JSON
 import Testing
 
+/// Tests the recovery measurements and the violations of the availability checker.
 struct AvailabilityJudgeTests {
     private static let millisecond: Int64 = 1_000_000
 
-    /// One client that asks every 10 ms and is answered after 2, except in `outages` (milliseconds), when it is
-    /// refused.
+    /// Generates the events of one client that sends a request every 10 ms and gets a response after 2 ms. Requests
+    /// fail during `outages`, which are in milliseconds.
     private func events(
         until end: Int64 = 20_000, outages: [Range<Int64>] = [], idle: Range<Int64> = 0..<0, faults: [(Int64, String)]
     ) -> [Event] {
@@ -30,7 +30,7 @@ struct AvailabilityJudgeTests {
     }
 
     @Test(arguments: [100, 500, 1_500, 4_000] as [Int64])
-    func measuresAnOutage(length: Int64) throws {
+    func `recovery times match the length of an outage`(length: Int64) throws {
         let outages = [5_000..<(5_000 + length), 15_000..<(15_000 + 2 * length)]
         let (judgement, recoveries) = AvailabilityJudge.judge(
             events(until: 30_000, outages: outages, faults: [(4_999, "kill"), (14_999, "kill"), (9_999, "restart")]))
@@ -38,18 +38,18 @@ struct AvailabilityJudgeTests {
         #expect(recoveries.map(\.kind) == ["kill", "restart"])
         let kill = recoveries[0]
         #expect(kill.injections == 2)
-        // From the fault to the answer to the first call after the outage.
+        // Measured from the fault to the response to the first call after the outage.
         #expect(kill.firstSuccess.p50 == (length + 3) * Self.millisecond)
         #expect(kill.firstSuccess.maximum == (2 * length + 3) * Self.millisecond)
         #expect(kill.longestGap.maximum == (2 * length + 2) * Self.millisecond)
-        // A second with four fifths of the successes may begin 200 ms before the end of the outage.
+        // A second with 80 % of the successes can start 200 ms before the outage ends.
         let full = try #require(kill.fullRate.p50)
         #expect(abs(full - max(0, length - 200) * Self.millisecond) < 20 * Self.millisecond)
         #expect(recoveries[1].firstSuccess.maximum == 3 * Self.millisecond)
         #expect(recoveries[1].fullRate.maximum == 0)
     }
 
-    @Test func judgesOnlyKindsWithALimit() {
+    @Test func `only faults that have a gap limit are checked`() {
         let history = events(outages: [5_000..<7_000], faults: [(4_999, "kill"), (9_999, "pause")])
         func judged(_ limits: [String: Int64]) -> Judgement {
             AvailabilityJudge.judge(history, gapLimitsNanoseconds: limits.mapValues { $0 * Self.millisecond }).judgement
@@ -60,8 +60,8 @@ struct AvailabilityJudgeTests {
         #expect(judged(["partition": 100]).result == .unknown, "that never happened")
     }
 
-    /// A generator that rests is no outage, and neither is the end of the run; a client that waits in vain is one.
-    @Test func countsOnlyTimeInWhichSomebodyAsked() {
+    /// An idle generator and the end of the run are not outages, but a client that waits without success is.
+    @Test func `only time with pending requests counts as an outage`() {
         let limits = ["kill": 500 * Self.millisecond]
         let resting = events(idle: 5_000..<9_000, faults: [(4_999, "kill"), (25_000, "kill")])
         #expect(AvailabilityJudge.judge(resting, gapLimitsNanoseconds: limits).judgement.result == .valid)
@@ -74,8 +74,8 @@ struct AvailabilityJudgeTests {
         #expect(recoveries[0].firstSuccess.count == 0, "there was none")
     }
 
-    /// Neither what a watcher is told nor a look at the nodes says anything about availability.
-    @Test func ignoresWhatIsNoRequestAndNoFault() {
+    /// Neither watch events nor status polls of the nodes are evidence about availability.
+    @Test func `watch events and ignored nemesis events are not counted`() {
         var history = events(until: 8_000, outages: [5_000..<7_000], faults: [(4_999, "kill"), (5_500, "status")])
         let middle = history.firstIndex { $0.nanoseconds > 6_000 * Self.millisecond } ?? 0
         for kind in [Event.Kind.ok, .invoke] {
@@ -89,14 +89,14 @@ struct AvailabilityJudgeTests {
         #expect(judgement.facts.contains { $0.name == "operations" && $0.value["event"] == nil })
     }
 
-    @Test func countsOperationsAndLatencies() {
+    @Test func `the statistics include operation counts and latencies`() {
         let (judgement, _) = AvailabilityJudge.judge(events(until: 1_000, outages: [0..<100], faults: []))
         let facts = JSONObject(judgement.facts.map { ($0.name, $0.value) })
         #expect(facts["operations"]?["write"] == ["ok": 90, "fail": 10, "unknown": 0])
         #expect(facts["latency_ms"] == ["p50": 2.0, "p99": 2.0, "max": 2.0])
     }
 
-    @Test func doesNotCallSilenceValid() {
+    @Test func `a history without a successful call is unknown`() {
         #expect(AvailabilityJudge.judge([]).judgement.result == .unknown)
         #expect(AvailabilityJudge.judge(events(outages: [0..<20_000], faults: [])).judgement.result == .unknown)
         let broken = [Event(process: 1, nanoseconds: 0, kind: .ok, function: "write")]

@@ -1,8 +1,8 @@
 import HistoryCheckers
-/// What the judge of transfers accepts and what it finds.
 import JSON
 import Testing
 
+/// Tests that the bank checker accepts correct transfers and detects wrong balances.
 struct BankJudgeTests {
     private static let initial = Dictionary(uniqueKeysWithValues: (0..<8).map { ("a\($0)", 10) })
 
@@ -43,12 +43,12 @@ struct BankJudgeTests {
     }
 
     @Test(arguments: 0..<20)
-    func acceptsWhatACorrectBankDoes(seed: Int) throws {
+    func `histories of a correct bank are valid`(seed: Int) throws {
         let judgement = BankJudge.judge(try history(seed: seed), initial: Self.initial)
         #expect(judgement.result == .valid, "\(judgement.json.text)")
     }
 
-    /// The last read with every transfer of the history done so many times more.
+    /// Returns the history with `transfer` applied `times` more times to the balances of the last read.
     private func repeated(_ calls: [Call], _ transfer: JSONValue, times: Int) -> [Call] {
         var calls = calls
         var balances = Self.initial
@@ -59,7 +59,7 @@ struct BankJudgeTests {
     }
 
     @Test(arguments: 0..<8)
-    func findsATransferDoneTwiceOrNotAtAll(seed: Int) throws {
+    func `a duplicated or lost transfer is detected`(seed: Int) throws {
         let calls = try history(seed: seed, unknownPercent: 0)
         let transfer = try #require(calls.last { $0.function == "transfer" && $0.outcome == .ok }).input
         for times in [-1, 1] {
@@ -69,7 +69,7 @@ struct BankJudgeTests {
         }
     }
 
-    @Test func findsWrongTotalsAndAccounts() throws {
+    @Test func `wrong totals, negative balances and wrong accounts are detected`() throws {
         var calls = try history(seed: 1)
         let read = try #require(calls.indices.last)
         func judged(_ balances: [String: Int]) -> Judgement {
@@ -79,7 +79,8 @@ struct BankJudgeTests {
         var balances = Self.initial
         balances["a0"] = 11
         #expect(judged(balances).says("the balances make 81, not 80"))
-        (balances["a0"], balances["a1"]) = (-1, 21)
+        balances["a0"] = -1
+        balances["a1"] = 21
         #expect(judged(balances).says("account a0 has -1"))
         balances["a1"] = nil
         #expect(judged(balances).says("no usable balance of account a1"))
@@ -88,7 +89,7 @@ struct BankJudgeTests {
         #expect(judged(balances).says("accounts that do not exist"))
     }
 
-    @Test func doesNotCallSilenceValid() throws {
+    @Test func `a history without a read after the last transfer is unknown`() throws {
         #expect(BankJudge.judge([], initial: Self.initial).result == .unknown)
         var calls = try history(seed: 2)
         let lastEnd = try #require(
@@ -117,8 +118,7 @@ struct BankJudgeTests {
             ], initial: Self.initial, allowsNegativeBalances: true)
     }
 
-    /// Which of the unknown transfers happened is decided as trying all subsets does.
-    @Test func agreesWithEverySubsetTried() {
+    @Test func `the subset search agrees with trying every subset of indeterminate transfers`() {
         var dice = RandomClients.Dice(state: 5)
         var counts = (right: 0, wrong: 0)
         for _ in 0..<300 {
@@ -139,8 +139,8 @@ struct BankJudgeTests {
         #expect(counts.right > 50 && counts.wrong > 50, "\(counts)")
     }
 
-    /// Even amounts never make an odd difference; to know that by trying takes too long.
-    @Test func saysWhenItGaveUp() {
+    /// Even amounts never sum to an odd difference, but the search cannot establish that within its step limit.
+    @Test func `a subset search that reaches its step limit makes the result unknown`() {
         let unknown = (0..<60).map { number in
             Call(
                 process: number, function: "transfer",
@@ -156,7 +156,7 @@ struct BankJudgeTests {
     }
 
     @Test(arguments: [12, 24, 36, 48, 96, 400])
-    func decidesManyUnknownTransfers(count: Int) {
+    func `histories with many indeterminate transfers are decided`(count: Int) {
         var dice = RandomClients.Dice(state: UInt64(count))
         for _ in 0..<4 {
             let unknown = unknownTransfers(count, &dice)

@@ -1,8 +1,8 @@
 import HistoryCheckers
-/// What the judge of counters accepts and what it finds.
 import JSON
 import Testing
 
+/// Tests that the counter checker accepts correct counters and detects reads outside their bounds.
 struct CounterJudgeTests {
     private func history(seed: Int, operations: Int = 80, unknownPercent: Int = 8) throws -> [Call] {
         var clients = RandomClients(seed: seed)
@@ -20,7 +20,7 @@ struct CounterJudgeTests {
     }
 
     @Test(arguments: 0..<20)
-    func acceptsWhatACorrectCounterDoes(seed: Int) throws {
+    func `histories of a correct counter are valid`(seed: Int) throws {
         let judgement = CounterJudge.judge(try history(seed: seed))
         #expect(judgement.result == .valid, "\(judgement.json.text)")
     }
@@ -30,7 +30,7 @@ struct CounterJudgeTests {
     }
 
     @Test(arguments: 0..<5)
-    func findsLostAndDoubledAdds(seed: Int) throws {
+    func `lost and duplicated adds are detected`(seed: Int) throws {
         let calls = try history(seed: seed, unknownPercent: 0)
         let last = try #require(calls.indices.last)
         var lost = calls
@@ -41,8 +41,8 @@ struct CounterJudgeTests {
         #expect(CounterJudge.judge(doubled).says("at most"))
     }
 
-    /// Unknown adds leave room between the bounds; the earlier read takes it away again.
-    @Test func findsAReadBelowAnEarlierOne() {
+    /// Indeterminate adds widen the range between the bounds, and an earlier read narrows it again.
+    @Test func `a read below the bound set by an earlier read is detected`() {
         func call(_ function: String, _ value: JSONValue, _ place: Int, _ outcome: Call.Outcome = .ok) -> Call {
             let isRead = function == "read"
             return Call(
@@ -57,7 +57,7 @@ struct CounterJudgeTests {
         #expect(CounterJudge.judge(later + [call("read", 13, 8)]).says("acknowledged since makes 14"))
     }
 
-    @Test func doesNotCallSilenceValid() throws {
+    @Test func `a history without reads or valid adds is unknown`() throws {
         let calls = try history(seed: 1)
         #expect(CounterJudge.judge([]).result == .unknown)
         #expect(CounterJudge.judge(calls.filter { $0.function == "add" }).result == .unknown)
@@ -65,7 +65,7 @@ struct CounterJudgeTests {
         #expect(CounterJudge.judge([negative]).result == .unknown)
     }
 
-    @Test func neverCallsAnOrderedHistoryWrong() throws {
+    @Test func `a linearizable history is never reported as invalid`() throws {
         var counts = (right: 0, found: 0, missed: 0)
         for seed in 0..<2_000 {
             var calls = try history(seed: seed, operations: 4 + seed % 4, unknownPercent: 20)

@@ -1,16 +1,16 @@
 import HistoryCheckers
-/// What the judge of proposals accepts and what it finds.
 import JSON
 import Testing
 
+/// Tests that the governance checker accepts correct approvals and detects inconsistent ones.
 struct GovernanceJudgeTests {
     private static let quorum = 3
-    // How a vote is refused.
+    // The errors for a refused vote.
     private static let missing = "403 approve rejected: pending action not found: p"
     private static let alreadyDecided = "403 approve rejected: already decided: status=approved"
     private static let missingOrDecided = "404 pending action not found or already decided"
 
-    /// Proposals as a correct store keeps them: approval and execution are one step.
+    /// A correct store of proposals, which approves and executes in one step.
     private struct Council {
         struct Proposal {
             var approvals: [String] = []
@@ -62,7 +62,7 @@ struct GovernanceJudgeTests {
     private func history(seed: Int) throws -> [Call] {
         var clients = RandomClients(seed: seed)
         clients.operations = 160
-        var council = Council()
+        var store = Council()
         var proposed = 0
         let ends = [RandomClients.Request](repeating: .init(function: "final"), count: 3)
         var calls = try clients.calls(last: ends) { dice, _ in
@@ -75,7 +75,7 @@ struct GovernanceJudgeTests {
             ]
             return .init(function: dice.happens(percent: 6) ? "reject" : "approve", value: vote)
         } apply: { request, _ in
-            council.apply(request)
+            store.apply(request)
         }
         for (number, place) in calls.indices.suffix(3).enumerated() { calls[place].node = "n\(number)" }
         return calls
@@ -84,12 +84,12 @@ struct GovernanceJudgeTests {
     private func judged(_ calls: [Call]) -> Judgement { GovernanceJudge.judge(calls, quorum: Self.quorum, nodes: 3) }
 
     @Test(arguments: 0..<15)
-    func acceptsWhatACorrectCouncilDoes(seed: Int) throws {
+    func `histories of a correct proposal store are valid`(seed: Int) throws {
         let judgement = judged(try history(seed: seed))
         #expect(judgement.result == .valid, "\(judgement.json.text)")
     }
 
-    /// A council of three calls and more, and one proposal that everybody voted for.
+    /// Returns a history in which three agents approve one proposal, followed by three final reads.
     private func decided() -> [Call] {
         let vote = { (agent: String) -> JSONValue in ["pending": "p", "agent": .string(agent)] }
         let entry: JSONValue = ["status": "executed", "approvals": ["a", "b", "c"], "executed": 1]
@@ -114,7 +114,7 @@ struct GovernanceJudgeTests {
         return judged(calls)
     }
 
-    @Test func findsAWrongEnd() {
+    @Test func `a wrong final state is detected`() {
         #expect(judged(decided()).result == .valid)
         #expect(withEnd("executed", 2).says("was executed 2 times"))
         #expect(withEnd("executed", 0).says("had no effect"))
@@ -134,7 +134,7 @@ struct GovernanceJudgeTests {
         #expect(judged(calls).says("nobody had acknowledged"))
     }
 
-    @Test func findsAnswersThatContradictEachOther() {
+    @Test func `contradictory responses to votes are detected`() {
         var calls = decided()
         calls[2].input = ["pending": "p", "agent": "a"]
         #expect(judged(calls).says("approved after 2 different agents had voted, not 3"))
@@ -148,8 +148,8 @@ struct GovernanceJudgeTests {
         #expect(judged(calls).says("executed twice"))
         #expect(judged(calls).says("open again after it was decided"))
 
-        // An approval sent again after the decision: refused it is right, carried out again it is not, also when the
-        // second memory was merged into the first.
+        // An approval that is repeated after the decision must be refused. Executing it again is a violation, even if
+        // the second memory was merged into the first.
         calls = decided()
         var again = calls[3]
         again.input = ["pending": "p", "agent": "a"]
@@ -157,19 +157,22 @@ struct GovernanceJudgeTests {
             calls[place].invoked += 2
             calls[place].completed += 2
         }
-        (again.invoked, again.completed) = (8, 9)
+        again.invoked = 8
+        again.completed = 9
         calls.insert(again, at: 4)
         #expect(judged(calls).says("two votes were answered with it"))
-        (calls[4].outcome, calls[4].output) = (.fail, .null)
+        calls[4].outcome = .fail
+        calls[4].output = .null
         #expect(judged(calls).result == .valid)
 
         calls = decided()
         calls[1] = calls[0]
-        (calls[1].invoked, calls[1].completed) = (2, 3)
+        calls[1].invoked = 2
+        calls[1].completed = 3
         #expect(judged(calls).says("two proposals got the id p"))
     }
 
-    /// - Parameter place: 5 is after the second approval, 7 after the third, which decides.
+    /// - Parameter position: 5 is after the second approval, and 7 is after the third, deciding one.
     private func withRefusal(
         _ function: String, _ error: String, at place: Int, beside others: [Call] = []
     ) -> Judgement {
@@ -179,7 +182,7 @@ struct GovernanceJudgeTests {
         return judged((decided() + others + [vote]).sorted { $0.invoked < $1.invoked })
     }
 
-    @Test func findsAVoteThatDidNotFindItsProposal() {
+    @Test func `a vote that is refused although its proposal is open is detected`() {
         for place in [5, 7] {
             #expect(withRefusal("approve", Self.missing, at: place).says("is missing, though it was acknowledged"))
         }
@@ -196,10 +199,10 @@ struct GovernanceJudgeTests {
         }
     }
 
-    /// Reads at the end that began too early to know, and a proposal and votes that nobody heard of again.
-    @Test func expectsNothingThatWasNotAcknowledgedBefore() {
+    /// Covers final reads that are concurrent with the votes, and an indeterminate proposal and vote.
+    @Test func `a read need not reflect operations that were not acknowledged before it`() {
         var calls = decided()
-        // Everything has begun when the first of them begins, and nothing has ended.
+        // Make all calls concurrent: every one is invoked before any completes.
         for place in 0...6 { calls[place].invoked = place - 10 }
         calls[4].output = [:]
         calls[5].output = ["p": ["status": "pending", "approvals": ["b"], "executed": 0]]
@@ -211,30 +214,31 @@ struct GovernanceJudgeTests {
             process: 9, function: "approve", input: ["pending": "q", "agent": "a"], outcome: .unknown, invoked: 1,
             completed: .max)
         let entries = calls[6].output.objectValue?.members.map { ($0.key, $0.value) } ?? []
-        let stranger: JSONValue = ["status": "pending", "approvals": ["a"], "executed": 0]
-        calls[6].output = .object(JSONObject(entries + [("q", stranger)]))
+        let unexpected: JSONValue = ["status": "pending", "approvals": ["a"], "executed": 0]
+        calls[6].output = .object(JSONObject(entries + [("q", unexpected)]))
         #expect(judged([lost, vote] + calls).violationCount == 0)
         #expect(judged([lost] + calls).says("an approval of a, who gave none"))
         #expect(judged([vote] + calls).says("nobody had acknowledged"))
     }
 
-    /// One acknowledged decision of a long history turns into its opposite.
+    /// Reverts one acknowledged decision of a long history to pending in the final reads.
     @Test(arguments: 0..<10)
-    func findsAForgottenDecision(seed: Int) throws {
+    func `a lost decision is detected`(seed: Int) throws {
         var calls = try history(seed: seed)
         let decision = try #require(calls.first { $0.output["status"] == "executed" })
         let name = try #require(decision.input["pending"]?.stringValue)
         for place in calls.indices.suffix(3) {
             var summary = try #require(calls[place].output.objectValue)
             var entry = try #require(summary[name]?.objectValue)
-            (entry["status"], entry["executed"]) = ("pending", 0)
+            entry["status"] = "pending"
+            entry["executed"] = 0
             summary[name] = .object(entry)
             calls[place].output = .object(summary)
         }
         #expect(judged(calls).says("proposal \(name) was executed, but is pending"))
     }
 
-    @Test func doesNotCallSilenceValid() {
+    @Test func `a history without a final read from every node is unknown`() {
         #expect(judged([]).result == .unknown)
         #expect(judged(decided().dropLast(3)).result == .unknown)
         #expect(judged(decided().dropLast()).result == .unknown, "one node was not read")

@@ -1,8 +1,8 @@
 import HistoryCheckers
-/// What the judge of promises accepts and what it finds.
 import JSON
 import Testing
 
+/// Tests that the promise checker compares responses with the expectations in their calls.
 struct KeptPromiseJudgeTests {
     private static let promise: JSONValue = [
         "promise": "end", "expects": ["there": true], "least": ["end": 100],
@@ -15,19 +15,19 @@ struct KeptPromiseJudgeTests {
     }
     private func judge(_ calls: [Call]) -> Judgement { KeptPromiseJudge.judge(calls, promises: ["end"]) }
 
-    @Test func `a life that became longer, or has no end any more, is kept, and no answer is no broken promise`() {
+    @Test func `an unchanged or removed expiry and a failed call do not break a promise`() {
         let calls = [look(["there": true, "end": 100]), look(["there": true, "end": .null]), look(.null, .fail)]
         #expect(judge(calls).result == .valid)
     }
 
-    @Test func `what is gone, or ends earlier, is found`() {
+    @Test func `a missing memory or an earlier expiry is detected`() {
         #expect(judge([look(["there": false])]).says("there is false, not true"))
         #expect(judge([look(["there": true, "end": 99])]).says("end is 99, and was to be 100 at least"))
         let endless: JSONValue = ["promise": "end", "least": ["end": .null]]
         #expect(judge([look(["end": 5], input: endless)]).says("there was to be none"))
     }
 
-    @Test func `steps on the way prove nothing`() {
+    @Test func `a history with only setup steps is unknown`() {
         #expect(judge([look(["there": true], input: .null)]).result == .unknown)
     }
 }

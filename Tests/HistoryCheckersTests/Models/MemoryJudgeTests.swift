@@ -1,10 +1,10 @@
 import HistoryCheckers
-/// What the judge of searches accepts and what it finds.
 import JSON
 import Testing
 
+/// Tests that the memory checker accepts correct search results and detects missing and unexpected ones.
 struct MemoryJudgeTests {
-    /// Memories and the words that they can be found by.
+    /// A correct store that maps each memory to its unique search word.
     private struct Store {
         var words: [Int: JSONValue] = [:]
         var count = 0
@@ -55,7 +55,7 @@ struct MemoryJudgeTests {
     }
 
     @Test(arguments: 0..<15)
-    func acceptsWhatACorrectStoreFinds(seed: Int) throws {
+    func `histories of a correct store are valid`(seed: Int) throws {
         let judgement = MemoryJudge.judge(try history(seed: seed))
         #expect(judgement.result == .valid, "\(judgement.json.text)")
     }
@@ -73,7 +73,7 @@ struct MemoryJudgeTests {
         call(place, "search", query, found)
     }
 
-    @Test func findsWhatIsMissing() {
+    @Test func `a memory that is missing from a search is detected`() {
         #expect(MemoryJudge.judge([stored, search(1, ["m"])]).result == .valid)
         #expect(MemoryJudge.judge([stored, search(1, [])]).says("memory \"m\" was not found"))
         let named: JSONValue = ["query": "something like it", "expects": ["m"]]
@@ -82,17 +82,17 @@ struct MemoryJudgeTests {
         #expect(MemoryJudge.judge([stored, update, search(2, [], ["query": "v"])]).says("memory \"m\" was not found"))
     }
 
-    /// A crowd shares the word, and one memory is alone behind the filter.
-    @Test func findsASearchThatCutsBeforeItFilters() {
+    /// Many memories match the query, but only one passes the filter.
+    @Test func `a search that applies its limit before its filter is detected`() {
         let alone = call(0, "store", ["title": "t", "content": "c"], ["id": "m"])
         let other = call(1, "store", ["title": "u", "content": "c"], ["id": "n"])
-        let question: JSONValue = ["query": "crowded", "expects": ["m"], "only": true]
-        #expect(MemoryJudge.judge([alone, other, search(2, ["m"], question)]).result == .valid)
-        #expect(MemoryJudge.judge([alone, other, search(2, [], question)]).says("memory \"m\" was not found"))
-        #expect(MemoryJudge.judge([alone, other, search(2, ["m", "n"], question)]).says("does not let pass"))
+        let query: JSONValue = ["query": "crowded", "expects": ["m"], "only": true]
+        #expect(MemoryJudge.judge([alone, other, search(2, ["m"], query)]).result == .valid)
+        #expect(MemoryJudge.judge([alone, other, search(2, [], query)]).says("memory \"m\" was not found"))
+        #expect(MemoryJudge.judge([alone, other, search(2, ["m", "n"], query)]).says("does not let pass"))
     }
 
-    @Test func expectsNothingOfWhatMayHaveChanged() {
+    @Test func `a memory that may have changed need not be found`() {
         for change in [
             call(1, "update", ["id": "m", "content": "c"], ["version": 2]), call(1, "delete", "m"),
             call(1, "update", ["id": "m", "content": "c"], .null, .unknown), call(1, "delete", "m", .null, .unknown),
@@ -107,7 +107,7 @@ struct MemoryJudgeTests {
         #expect(MemoryJudge.judge([slow, search(1, [])]).violationCount == 0, "not acknowledged yet")
     }
 
-    @Test func findsWhatShouldNotBeThere() {
+    @Test func `deleted and phantom memories in a search are detected`() {
         let deletion = call(1, "delete", "m")
         #expect(MemoryJudge.judge([stored, deletion, search(2, ["m"])]).says("after its deletion"))
         let unknown = call(1, "delete", "m", .null, .unknown)
@@ -120,12 +120,13 @@ struct MemoryJudgeTests {
         #expect(MemoryJudge.judge([stored, lost, search(2, ["m", "x", "y"])]).says("nobody stored it"))
 
         var late = stored
-        (late.invoked, late.completed) = (10, 11)
+        late.invoked = 10
+        late.completed = 11
         #expect(MemoryJudge.judge([search(1, ["m"]), late]).says("before anybody stored it"))
     }
 
-    /// Store, an update without an answer, an acknowledged deletion: then the update may not bring the memory back.
-    @Test func findsADeletedMemoryThatAnUpdateBroughtBack() {
+    /// An indeterminate update followed by an acknowledged deletion must not bring the memory back.
+    @Test func `a deleted memory that an update resurrects is detected`() {
         let update = call(1, "update", ["id": "m", "content": "c2", "word": "v"], .null, .unknown)
         let deletion = call(2, "delete", "m")
         let found = { (content: JSONValue) in self.call(3, "get", "m", content) }
@@ -139,7 +140,7 @@ struct MemoryJudgeTests {
         #expect(MemoryJudge.judge([stored, update, slow, found("c2")]).violationCount == 0, "deleted meanwhile")
     }
 
-    @Test func findsAMemoryThatWasCalledMissing() {
+    @Test func `a 404 for an existing memory is detected`() {
         for function in ["update", "delete"] {
             let input: JSONValue = function == "delete" ? "m" : ["id": "m", "content": "c2", "word": "v"]
             let refused = call(4, function, input, .null, .fail, error: "404 {\"error\":\"not found\"}")
@@ -160,7 +161,7 @@ struct MemoryJudgeTests {
         }
     }
 
-    @Test func findsAWordThatAMemoryNoLongerHas() {
+    @Test func `a match on a word that an update removed is detected`() {
         let update = call(1, "update", ["id": "m", "content": "c2", "word": "v"], ["version": 2])
         #expect(MemoryJudge.judge([stored, update, search(2, ["m"])]).says("by a word that it does not have"))
         #expect(MemoryJudge.judge([stored, update, search(2, [])]).violationCount == 0)
@@ -168,7 +169,7 @@ struct MemoryJudgeTests {
         #expect(MemoryJudge.judge([stored, update, call(2, "recall", ["query": "w"], ["m"])]).violationCount == 0)
         let lost = call(1, "update", ["id": "m", "content": "c2", "word": "v"], .null, .unknown)
         #expect(MemoryJudge.judge([stored, lost, search(2, ["m"])]).violationCount == 0, "changed later, if ever")
-        // It may have got its first word back.
+        // The indeterminate update may have restored the first word.
         let back = call(2, "update", ["id": "m", "content": "c", "word": "w"], .null, .unknown)
         #expect(MemoryJudge.judge([stored, update, back, search(3, ["m"])]).violationCount == 0)
         var slow = update
@@ -177,9 +178,9 @@ struct MemoryJudgeTests {
     }
 
     @Test(arguments: 0..<10)
-    func findsADeletionThatDidNotLast(seed: Int) throws {
+    func `a deleted memory that reappears is detected`(seed: Int) throws {
         var calls = try history(seed: seed)
-        // The clients guess ids, so some deletions began before their store was acknowledged.
+        // The clients guess ids, so some deletions were invoked before their store was acknowledged.
         let deletion = try #require(
             calls.first { deletion in
                 deletion.function == "delete" && deletion.outcome == .ok
@@ -190,7 +191,7 @@ struct MemoryJudgeTests {
         #expect(MemoryJudge.judge(calls).says("memory \(deletion.input.text) was returned after its deletion"))
     }
 
-    @Test func doesNotCallSilenceValid() {
+    @Test func `a history without a search that must find a memory is unknown`() {
         #expect(MemoryJudge.judge([]).result == .unknown)
         #expect(MemoryJudge.judge([stored]).result == .unknown)
         #expect(MemoryJudge.judge([stored, search(1, [], ["query": "other"])]).result == .unknown)

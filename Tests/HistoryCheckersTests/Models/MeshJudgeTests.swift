@@ -1,10 +1,10 @@
 import HistoryCheckers
-/// What the judge of federated stores accepts, what it excuses in v0.6.3 only, and what it finds.
 import JSON
 import Testing
 
+/// Tests the mesh checker: convergence, the differences allowed only for v0.6.3 nodes, and violations.
 struct MeshJudgeTests {
-    /// A history under construction, and what each store holds at its end.
+    /// A history under construction, and the final state of each store.
     private struct Run {
         var calls: [Call] = []
         var stores: [String: [String: String]] = [
@@ -24,7 +24,7 @@ struct MeshJudgeTests {
                     completed: place + 1, node: store, error: error))
         }
 
-        /// The same everywhere.
+        /// Sets a fact to the same value in every store.
         mutating func hold(_ fact: String, _ value: String?) { for name in stores.keys { stores[name]?[fact] = value } }
 
         var judgement: Judgement { MeshJudge.judge(calls, finally: stores) }
@@ -32,7 +32,7 @@ struct MeshJudgeTests {
 
     private static let all = ["cluster", "single", "old-1", "old-2"]
 
-    @Test(arguments: all) func `what all stores hold as it was last changed is right`(home: String) {
+    @Test(arguments: all) func `stores that all hold the last change are valid`(home: String) {
         var run = Run()
         run.change(home, "store", "memory t1", to: "a = 1 [1]")
         run.change(home, "rename", "memory t1", to: "b = 1 [1]")
@@ -42,18 +42,17 @@ struct MeshJudgeTests {
         #expect(run.judgement.result == .valid, "\(run.judgement.json.text)")
     }
 
-    @Test(arguments: all, all) func `a store that missed the last text of a memory is found`(home: String, late: String)
-    {
+    @Test(arguments: all, all) func `a store with a stale memory text is detected`(home: String, late: String) {
         var run = Run()
         run.change(home, "store", "memory t1", to: "a = 1 [1]")
-        // Whether all heard of it does not matter: texts can be read again.
+        // A missed push is no excuse here, because the text can be fetched again.
         run.change(home, "update", "memory t1", to: "a = 2 [2]", isTold: false)
         run.hold("memory t1", "a = 2 [2]")
         run.stores[late]?["memory t1"] = "a = 1 [1]"
         #expect(run.judgement.says("memory t1 is a = 1 [1] at \(late)"))
     }
 
-    /// Each kind of change that Mneme tells, left out for one store.
+    /// Omits each kind of change that Mneme replicates from one store.
     @Test(
         arguments: [
             ("delete", "memory t1", nil, "a = 1 [1]"), ("archive", "memory t1", "archived", "a = 1 [1]"),
@@ -61,7 +60,7 @@ struct MeshJudgeTests {
             ("govern", "standard t1", "set", nil), ("clear", "standard t1", nil, "set"),
             ("ask", "request t1", "pending", nil), ("reject", "request t1", "rejected", "pending"),
         ] as [(String, String, String?, String?)])
-    func `whatever a Mneme store changed arrives everywhere`(how: String, fact: String, value: String?, old: String?) {
+    func `Mneme changes must reach every store`(how: String, fact: String, value: String?, old: String?) {
         for home in ["cluster", "single"] {
             for late in Self.all where late != home {
                 var run = Run()
@@ -75,7 +74,7 @@ struct MeshJudgeTests {
         }
     }
 
-    @Test func `what v0.6.3 has no words for is excused there, and nowhere else`() {
+    @Test func `changes that v0_6_3 does not support may be missing only on its nodes`() {
         var run = Run()
         run.change("cluster", "link", "link t1", to: "related_to")
         run.change("cluster", "unlink", "link t1", to: nil)
@@ -102,7 +101,7 @@ struct MeshJudgeTests {
         #expect(late.judgement.says("names t3 is nothing at single"))
     }
 
-    @Test func `what v0.6.3 told in vain may be missing, and what all acknowledged may not`() {
+    @Test func `a change from v0_6_3 may be missing only if its push was not acknowledged`() {
         for isTold in [true, false] {
             var run = Run()
             run.change("old-1", "store", "memory t1", to: "a = 1 [1]")
@@ -113,7 +112,7 @@ struct MeshJudgeTests {
         }
     }
 
-    @Test func `Mneme stores agree on a deletion that one of them heard of`() {
+    @Test func `Mneme stores must agree on a deletion that one of them received`() {
         var run = Run()
         run.change("old-1", "store", "memory t1", to: "a = 1 [1]")
         run.change("old-1", "delete", "memory t1", to: nil, isTold: false)
@@ -123,7 +122,7 @@ struct MeshJudgeTests {
         #expect(run.judgement.result == .invalid)
     }
 
-    @Test func `a store holds what it acknowledged, or what may have happened`() {
+    @Test func `all stores must hold the same acknowledged or indeterminate value`() {
         var run = Run()
         run.change("cluster", "store", "memory t1", to: "a = 1 [1]")
         run.change("cluster", "update", "memory t1", to: "a = 2 [2]", .unknown)
@@ -137,7 +136,7 @@ struct MeshJudgeTests {
         #expect(run.judgement.says("memory t1 is nothing at cluster"))
     }
 
-    @Test func `a memory that is live and archived is excused at v0_6_3 only`() {
+    @Test func `a memory may be both live and archived only on a v0_6_3 node`() {
         var run = Run()
         run.change("cluster", "store", "memory t1", to: "a = 1 [1]")
         run.hold("memory t1", "a = 1 [1]")
@@ -147,7 +146,7 @@ struct MeshJudgeTests {
         #expect(run.judgement.result == .invalid)
     }
 
-    @Test func `v0_6_3 may keep the archived copy of what was restored and deleted`() {
+    @Test func `a v0_6_3 node may keep the archived copy of a restored and deleted memory`() {
         for hows in [["store", "archive", "restore", "delete"], ["store", "delete"]] {
             var run = Run()
             for how in hows {
@@ -161,8 +160,8 @@ struct MeshJudgeTests {
         }
     }
 
-    /// A node of v0.6.3 reads the memory back from whoever had not heard yet.
-    @Test func `v0_6_3 may have live what it archived by itself, but not what a Mneme store archived`() {
+    /// A v0.6.3 node fetches the memory back from a peer that has not yet received the archival.
+    @Test func `an archived memory may be live on a v0_6_3 node only if v0_6_3 archived it`() {
         for home in ["old-1", "cluster"] {
             var run = Run()
             run.change(home, "store", "memory t1", to: "a = 1 [1]")
@@ -173,7 +172,7 @@ struct MeshJudgeTests {
         }
     }
 
-    @Test func `of a memory that everybody writes the last text is everywhere`() {
+    @Test func `a memory written through all stores must converge on the last write`() {
         var run = Run()
         run.change("old-1", "write", "memory s1", to: "shared = 1 [1]", isTold: false)
         run.change("cluster", "write", "memory s1", to: "shared = 2 [2]")
@@ -185,7 +184,7 @@ struct MeshJudgeTests {
         #expect(run.judgement.says("not what was written last"))
     }
 
-    @Test func `refusals, strangers and other columns are found`() {
+    @Test func `refused changes, phantom facts and differing columns are detected`() {
         var run = Run()
         run.change("cluster", "store", "memory t1", to: "a = 1 [1]")
         run.hold("memory t1", "a = 1 [1]")
@@ -201,7 +200,7 @@ struct MeshJudgeTests {
         #expect(other.judgement.says("row memory t1 differs"))
     }
 
-    @Test func `a run without changes, or with a store that was not read, proves nothing`() {
+    @Test func `a run without changes or with an unread store is unknown`() {
         #expect(Run().judgement.result == .unknown)
         var run = Run()
         run.change("cluster", "store", "memory t1", to: "a = 1 [1]")

@@ -1,15 +1,15 @@
 import HistoryCheckers
 
-/// Linearizability by its definition: tries every order that real time allows. For a handful of operations.
+/// Decides linearizability by trying every order that real time allows. It is practical only for a few operations.
 enum OrderSearch {
-    /// - Parameter step: the state after an operation; nil when its answer cannot have been given in this state.
+    /// - Parameter step: returns the state after an operation, or nil if its response is impossible in the given state.
     static func exists<State>(_ calls: [Call], from state: State, step: (State, Call) -> State?) -> Bool {
         let possible = calls.filter { $0.outcome != .fail }
         return extend(possible, state, step)
     }
 
     private static func extend<State>(_ left: [Call], _ state: State, _ step: (State, Call) -> State?) -> Bool {
-        // What nobody saw the end of need not have happened.
+        // Indeterminate operations need not have taken effect.
         if left.allSatisfy({ $0.outcome == .unknown }) { return true }
         for (number, call) in left.enumerated() {
             if left.contains(where: { $0.completed < call.invoked }) { continue }
@@ -23,6 +23,6 @@ enum OrderSearch {
 }
 
 extension Judgement {
-    /// Whether a contradiction says this.
+    /// Whether the text of any violation contains `words`.
     func says(_ words: String) -> Bool { violations.contains { $0.text.contains(words) } }
 }

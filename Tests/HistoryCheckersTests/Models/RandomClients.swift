@@ -1,11 +1,11 @@
 import HistoryCheckers
-/// Clients of a pretend system, to make histories with known verdicts.
-///
-/// Each operation takes effect at one moment between its start and its end. Some are refused. The outcome of others is
-/// never known: they take effect at any later time, or never, and their worker goes on under a new number. The clients
-/// do not know what the operations mean.
 import JSON
 
+/// Simulates concurrent clients of a model system, to generate histories with known results.
+///
+/// Each operation takes effect at one point between its invocation and its completion. Some fail. Others are
+/// indeterminate: they take effect at any later time or never, and their worker continues under a new process number.
+/// The clients do not interpret the operations.
 struct RandomClients {
     struct Dice: RandomNumberGenerator {
         var state: UInt64
@@ -27,7 +27,7 @@ struct RandomClients {
     struct Answer {
         var value: JSONValue = .null
         var index: UInt64?
-        /// Why it was refused; nil when it was not.
+        /// The error for a refused request; nil on success.
         var refusal: String?
     }
     private struct Pending {
@@ -68,9 +68,10 @@ struct RandomClients {
     }
 
     /// - Parameters:
-    ///   - last: asked one after the other when everybody else is done.
-    ///   - ask: the next request of a process.
-    ///   - apply: what the system does; nil when it refuses without a word. Not every answer arrives.
+    ///   - last: requests that are sent sequentially after all clients have finished.
+    ///   - next: generates the next request of a process.
+    ///   - apply: executes a request on the model, or returns nil to refuse it without an error text. Some responses
+    ///     are lost.
     mutating func calls(
         last: [Request] = [], ask: (inout Dice, _ process: Int) -> Request,
         apply: (Request, _ process: Int) -> Answer?
@@ -107,8 +108,8 @@ struct RandomClients {
         return try Call.pair(events)
     }
 
-    /// Lets one operation happen, or tells its client.
-    /// - Returns: the operation when its client will never know.
+    /// Advances one operation: applies it, or reports its outcome to the client.
+    /// - Returns: the operation if it became indeterminate.
     private mutating func advance(
         _ current: Pending, _ slot: inout Pending?, _ apply: (Request, Int) -> Answer?
     ) -> Pending? {

@@ -1,14 +1,14 @@
 import HistoryCheckers
-/// What the judge of sessions accepts and what it finds.
 import JSON
 import Testing
 
+/// Tests that the session checker accepts lagging nodes and detects each broken session guarantee.
 struct SessionJudgeTests {
-    /// Nodes that lag behind, and clients that tell them how much they have to know.
+    /// Registers on lagging nodes, where a read is never older than the index that its client has observed.
     private struct Registers {
         var latest: UInt64 = 0
         var written: [String: [(index: UInt64, value: JSONValue)]] = [:]
-        /// By process: what it has seen or made.
+        /// For each process, the highest index that it has read or written.
         var known: [Int: UInt64] = [:]
 
         mutating func apply(_ request: RandomClients.Request, _ process: Int) -> RandomClients.Answer {
@@ -43,7 +43,7 @@ struct SessionJudgeTests {
     }
 
     @Test(arguments: 0..<15)
-    func acceptsNodesThatLagWithinTheirPromise(seed: Int) throws {
+    func `lagging nodes that keep the session guarantees are valid`(seed: Int) throws {
         let judgement = SessionJudge.judge(try history(seed: seed))
         #expect(judgement.result == .valid, "\(judgement.json.text)")
     }
@@ -59,8 +59,8 @@ struct SessionJudgeTests {
             outcome: outcome, invoked: 2 * place, completed: 2 * place + 1, index: index)
     }
 
-    @Test func namesEachGuaranteeByIndex() {
-        // The values are those of another register each time, so only the indexes speak.
+    @Test func `each broken guarantee is detected by index and named`() {
+        // The two calls use different registers, so only the check by index applies.
         func judged(_ first: (String, UInt64), _ second: (String, UInt64)) -> Judgement {
             var calls = [call(0, first.0, 1, first.1), call(1, second.0, 2, second.1)]
             calls[1].key = "other"
@@ -78,8 +78,8 @@ struct SessionJudgeTests {
         }
     }
 
-    /// The node says that it has applied everything, and answers with what was there before.
-    @Test func findsOldValuesBehindNewIndexes() {
+    /// The node reports the latest index but returns an older value.
+    @Test func `a stale value with a current index is detected`() {
         let writes = [call(0, "write", "old", 3, process: 2), call(1, "write", "new", 4, process: 1)]
         #expect(SessionJudge.judge(writes + [call(2, "read", "new", 9)]).violationCount == 0)
         #expect(SessionJudge.judge(writes + [call(2, "read", "old", 9)]).says("read your writes: by the values"))
@@ -90,7 +90,7 @@ struct SessionJudgeTests {
         #expect(SessionJudge.judge(reads + [call(3, "read", "old", 9, process: 4)]).violationCount == 0)
     }
 
-    @Test func doesNotJudgeByValueWhatWasWrittenTwice() {
+    @Test func `a register with a duplicate written value is not checked by value`() {
         let writes = [
             call(0, "write", "old", 3, process: 2), call(1, "write", "new", 4),
             call(2, "write", "old", nil, process: 5, .unknown),
@@ -99,9 +99,9 @@ struct SessionJudgeTests {
     }
 
     @Test(arguments: 0..<10)
-    func findsANodeThatForgets(seed: Int) throws {
+    func `a read that misses the client's own write is detected`(seed: Int) throws {
         var calls = try history(seed: seed)
-        // The last read of a client that had written before it.
+        // Find the last read by a client that had written earlier.
         let number = try #require(
             calls.lastIndex { read in
                 read.function == "read" && read.outcome == .ok
@@ -114,7 +114,7 @@ struct SessionJudgeTests {
         #expect(SessionJudge.judge(calls).says("read your writes"))
     }
 
-    @Test func doesNotCallSilenceValid() throws {
+    @Test func `a history without writes or without indexes is unknown`() throws {
         #expect(SessionJudge.judge([]).result == .unknown)
         let calls = try history(seed: 1)
         #expect(SessionJudge.judge(calls.filter { $0.function == "read" }).result == .unknown)

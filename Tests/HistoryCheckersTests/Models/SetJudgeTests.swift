@@ -1,8 +1,8 @@
 import HistoryCheckers
-/// What the judge of growing sets accepts and what it finds.
 import JSON
 import Testing
 
+/// Tests that the set checker accepts correct grow-only sets and detects lost, stale and phantom elements.
 struct SetJudgeTests {
     private func history(seed: Int, operations: Int = 80) throws -> [Call] {
         var clients = RandomClients(seed: seed)
@@ -22,12 +22,12 @@ struct SetJudgeTests {
     }
 
     @Test(arguments: 0..<20)
-    func acceptsWhatACorrectSetDoes(seed: Int) throws {
+    func `histories of a correct set are valid`(seed: Int) throws {
         let judgement = SetJudge.judge(try history(seed: seed))
         #expect(judgement.result == .valid, "\(judgement.json.text)")
     }
 
-    /// An acknowledged element, and the reads that began later.
+    /// Returns an acknowledged element and the reads invoked after its acknowledgement.
     private func knownElement(_ calls: [Call]) throws -> (value: JSONValue, reads: [Int]) {
         let add = try #require(calls.first { $0.function == "add" && $0.outcome == .ok })
         let reads = calls.indices.filter {
@@ -41,7 +41,7 @@ struct SetJudgeTests {
     }
 
     @Test(arguments: 0..<5)
-    func findsALostElement(seed: Int) throws {
+    func `a lost element is detected`(seed: Int) throws {
         var calls = try history(seed: seed)
         let known = try knownElement(calls)
         for read in known.reads.suffix(2) { remove(known.value, from: &calls[read]) }
@@ -51,8 +51,8 @@ struct SetJudgeTests {
         #expect(judgement.violations[0].events.contains(last.invoked), "the read that lacks it is the evidence")
     }
 
-    /// Nobody knows whether it was added until a read has it; then it has to stay.
-    @Test func findsAnElementThatVanishes() {
+    /// An indeterminate add need not take effect, but once a read contains its element, the element must stay.
+    @Test func `an element that disappears after it was read is detected`() {
         let element: JSONValue = 7
         let add = Call(process: 0, function: "add", input: element, outcome: .unknown, invoked: 0, completed: .max)
         func judged(_ reads: [JSONValue]) -> Judgement {
@@ -70,7 +70,7 @@ struct SetJudgeTests {
     }
 
     @Test(arguments: 0..<5)
-    func findsAReadThatMissesAKnownElement(seed: Int) throws {
+    func `a stale read that lacks a known element is detected`(seed: Int) throws {
         var calls = try history(seed: seed)
         let known = try knownElement(calls)
         remove(known.value, from: &calls[known.reads[known.reads.count / 2]])
@@ -80,7 +80,7 @@ struct SetJudgeTests {
     }
 
     @Test(arguments: 0..<5)
-    func findsElementsThatShouldNotBeThere(seed: Int) throws {
+    func `phantom, duplicate and failed elements are detected`(seed: Int) throws {
         let base = try history(seed: seed)
         let last = try #require(base.indices.last)
         let elements = try #require(base[last].output.arrayValue)
@@ -98,7 +98,7 @@ struct SetJudgeTests {
         #expect(SetJudge.judge(calls).says("adding it had failed"))
     }
 
-    @Test func findsReadsThatDisagreeAboutTheOrder() {
+    @Test func `reads that fit no single order of the adds are detected`() {
         func add(_ value: JSONValue, _ process: Int, _ places: (Int, Int)) -> Call {
             Call(
                 process: process, function: "add", input: value, outcome: .ok, invoked: places.0, completed: places.1)
@@ -113,33 +113,34 @@ struct SetJudgeTests {
             read([1, 2], 4, (14, 15)),
         ])
         #expect(fork.says("in different orders"))
-        // The first add had ended when the second began, so nobody can have the second alone.
+        // The first add completed before the second was invoked, so no read can contain only the second.
         let skipped = SetJudge.judge([
             read([2], 2, (0, 12)), add(1, 0, (1, 2)), add(2, 1, (3, 4)), read([1, 2], 4, (14, 15)),
         ])
         #expect(skipped.says("no order explains the reads"))
     }
 
-    @Test func doesNotCallSilenceValid() throws {
+    @Test func `a history without reads or without adds is unknown`() throws {
         #expect(SetJudge.judge([]).result == .unknown)
         let calls = try history(seed: 1)
         #expect(SetJudge.judge(calls.filter { $0.function == "add" }).result == .unknown)
         #expect(SetJudge.judge(calls.filter { $0.function == "read" && $0.output == .array([]) }).result == .unknown)
     }
 
-    @Test func judgesEachKeyByItself() throws {
+    @Test func `each key is checked as a separate set`() throws {
         var calls = try history(seed: 3)
         let others = try history(seed: 4).map { call in
             var call = call
-            (call.key, call.process) = ("other", call.process + 1_000)
+            call.key = "other"
+            call.process = call.process + 1_000
             return call
         }
         calls = (calls + others).sorted { $0.invoked < $1.invoked }
         #expect(SetJudge.judge(calls).result == .valid)
     }
 
-    /// The judge decides this question exactly, so both have to agree on every history.
-    @Test func agreesWithEveryOrderTried() throws {
+    /// The checker is exact, so it must agree with the brute-force search on every history.
+    @Test func `the checker agrees with brute force on small histories`() throws {
         var counts = (right: 0, wrong: 0)
         for seed in 0..<2_000 {
             var calls = try history(seed: seed, operations: 4 + seed % 4)
@@ -148,7 +149,7 @@ struct SetJudgeTests {
             let added = calls.filter { $0.function == "add" && $0.outcome != .fail }.map(\.input)
             for number in calls.indices where calls[number].function == "read" && calls[number].outcome == .ok {
                 guard dice.happens(percent: 35) else { continue }
-                // A set has no order.
+                // The order of the elements within a read must not matter.
                 calls[number].output = .array(
                     added.filter { _ in dice.happens(percent: 60) }.shuffled(using: &dice))
             }

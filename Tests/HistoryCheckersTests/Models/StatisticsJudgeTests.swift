@@ -1,8 +1,8 @@
 import HistoryCheckers
-/// Which histories are not worth judging.
 import JSON
 import Testing
 
+/// Tests that the statistics checker identifies histories that are too weak to be meaningful.
 struct StatisticsJudgeTests {
     private func history(seed: Int) throws -> [Call] {
         var clients = RandomClients(seed: seed)
@@ -19,12 +19,12 @@ struct StatisticsJudgeTests {
     }
 
     @Test(arguments: 0..<10)
-    func acceptsALivelyHistory(seed: Int) throws {
+    func `a history with varied successful operations is valid`(seed: Int) throws {
         let judgement = StatisticsJudge.judge(try history(seed: seed))
         #expect(judgement.result == .valid, "\(judgement.json.text)")
     }
 
-    @Test func doubtsHistoriesThatProveNothing() throws {
+    @Test func `a history without reads, without writes or with one key is unknown`() throws {
         let calls = try history(seed: 1)
         #expect(doubts([], "no successful read"))
         #expect(doubts(calls.filter { $0.function == "read" }, "no successful change"))
@@ -38,7 +38,7 @@ struct StatisticsJudgeTests {
         #expect(doubts(calls.filter { $0.key == "k1" }, "have the same one"))
     }
 
-    @Test func readsTheStepsOfTransactions() {
+    @Test func `transactions count as reads or writes by their micro-operations`() {
         func transaction(_ steps: JSONValue) -> [Call] {
             [Call(process: 1, function: "txn", input: steps, outcome: .ok, invoked: 0, completed: 1)]
         }
@@ -47,7 +47,7 @@ struct StatisticsJudgeTests {
         #expect(doubts(transaction([["append", 1, 2]]), "no successful read"))
     }
 
-    @Test func doubtsProcessesThatAreNotOne() throws {
+    @Test func `a process with concurrent operations makes the result unknown`() throws {
         var calls = try history(seed: 2)
         let unknown = try #require(calls.firstIndex { $0.outcome == .unknown })
         let process = calls[unknown].process
@@ -60,7 +60,7 @@ struct StatisticsJudgeTests {
         #expect(doubts(calls, "had two operations at the same time"))
     }
 
-    @Test func findsImpossibleStamps() throws {
+    @Test func `a completion before its invocation is detected`() throws {
         var calls = try history(seed: 3)
         let number = try #require(calls.firstIndex { $0.outcome == .ok })
         calls[number].endedNanoseconds = calls[number].invokedNanoseconds - 1

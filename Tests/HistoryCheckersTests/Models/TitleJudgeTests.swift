@@ -2,7 +2,7 @@ import Testing
 
 @testable import HistoryCheckers
 
-/// The checker of the title workload finds losses on which all stores agree.
+/// Tests that the title checker detects lost memories even when all stores agree.
 @Suite struct TitleJudgeTests {
     private static func row(_ id: String, _ title: String, _ text: String) -> TitleRow {
         TitleRow(namespace: "t", id: id, title: title, text: text)
@@ -22,7 +22,7 @@ import Testing
     }
 
     @Test(arguments: [MeshJudge.single, "old-1"])
-    func `the new memory of a deleted title is required`(store: String) {
+    func `a new memory that reuses a deleted title must survive`(store: String) {
         let (old, new) = (Self.row("A", "plan", "old"), Self.row("B", "plan", "new"))
         let steps: [(TitleWrite.Kind, TitleRow, TitleWrite.Outcome)] = [
             (.store, old, .replicated), (.delete, old, .committed), (.store, new, .committed),
@@ -32,13 +32,13 @@ import Testing
         #expect(Self.result(steps, at: store, everywhere: [old]) == .invalid)
     }
 
-    @Test func `a text under another id is wrong where only Mneme was written to`() {
+    @Test func `a changed id is a violation only if all writes went through Mneme`() {
         let (stored, crossed) = (Self.row("A", "blue", "a"), Self.row("B", "blue", "a"))
         #expect(Self.result([(.store, stored, .replicated)], everywhere: [crossed]) == .invalid)
         #expect(Self.result([(.store, stored, .replicated)], at: "old-1", everywhere: [crossed]) == .valid)
     }
 
-    @Test func `a deletion of unknown outcome may have happened, and a refused one has not`() {
+    @Test func `an indeterminate deletion may take effect, but a refused one may not`() {
         let stored = Self.row("A", "blue", "a")
         #expect(Self.result([(.store, stored, .replicated), (.delete, stored, .unknown)], everywhere: []) == .valid)
         #expect(Self.result([(.store, stored, .replicated), (.delete, stored, .refused)], everywhere: []) == .invalid)

@@ -1,10 +1,10 @@
 import HistoryCheckers
-/// What the judge of watchers accepts and what it finds.
 import JSON
 import Testing
 
+/// Tests that the watch checker accepts consistent event streams and detects gaps, duplicates and phantom events.
 struct WatchJudgeTests {
-    /// Writes by many clients; then each watcher is told of a stretch of what happened.
+    /// Generates concurrent writes, then delivers a contiguous range of the resulting log to each watcher.
     private func history(seed: Int) throws -> [Call] {
         var clients = RandomClients(seed: seed)
         var log: [RandomClients.Request] = []
@@ -36,12 +36,13 @@ struct WatchJudgeTests {
     }
 
     @Test(arguments: 0..<15)
-    func acceptsStretchesOfOneSequence(seed: Int) throws {
+    func `watchers that receive contiguous ranges of one log are valid`(seed: Int) throws {
         let judgement = WatchJudge.judge(try history(seed: seed))
         #expect(judgement.result == .valid, "\(judgement.json.text)")
     }
 
-    /// The place of an event in the middle of what the first watcher was told, about an acknowledged write.
+    /// Returns the index in `calls` of an event for an acknowledged write, from the middle of the first watcher's
+    /// stream.
     private func middle(_ calls: [Call]) throws -> Int {
         let acknowledged = Set(calls.filter { $0.function == "write" && $0.outcome == .ok }.compactMap(\.index))
         let events = calls.indices.filter { place in
@@ -53,12 +54,13 @@ struct WatchJudgeTests {
 
     private func moved(_ call: Call, to place: Int) -> Call {
         var call = call
-        (call.invoked, call.completed) = (place, place + 1)
+        call.invoked = place
+        call.completed = place + 1
         return call
     }
 
     @Test(arguments: 0..<5)
-    func findsGapsRepeatsAndDisorder(seed: Int) throws {
+    func `gaps, duplicates and reordered events are detected`(seed: Int) throws {
         let calls = try history(seed: seed)
         let place = try middle(calls)
         var changed = calls
@@ -78,7 +80,7 @@ struct WatchJudgeTests {
         changed[place + 1].input = .object(content)
         #expect(WatchJudge.judge(changed, allowsRepeats: true).says("not as the same delivery"))
 
-        // Two that came without any number are no proof of being the same.
+        // Two events without a delivery id do not count as the same delivery.
         content["delivery"] = JSONValue.null
         for number in [place, place + 1] { changed[number].input = .object(content) }
         #expect(WatchJudge.judge(changed, allowsRepeats: true).says("not as the same delivery"))
@@ -88,8 +90,8 @@ struct WatchJudgeTests {
         #expect(WatchJudge.judge(changed, allowsRepeats: true).says("was told of index"))
     }
 
-    /// Two watchers, three writes: the second of unknown outcome, and one that failed.
-    private func small(_ told: [[(index: Int, value: JSONValue)]]) -> Judgement {
+    /// Checks the given event streams against five writes. The second is indeterminate and the last failed.
+    private func small(_ streams: [[(index: Int, value: JSONValue)]]) -> Judgement {
         var calls = [
             Call(process: 0, function: "write", key: "k", input: "a", outcome: .ok, invoked: 0, completed: 1, index: 1),
             Call(process: 1, function: "write", key: "k", input: "b", outcome: .unknown, invoked: 2, completed: .max),
@@ -97,7 +99,7 @@ struct WatchJudgeTests {
             Call(process: 3, function: "write", key: "k", input: "d", outcome: .ok, invoked: 6, completed: 7, index: 4),
             Call(process: 4, function: "write", key: "k", input: "x", outcome: .fail, invoked: 8, completed: 9),
         ]
-        for (watcher, events) in told.enumerated() {
+        for (watcher, events) in streams.enumerated() {
             for (index, value) in events {
                 calls.append(event(calls, watcher, index, .init(function: "write", key: "k", value: value)))
             }
@@ -105,7 +107,7 @@ struct WatchJudgeTests {
         return WatchJudge.judge(calls)
     }
 
-    @Test func findsEventsThatNobodyCaused() {
+    @Test func `events that match no write are detected`() {
         let all: [(Int, JSONValue)] = [(1, "a"), (2, "b"), (3, "c"), (4, "d")]
         #expect(small([all, all]).result == .valid)
         #expect(small([[(1, "a"), (3, "c"), (4, "d")]]).result == .valid, "the unknown write never happened")
@@ -115,13 +117,13 @@ struct WatchJudgeTests {
         #expect(small([[(1, "a"), (3, "b"), (4, "d")]]).says("another value than was written"))
     }
 
-    @Test func findsWatchersThatDisagree() {
+    @Test func `watchers that receive different events are detected`() {
         let all: [(Int, JSONValue)] = [(1, "a"), (2, "b"), (3, "c"), (4, "d")]
         #expect(small([all, [(1, "a"), (3, "c"), (4, "d")]]).says("watcher w1 was not told of index 2"))
         #expect(small([all, [(3, "c"), (4, "d")]]).result == .valid, "it came later")
     }
 
-    @Test func doesNotCallSilenceValid() throws {
+    @Test func `a history without a write between two events is unknown`() throws {
         #expect(WatchJudge.judge([]).result == .unknown)
         #expect(WatchJudge.judge(try history(seed: 1).filter { $0.function == "write" }).result == .unknown)
         #expect(small([[(1, "a"), (2, "b")]]).result == .unknown, "no acknowledged write lies between")

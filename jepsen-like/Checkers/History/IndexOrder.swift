@@ -1,17 +1,19 @@
 import JSON
 
-/// Whether the answers of registers agree with the log indexes that came with them, and those with real time.
+/// Checks that register responses agree with their log indexes, and that the indexes agree with real time.
 ///
-/// A change has an index of its own, a read the applied index that it saw. Put in that order, each answer has to follow
-/// from the ones before it; and what ended before something else began must not have the higher index. That takes one
-/// sort, whatever was open, so it works where a search gives up. It rests on what nodes say, so it stands beside
-/// `RegisterJudge` and never replaces it: if only this one objects, the server reports wrong indexes.
+/// A write reports its own index, and a read reports the applied index that it observed. In index order, each response
+/// must follow from the preceding ones, and an operation that completed before another was invoked must not have the
+/// higher index. This takes one sort regardless of concurrency, so it works where a linearizability search gives up. It
+/// trusts the nodes' indexes, so it complements `RegisterHistoryChecker` and never replaces it. If only this checker
+/// finds a violation, the server reports wrong indexes.
 ///
-/// A change of unknown outcome never makes a history invalid; see `UnknownChanges`.
+/// An indeterminate write never makes a history invalid; see `IndeterminateWrites`.
 public enum IndexOrderJudge {
+    /// Replays each register in log index order and compares the indexes with real time.
     /// - Parameters:
-    ///   - calls: `read`, `write` and `cas`; see `RegisterHistory`.
-    ///   - initialValue: of a register that was never written.
+    ///   - calls: `read`, `write` and `cas` operations; see `RegisterHistory`.
+    ///   - initialValue: the value of a register that was never written.
     public static func judge(_ calls: [Call], initialValue: JSONValue = .null) -> Judgement {
         var judgement = Judgement("index-order")
         let history = RegisterHistory(calls, initialValue: initialValue)
@@ -42,7 +44,9 @@ public enum IndexOrderJudge {
         return judgement
     }
 
-    /// - Returns: for each call the highest index of all that had ended when it began.
+    /// Reports indexes that contradict real-time order.
+    /// - Returns: for each write without a known index, the highest index of the calls that completed before its
+    ///   invocation.
     private static func compareWithTime(
         _ steps: [RegisterHistory.Step], _ calls: [Call], _ judgement: inout Judgement
     ) -> [Int: UInt64] {
@@ -75,7 +79,7 @@ public enum IndexOrderJudge {
         return earliest
     }
 
-    /// The indexes of all changes, ascending.
+    /// Returns the indexes of all writes in ascending order, and reports two writes that share an index.
     private static func takenIndexes(
         _ steps: [RegisterHistory.Step], _ calls: [Call], _ judgement: inout Judgement
     ) -> [UInt64] {

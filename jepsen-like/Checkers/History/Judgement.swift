@@ -1,18 +1,19 @@
 import JSON
-/// What one judge says of a run.
-///
-/// "Unknown" is never a pass, and a judge that had nothing to look at says unknown, not valid.
 import SimulationCheckers
 
+/// The result of running one checker on a history.
+///
+/// An unknown result is never a pass. A checker that had nothing to examine reports unknown, not valid.
 public struct Judgement: Sendable {
+    /// Whether the history satisfies the checked property, as in Jepsen's `:valid?`.
     public enum Result: String, Sendable {
         case valid, unknown, invalid
     }
-    /// A contradiction or a doubt.
+    /// A violation, or a reason why the result is unknown.
     public struct Finding: Hashable, Sendable {
-        /// The first line is a sentence; the others are evidence.
+        /// A one-sentence summary on the first line, followed by the evidence.
         public var text: String
-        /// Places of the events to show beside it.
+        /// The history positions of the events to show with the finding.
         public var events: [Int]
         public init(_ text: String, events: [Int] = []) {
             self.text = text
@@ -21,28 +22,31 @@ public struct Judgement: Sendable {
     }
     private static let findingsMax = 20
 
-    /// Of the judge, such as `registers`.
+    /// The name of the checker, such as `registers`.
     public var name: String
-    /// What does not hold.
+    /// The anomalies that were found, up to `findingsMax`.
     public private(set) var violations: [Finding] = []
-    /// What could not be decided.
+    /// The reasons why the checker could not decide, up to `findingsMax`.
     public private(set) var doubts: [Finding] = []
-    /// How many violations there were, listed or not.
+    /// The total number of violations, including those omitted from `violations`.
     public private(set) var violationCount = 0
-    /// Figures for the report, such as how many operations were looked at.
+    /// Statistics for the report, such as the number of operations checked.
     public var facts: [(name: String, value: JSONValue)] = []
 
     public init(_ name: String) { self.name = name }
 
     public var result: Result { violationCount > 0 ? .invalid : doubts.isEmpty ? .valid : .unknown }
 
+    /// Records a violation, which makes the result invalid.
     public mutating func violated(_ text: @autoclosure () -> String, events: [Int] = []) {
         violationCount += 1
         if violations.count < Judgement.findingsMax { violations.append(Finding(text(), events: events)) }
     }
+    /// Records why the checker cannot decide, which makes the result unknown unless it has a violation.
     public mutating func doubt(_ text: @autoclosure () -> String, events: [Int] = []) {
         if doubts.count < Judgement.findingsMax { doubts.append(Finding(text(), events: events)) }
     }
+    /// Adds a named count to the statistics.
     public mutating func fact(_ name: String, _ value: Int) { facts.append((name, .integer(Int64(value)))) }
 
     public var json: JSONValue {
@@ -61,7 +65,7 @@ public struct Judgement: Sendable {
 }
 
 extension [Judgement] {
-    /// The worst of all; unknown when nobody judged.
+    /// The worst validity among the results; unknown if there are none.
     public var overallResult: Judgement.Result {
         if contains(where: { $0.result == .invalid }) { return .invalid }
         return isEmpty || contains { $0.result == .unknown } ? .unknown : .valid

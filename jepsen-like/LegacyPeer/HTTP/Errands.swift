@@ -1,9 +1,9 @@
 import Synchronization
 
-/// Work that nobody waits for: answers under way, deliveries that outlive their request, the catch-up loop.
+/// Tracks a node's background tasks: request handlers, deliveries that outlive their request, and the catch-up loop.
 ///
-/// Every task of a node runs here, so that a stopped node loses what a dying process would. No work starts after the
-/// stop.
+/// Every task of a node runs here, so that stopping the node loses the same work as a process crash. No task starts
+/// after `stop()`.
 final class Errands: Sendable {
     private struct State {
         var running: [Int: Task<Void, Never>] = [:]
@@ -12,7 +12,7 @@ final class Errands: Sendable {
     }
     private let state = Mutex(State())
 
-    /// Nothing is under way: no answer, and no delivery that somebody may still get.
+    /// Whether no task is running, so that no response or delivery is still in flight.
     var isIdle: Bool { state.withLock { $0.running.isEmpty } }
 
     func start(_ work: @escaping @Sendable () async -> Void) {
@@ -20,7 +20,7 @@ final class Errands: Sendable {
             guard !state.isClosed else { return }
             let number = state.next
             state.next += 1
-            // The task takes its own entry away, and cannot do so before this lock is free.
+            // The task removes its own entry, which it cannot do until this lock is released.
             state.running[number] = Task {
                 await work()
                 self.state.withLock { $0.running[number] = nil }
@@ -28,7 +28,7 @@ final class Errands: Sendable {
         }
     }
 
-    /// Ends everything that can be ended, and waits until it has.
+    /// Cancels all tasks and waits for them to finish.
     func stop() async {
         let running = state.withLock { state in
             state.isClosed = true

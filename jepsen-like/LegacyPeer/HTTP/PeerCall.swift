@@ -1,20 +1,20 @@
-// One HTTP request of the node to somebody else, over a connection of its own.
+// Sends one outgoing HTTP request over its own connection.
 //
-// The request has a deadline and is never repeated. The contents of its headers are not checked.
+// The request has a deadline and is never retried. Its header values are not validated.
 
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 
-/// There was no answer.
+/// An error for a request that received no response.
 public struct PeerCallError: Error, CustomStringConvertible {
     public var description: String
 }
 
 enum PeerCall {
     /// - Parameters:
-    ///   - url: `http://host:port/path`; nothing else is spoken here.
-    ///   - timeout: for everything, from the handshake to the last byte.
+    ///   - url: a URL of the form `http://host:port/path`. Other schemes are not supported.
+    ///   - timeout: the limit for the whole request, from connecting to the last byte of the response.
     static func send(
         _ method: String, _ url: String, headers: [PeerHeader] = [], body: [UInt8]? = nil, timeout: Duration
     ) async throws(PeerCallError) -> PeerReply {
@@ -26,14 +26,15 @@ enum PeerCall {
         if let body { head.headers.add(name: "content-length", value: String(body.count)) }
 
         let loop = MultiThreadedEventLoopGroup.singleton.any()
-        // Answer, failure, deadline and cancellation race for it: the first one counts, the others change nothing.
+        // The response, a failure, the deadline and cancellation race to complete this promise. The first one wins.
         let promise = loop.makePromise(of: PeerReply.self)
         let request = head
         let channel = ClientBootstrap(group: loop)
             .connectTimeout(min(TimeAmount(timeout), .seconds(2)))
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    // Links are named with an arrow in a header, which a check of outgoing headers would refuse.
+                    // The idempotency key of a link contains a non-ASCII arrow, which outbound header validation would
+                    // reject.
                     try channel.pipeline.syncOperations.addHTTPClientHandlers(enableOutboundHeaderValidation: false)
                     try channel.pipeline.syncOperations.addHandler(
                         CallHandler(head: request, body: body, promise: promise))

@@ -1,7 +1,8 @@
-// An HTTP reply, and the bodies that many routes share.
+// The HTTP response type, and the error responses that many routes share.
 
 import JSON
 
+/// An HTTP header field.
 public struct PeerHeader: Hashable, Sendable {
     public var name: String
     public var value: String
@@ -11,14 +12,15 @@ public struct PeerHeader: Hashable, Sendable {
     }
 }
 
+/// An HTTP response with its complete body.
 public struct PeerReply: Hashable, Sendable {
     public var status: Int
     public var headers: [PeerHeader]
     public var body: [UInt8]
 
-    /// The body, when it is JSON; JSON null otherwise.
+    /// The parsed body, or JSON null if it is not valid JSON.
     public var json: JSONValue {
-        // Some replies are plain text; whoever asks for a member of one finds nothing.
+        // Some responses are plain text. Returning null makes any member lookup on them yield nil.
         (try? JSONValue.parse(body)) ?? .null
     }
     public var text: String { String(decoding: body, as: UTF8.self) }
@@ -34,7 +36,7 @@ public struct PeerReply: Hashable, Sendable {
     static func error(_ status: Int, _ text: String) -> PeerReply { json(status, ["error": .string(text)]) }
 }
 
-/// Ends a handler early with a reply.
+/// An error that ends a request handler early with the given response.
 struct Refusal: Error {
     var reply: PeerReply
     init(_ reply: PeerReply) { self.reply = reply }
@@ -50,11 +52,11 @@ struct Refusal: Error {
         Refusal(.text(422, "Failed to deserialize the JSON body into the target type: \(reason)"))
     }
 
-    /// Runs checks whose failure is a 400.
+    /// Runs validation and converts a failure into a 400 response.
     static func unlessValid(_ prefix: String = "", _ check: () throws(RuleError) -> Void) throws(Refusal) {
         do throws(RuleError) { try check() } catch { throw .rule(error, prefix) }
     }
-    /// Runs a write whose failure is a 500 without details.
+    /// Runs a write and converts a failure into a 500 response without details.
     static func unlessStored<Value>(_ write: () throws(StoreError) -> Value) throws(Refusal) -> Value {
         do throws(StoreError) { return try write() } catch { throw .storage }
     }

@@ -1,16 +1,16 @@
 import JSON
 
-/// One request to the node, and how its parts are read.
+/// An incoming HTTP request, with accessors that parse its path, query and body.
 ///
-/// This includes percent-decoding and the plain-text refusals of the original's web framework.
+/// They perform percent-decoding and reproduce the plain-text errors of v0.6.3's web framework.
 struct PeerRequest: Sendable {
     static let bodyBytesMax = 2 * 1024 * 1024
 
     var method: String
-    /// Path and query as they came.
+    /// The path and query, undecoded.
     var target: String
     var headers: [PeerHeader]
-    /// Nothing beyond the limit is kept.
+    /// Empty if the body exceeded `bodyBytesMax`.
     var body: [UInt8]
     var isTooLarge: Bool
 
@@ -21,7 +21,7 @@ struct PeerRequest: Sendable {
         headers.first { $0.name.lowercased() == name }?.value
     }
 
-    /// A value that is not visible ASCII counts as absent, and so does an empty one.
+    /// The `X-Agent-Id` header. A value that is empty or not visible ASCII counts as absent.
     var callerClaim: String? {
         guard let value = header("x-agent-id"), !value.isEmpty,
             value.utf8.allSatisfy({ $0 == 9 || (0x20..<0x7f).contains($0) })
@@ -29,7 +29,7 @@ struct PeerRequest: Sendable {
         return value
     }
 
-    /// Between slashes, each decoded for itself, so that `a%2Fb` is one.
+    /// The path segments. Each is decoded after splitting, so `a%2Fb` is one segment.
     var segments: [String] {
         path.dropFirst().split(separator: "/", omittingEmptySubsequences: false)
             .map { PercentText.decoded($0, plusIsSpace: false) }
@@ -37,7 +37,7 @@ struct PeerRequest: Sendable {
 
     // MARK: query
 
-    /// Only the named parameters are looked at.
+    /// Returns the named query parameters and ignores all others. Throws if a named parameter is repeated.
     func query(_ names: String...) throws(Refusal) -> [String: String] {
         var found: [String: String] = [:]
         for pair in queryText.split(separator: "&") {
@@ -69,13 +69,13 @@ struct PeerRequest: Sendable {
         do throws(JSONError) {
             return try JSONValue.parse(body)
         } catch {
-            // A repeated field is valid JSON; it is the typed decoder that minds.
+            // A duplicate field is valid JSON, so v0.6.3 reports it as an error of its typed decoder.
             if case .duplicateKey = error.kind { throw .shape("\(error)") }
             throw Refusal(.text(400, "Failed to parse the request body as JSON: \(error)"))
         }
     }
 
-    /// The body as a typed value.
+    /// Decodes the JSON body into a typed value.
     func decoded<Value>(_ read: (JSONValue) throws(ShapeError) -> Value) throws(Refusal) -> Value {
         let document = try document()
         do throws(ShapeError) {
@@ -87,7 +87,7 @@ struct PeerRequest: Sendable {
 }
 
 enum PercentText {
-    /// Escapes that are none stay as they are.
+    /// Decodes percent escapes, leaving invalid ones unchanged.
     static func decoded(_ text: Substring, plusIsSpace: Bool) -> String {
         var bytes: [UInt8] = []
         var rest = Array(text.utf8)[...]

@@ -1,16 +1,16 @@
-// The listener: whole requests in, one reply each.
+// The node's HTTP server. It buffers each request completely and sends at most one response.
 
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import Synchronization
 
-/// What becomes of a request.
+/// How the server responds to a request.
 enum PeerResponse: Sendable {
     case reply(PeerReply)
-    /// The connection stays open, and nothing ever comes.
+    /// The connection stays open and no response is ever sent.
     case silence
-    /// The connection ends without an answer.
+    /// The connection is closed without a response.
     case hangUp
 }
 
@@ -38,18 +38,18 @@ final class PeerServer: Sendable {
         self.port = listener.localAddress?.port ?? port
     }
 
-    /// Returns when it no longer listens.
+    /// Waits until the listener is closed.
     func ended() async {
-        // There is no other way to end than to be closed.
+        // The close future never fails, so there is no error to handle.
         try? await listener.closeFuture.get()
     }
 
-    /// As when a process dies: whoever waits for an answer sees the connection end.
+    /// Closes the listener and all connections as a process crash would, so that waiting clients see a disconnect.
     func stop() async {
-        // Closing fails only for what is closed already.
+        // Closing fails only if the listener is already closed.
         try? await listener.close()
         for channel in connections.all {
-            // As above.
+            // Closing fails only if the connection is already closed.
             try? await channel.close()
         }
     }

@@ -1,6 +1,6 @@
-// Writes that end as ordinary memories: registrations and messages.
+// Agent registrations (`POST /agents`) and messages (`POST /notify`).
 //
-// The routes are `POST /agents` and `POST /notify`. Their writes reach peers the same way as any other memory.
+// Both are stored as ordinary memories and are pushed to peers like any other memory.
 
 import JSON
 
@@ -109,7 +109,8 @@ extension FormerPeer {
             ])
     }
 
-    /// The original takes the identity for the name of a program, so nobody finds messages by who sent them.
+    /// v0.6.3 treats the caller's id as a client program name and rewrites it, so messages cannot be found by their
+    /// sender's id.
     private func clientName(of identity: String) -> String {
         let parts = identity.split { !($0.isASCII && ($0.isLetter || $0.isNumber) || "_.-".contains($0)) }
         let name = parts.joined(separator: "-").trimmingDashes

@@ -2,7 +2,7 @@ import JSON
 
 /// `POST /memories/bulk` stores many memories in one request.
 ///
-/// A failure of peers never changes its status from 200.
+/// The status is 200 even if replication to peers fails.
 extension FormerPeer {
     private static let rowsInFlightMax = 8
 
@@ -18,8 +18,8 @@ extension FormerPeer {
             200, ["created": .integer(Int64(created.count)), "errors": .array(errors.map { .string($0) })])
     }
 
-    /// All rows get one time, and no author. One that was merged into an older row is still known to peers by the id it
-    /// was given here, which no longer exists.
+    /// Stores all rows with the same timestamp and no author. A row that is merged into an older one is still pushed to
+    /// peers under its newly assigned id, which does not exist locally.
     private static func createAll(
         _ rows: [NewMemory], in store: inout PeerStore
     ) -> (created: [PeerMemory], errors: [String]) {
@@ -44,7 +44,7 @@ extension FormerPeer {
         return (created, errors)
     }
 
-    /// A quorum for each row, a few at a time.
+    /// Replicates each row with its own quorum, `rowsInFlightMax` at a time, and returns the errors.
     private func tellPeers(each memories: [PeerMemory]) async -> [String] {
         await withTaskGroup(of: String?.self) { group in
             var errors: [String] = []

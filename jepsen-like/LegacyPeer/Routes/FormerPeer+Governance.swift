@@ -1,10 +1,10 @@
 // The approval check before a governed write, and the routes under `/pending`.
 //
-// Votes on other nodes are not counted, because v0.6.3 does not send them.
+// Votes cast on other nodes are not counted, because v0.6.3 does not replicate them.
 
 import JSON
 
-/// A write that a namespace may have a say in.
+/// A write that a namespace's governance policy may restrict.
 enum GovernedAction {
     case store(PeerMemory)
     case delete(PeerMemory)
@@ -29,7 +29,7 @@ enum GovernedAction {
         case .promote(let memory): ["id": .string(memory.id)]
         }
     }
-    /// What an action on an existing memory names it by.
+    /// The id of the existing memory that the action targets; nil for a store.
     var memoryID: String? {
         if case .store = self { return nil }
         return memory.id
@@ -37,7 +37,8 @@ enum GovernedAction {
 }
 
 extension FormerPeer {
-    /// - Returns: nil when the action may happen now; else what to tell the client, whose wish waits for an approval.
+    /// Enforces the namespace's governance policy, and throws if it denies the action.
+    /// - Returns: nil if the action may proceed, or the response for an action that was queued for approval.
     func governed(_ action: GovernedAction, by caller: String) async throws(Refusal) -> PeerReply? {
         let pending = try store { (store) throws(Refusal) -> PeerPending? in
             guard let (policy, standard) = store.policy(of: action.memory.namespace) else { return nil }
@@ -121,13 +122,13 @@ extension FormerPeer {
             return (.json(200, body), memoryID.flatMap { store.memory($0) })
         }
         guard reply.status == 200 else { return reply }
-        // Peers execute the decision by themselves, under ids of their own, and then hear of this node's row as well.
+        // Each peer executes the decision itself and assigns its own id. It then also receives this node's row.
         try await tellPeers(.decision(PeerDecision(id: id, approved: true, decider: decider)))
         if let memory { try await tellPeers(.store(memory)) }
         return reply
     }
 
-    /// - Returns: nil when there is consent; else that votes are still missing.
+    /// - Returns: nil if the action is now approved, or the response saying that more votes are needed.
     private static func vote(_ id: String, by caller: String, in store: inout PeerStore) throws(Refusal) -> PeerReply? {
         guard var pending = store.pendings[RowKey(id)] else {
             throw .error(403, "approve rejected: pending action not found: \(id)")

@@ -2,7 +2,7 @@ import JSON
 
 /// Links, archive, restore and consolidation.
 ///
-/// As in v0.6.3, peers are not told when a link is removed.
+/// As in v0.6.3, the removal of a link is not pushed to peers.
 extension FormerPeer {
     // MARK: links
 
@@ -88,7 +88,7 @@ extension FormerPeer {
                 continue
             }
             archived.append(.string(id))
-            // Too few peers for one id end the request: the ids before it stay archived, the others are not touched.
+            // A missed quorum ends the request. The ids so far stay archived, and the remaining ones are untouched.
             try await tellPeers(.archive(id))
         }
         return .json(
@@ -113,7 +113,7 @@ extension FormerPeer {
     }
 }
 
-/// One memory in the place of several.
+/// A request to replace several memories with one.
 private struct Consolidation {
     var ids: [String]
     var title: String
@@ -145,7 +145,7 @@ private struct Consolidation {
         try Rules.namespace(namespace)
     }
 
-    /// All or nothing: a title that is taken, even by one of the sources, leaves everything as it is.
+    /// Performs the consolidation atomically. If the title is taken, even by one of the sources, nothing changes.
     func perform(in store: inout PeerStore, author: String) throws(StoreError) -> PeerMemory {
         var sources: [PeerMemory] = []
         for id in ids {

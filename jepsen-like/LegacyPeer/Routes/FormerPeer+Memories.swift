@@ -1,8 +1,8 @@
 import JSON
 
-/// Clients' reads and writes of single memories.
+/// Client routes that read and write single memories.
 ///
-/// A local write is never taken back because peers were silent.
+/// A local write is never rolled back when peers fail to acknowledge it.
 extension FormerPeer {
     func memories(_ request: PeerRequest, _ id: String?, _ verb: String?) async throws(Refusal) -> PeerReply {
         switch (request.method, id, verb) {
@@ -23,7 +23,7 @@ extension FormerPeer {
         }
     }
 
-    /// By the whole id, or by a beginning that only one id has.
+    /// Looks up a memory by its full id or by a unique prefix of it.
     static func resolve(_ id: String, in store: PeerStore) throws(Refusal) -> PeerMemory {
         try Refusal.unlessValid { () throws(RuleError) in try Rules.id(id) }
         if let memory = store.memory(id) { return memory }
@@ -56,7 +56,7 @@ extension FormerPeer {
         let stored = try Refusal.unlessStored { () throws(StoreError) in
             try store { (store) throws(StoreError) in try store.store(written) }
         }
-        // Peers get the row that was asked for, under the id it ended with, and not what the merge made of it.
+        // Peers receive the row as the client sent it, under its final id, rather than the merged row.
         memory.id = stored.id
         let acknowledgements = try await tellPeers(.store(memory))
         var body = JSONObject([
@@ -73,11 +73,11 @@ extension FormerPeer {
             let old = try FormerPeer.resolve(id, in: store)
             try Refusal.unlessValid { () throws(RuleError) in try change.check() }
             var memory = change.applied(to: old)
-            // This node's clock, even if the row is from its future.
+            // Use this node's clock, even if the row's current timestamp is later.
             memory.updatedAt = store.now
             if let owner = store.memory(title: memory.title, namespace: memory.namespace), owner.id != memory.id {
-                let place = "already exists in namespace '\(memory.namespace)' (memory \(owner.id))"
-                throw .error(409, "title '\(memory.title)' \(place)")
+                let conflict = "already exists in namespace '\(memory.namespace)' (memory \(owner.id))"
+                throw .error(409, "title '\(memory.title)' \(conflict)")
             }
             store.put(memory)
             return memory
@@ -90,7 +90,7 @@ extension FormerPeer {
         let memory = try store { (store) throws(Refusal) in try FormerPeer.resolve(id, in: store) }
         if let queued = try await governed(.delete(memory), by: try caller(request)) { return queued }
         guard store({ $0.remove(memory.id) }) != nil else { throw .error(404, "not found") }
-        // When too few hear of it, nobody can say it again: the next attempt finds nothing to delete.
+        // If the quorum is missed, the deletion cannot be retried, because the next attempt finds nothing to delete.
         try await tellPeers(.delete(memory.id))
         return .json(200, ["deleted": true])
     }
@@ -135,7 +135,7 @@ extension FormerPeer {
     }
 }
 
-/// The fields of a `PUT`; the absent ones stay.
+/// The fields of a `PUT` request. Absent fields keep their values.
 private struct MemoryChange {
     var title: String?
     var content: String?
@@ -171,7 +171,8 @@ private struct MemoryChange {
         if let metadata { try Rules.metadata(metadata) }
     }
 
-    /// Priority and confidence may fall here, which no peer will follow; the tier may not.
+    /// Applies the update. It may lower priority and confidence, although peers ignore such decreases, but it never
+    /// lowers the tier.
     func applied(to old: PeerMemory) -> PeerMemory {
         var memory = old
         memory.title = title ?? old.title

@@ -1,6 +1,6 @@
 import JSON
 
-/// Leads a request to its handler.
+/// Routes a request to its handler.
 ///
 /// It also checks the API key and applies injected faults before the sync routes.
 extension FormerPeer {
@@ -26,7 +26,7 @@ extension FormerPeer {
         }
     }
 
-    /// - Returns: false when the node stopped meanwhile, which loses what was on its way.
+    /// - Returns: false if the node stopped during the delay, in which case the request or response is lost.
     private func waited(_ delay: Duration) async -> Bool {
         do {
             try await Task.sleep(for: delay)
@@ -84,7 +84,8 @@ extension FormerPeer {
         }
     }
 
-    /// The original has more routes, and answers unknown ones without a body; here the words help whoever wrote a test.
+    /// The 404 response for an unknown route. v0.6.3 has more routes and sends no body; the message here helps to debug
+    /// tests.
     static func unknown(_ request: PeerRequest) -> PeerReply {
         .error(404, "this model of v0.6.3 has no \(request.method) \(request.path)")
     }
@@ -106,7 +107,8 @@ extension FormerPeer {
             ])
     }
 
-    /// Who asks: the header, or nobody in particular.
+    /// Returns the caller's agent id: `claim` if given, otherwise the `X-Agent-Id` header, otherwise a new anonymous
+    /// id.
     func caller(_ request: PeerRequest, claimed claim: String? = nil) throws(Refusal) -> String {
         let id = claim.flatMap { $0.isEmpty ? nil : $0 } ?? request.callerClaim ?? Identifier.anonymous()
         try Refusal.unlessValid("invalid agent_id: ") { () throws(RuleError) in try Rules.agentID(id) }

@@ -1,6 +1,6 @@
 import JSON
 
-/// The standards of namespaces, as clients set and read them.
+/// Client routes that set, read and clear the standard of a namespace.
 ///
 /// These routes, under `/namespaces`, deliberately do not check the caller's permission.
 extension FormerPeer {
@@ -8,7 +8,7 @@ extension FormerPeer {
         var namespace: String?
         var memoryID: String?
         var parent: String?
-        /// As it came; the answer repeats it.
+        /// The policy exactly as received, because the response echoes it.
         var governance: JSONValue?
 
         init(_ value: JSONValue) throws(ShapeError) {
@@ -17,7 +17,7 @@ extension FormerPeer {
             memoryID = try fields.optional("id", Read.string)
             parent = try fields.optional("parent", Read.string)
             governance = try fields.optional("governance", Read.any)
-            // The same fields may be one level down, and count more there.
+            // The same fields may be nested under `standard`, where they take precedence.
             guard let nested = try fields.optional("standard", Read.any) else { return }
             let inner = try StandardBody(nested)
             namespace = inner.namespace ?? namespace
@@ -35,14 +35,14 @@ extension FormerPeer {
         case "DELETE":
             let namespace = try namespace(name, request)
             let cleared = store { $0.clearStandard(namespace: namespace) }
-            // Sent even when there was nothing to clear here.
+            // The clear is pushed to peers even if this node had no standard.
             try await tellPeers(.clearStandards([namespace]))
             return .json(200, ["cleared": .bool(cleared), "namespace": .string(namespace)])
         default: return FormerPeer.unknown(request)
         }
     }
 
-    /// From the path or else from the query.
+    /// Returns the validated namespace from the path, or from the query if the path has none.
     private func namespace(_ name: String?, _ request: PeerRequest) throws(Refusal) -> String {
         let named = try request.query("namespace")["namespace"]
         guard let namespace = name ?? named else {
@@ -76,7 +76,7 @@ extension FormerPeer {
     private static func write(
         _ body: StandardBody, of namespace: String, in store: inout PeerStore
     ) throws(Refusal) -> (PeerMemory, PeerStandard) {
-        // A placeholder is made before anything else is checked, and stays when the rest is refused.
+        // The placeholder is created before the remaining checks, and is kept even if they fail.
         let id: String
         if let given = body.memoryID { id = given } else { id = try placeholder(of: namespace, in: &store).id }
         guard var memory = store.memory(id) else { throw .error(400, "memory not found: \(id)") }

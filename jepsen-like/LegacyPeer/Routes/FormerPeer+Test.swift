@@ -1,8 +1,8 @@
 import JSON
 
-/// What tests and the harness ask of a node in another process. No part of v0.6.3.
+/// Control routes for tests and the harness to drive a node in another process. They are not part of v0.6.3.
 ///
-/// The routes are under `/_test` and offer only what the functions of `FormerPeer` can do.
+/// The routes are under `/_test` and only expose functions of `LegacyNode`.
 extension FormerPeer {
     func test(_ name: String, _ request: PeerRequest) async throws(Refusal) -> PeerReply {
         switch (request.method, name) {
@@ -37,7 +37,7 @@ extension FormerPeer {
         }
     }
 
-    /// All rows, as they are on the wire.
+    /// All rows in their wire format.
     private var everything: JSONValue {
         [
             "memories": .array(memories.map(\.json)), "archive": .array(archive.map(\.json)),

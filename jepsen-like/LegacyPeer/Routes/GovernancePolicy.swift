@@ -1,6 +1,6 @@
 import JSON
 
-/// Who may do what in a namespace, as its standard's metadata has it.
+/// The governance policy of a namespace, read from the metadata of its standard.
 ///
 /// A policy applies only to creates, deletes and promotions.
 struct GovernancePolicy {
@@ -21,12 +21,12 @@ struct GovernancePolicy {
     var delete = Level.owner
     var approver = Approver.human
 
-    /// What is shown where there is none.
+    /// The policy that is reported for a namespace that has none.
     static let shown = GovernancePolicy()
 
     init() {}
 
-    /// - Throws: the words after `invalid governance: `.
+    /// - Throws: an error whose text is sent to the client after `invalid governance: `.
     init(_ value: JSONValue) throws(ShapeError) {
         let fields = try Fields(value, at: "")
         write = try fields.required("write", GovernancePolicy.level)
@@ -68,7 +68,7 @@ struct GovernancePolicy {
 }
 
 extension PeerStore {
-    /// Only the namespace's own standard counts, and a policy that cannot be read is none.
+    /// Returns the policy in the namespace's own standard. Policies are not inherited, and a malformed one is ignored.
     func policy(of namespace: String) -> (policy: GovernancePolicy, standard: PeerMemory)? {
         guard let standard = standards[RowKey(namespace)], let memory = memory(standard.standardID),
             let governance = memory.metadata["governance"]

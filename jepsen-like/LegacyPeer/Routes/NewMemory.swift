@@ -1,8 +1,8 @@
 import JSON
 
-/// What a client sends to have something remembered.
+/// The body of a client's request to create a memory.
 ///
-/// Defaults and validation are here; identity and permission are decided elsewhere.
+/// This type applies defaults and validation. The caller's identity and permissions are handled elsewhere.
 struct NewMemory {
     var title: String
     var content: String
@@ -55,7 +55,7 @@ struct NewMemory {
         try Rules.metadata(metadata)
     }
 
-    /// A row with a new id.
+    /// Builds the row to store, with a new id.
     func memory(nanoseconds now: Int64) -> PeerMemory {
         var memory = PeerMemory(
             id: Identifier.random(), title: title, content: content, at: TimeText.text(nanoseconds: now),
@@ -69,7 +69,7 @@ struct NewMemory {
         return memory
     }
 
-    /// Six hours for short memories, a week for mid ones, unless the client says otherwise.
+    /// Returns the expiry time. Without a TTL from the client, short memories get six hours and mid memories one week.
     static func expiry(_ tier: PeerTier, _ secondsToLive: Int?, nanoseconds now: Int64) -> String? {
         let seconds: Int?
         switch tier {

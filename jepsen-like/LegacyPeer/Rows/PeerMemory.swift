@@ -1,9 +1,10 @@
-// A memory as v0.6.3 keeps it and sends it.
+// A memory as v0.6.3 stores and sends it.
 //
-// None of its fifteen fields is normalised: times, titles and namespaces stay the texts that they came as.
+// None of its fifteen fields is normalized: timestamps, titles and namespaces keep the exact text that was received.
 
 import JSON
 
+/// The retention tier of a memory, ordered from shortest to longest.
 public enum PeerTier: String, Hashable, Sendable, Comparable {
     case short
     case mid
@@ -19,6 +20,7 @@ public enum PeerTier: String, Hashable, Sendable, Comparable {
     public static func < (left: PeerTier, right: PeerTier) -> Bool { left.rank < right.rank }
 }
 
+/// A memory row of a v0.6.3 node.
 public struct PeerMemory: Hashable, Sendable {
     public var id: String
     public var tier: PeerTier
@@ -34,10 +36,10 @@ public struct PeerMemory: Hashable, Sendable {
     public var updatedAt: String
     public var lastAccessedAt: String?
     public var expiresAt: String?
-    /// An object, once it is stored; a peer may send anything.
+    /// Always an object once stored, but a peer may send any JSON value.
     public var metadata: JSONValue
 
-    /// With what `POST /memories` fills in for absent fields, but no expiry.
+    /// Creates a memory with the defaults of `POST /memories`, but without an expiry.
     public init(
         id: String, title: String, content: String, at time: String, namespace: String = "global",
         tier: PeerTier = .mid
@@ -57,10 +59,10 @@ public struct PeerMemory: Hashable, Sendable {
         metadata = [:]
     }
 
-    /// The claim of who wrote it.
+    /// The author named in the metadata. It is not verified.
     public var author: String? { metadata["agent_id"]?.stringValue }
 
-    /// On the wire; times that are not set are left out.
+    /// The wire format, which omits unset timestamps.
     public var json: JSONValue {
         var object = JSONObject([
             ("id", .string(id)), ("tier", .string(tier.rawValue)), ("namespace", .string(namespace)),
@@ -98,13 +100,13 @@ public struct PeerMemory: Hashable, Sendable {
     }
 }
 
-/// A memory that was moved out of the way.
+/// An archived memory, with the time and reason of its archival.
 public struct PeerArchived: Hashable, Sendable {
     public var memory: PeerMemory
     public var archivedAt: String
     public var reason: String
 
-    /// On the wire tags are JSON inside a string here, and times that are not set are null.
+    /// The wire format. Unlike for a live memory, tags are JSON inside a string and unset timestamps are null.
     public var json: JSONValue {
         guard var object = memory.json.objectValue else { return .null }
         object["tags"] = .string(JSONValue.array(memory.tags.map { .string($0) }).text)

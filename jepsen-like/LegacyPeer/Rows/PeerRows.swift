@@ -1,7 +1,8 @@
-// Links, pending actions, decisions and namespace standards as v0.6.3 keeps and sends them.
+// Links, pending actions, decisions and namespace standards as v0.6.3 stores and sends them.
 
 import JSON
 
+/// A directed link between two memories.
 public struct PeerLink: Hashable, Sendable {
     public var sourceID: String
     public var targetID: String
@@ -25,8 +26,9 @@ public struct PeerLink: Hashable, Sendable {
     }
 }
 
-/// An action that waits for an approval, or waited.
+/// A governed action that requires approval. The row remains after the decision.
 public struct PeerPending: Hashable, Sendable {
+    /// One agent's vote for a pending action.
     public struct Approval: Hashable, Sendable {
         public var agentID: String
         public var approvedAt: String
@@ -114,7 +116,7 @@ struct PeerDecision: Hashable, Sendable {
     }
 }
 
-/// Which memory holds the rules of a namespace.
+/// The assignment of a standard to a namespace: the memory that holds its rules.
 public struct PeerStandard: Hashable, Sendable {
     public var namespace: String
     public var standardID: String
@@ -139,7 +141,7 @@ public struct PeerStandard: Hashable, Sendable {
     }
 }
 
-/// How far somebody has seen somebody else's rows: the table that v0.6.3 calls a vector clock.
+/// The latest timestamp that one agent has seen from one peer: a row of the table that v0.6.3 calls a vector clock.
 public struct PeerClockRow: Hashable, Sendable {
     public var agentID: String
     public var peerID: String

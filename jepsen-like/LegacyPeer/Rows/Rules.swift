@@ -1,10 +1,10 @@
-// What v0.6.3 lets into its tables.
+// The validation rules that v0.6.3 applies before it stores a value.
 //
-// Values are checked against limits and character sets, but never changed.
+// Values are checked against limits and character sets, but never modified.
 
 import JSON
 
-/// A value of the right type that breaks a rule.
+/// An error for a value that has the right type but fails validation.
 struct RuleError: Error {
     var reason: String
     init(_ reason: String) { self.reason = reason }
@@ -17,7 +17,7 @@ enum Rules {
     static let relations: Set<String> = ["related_to", "supersedes", "contradicts", "derived_from"]
     static let scopes: Set<String> = ["private", "team", "unit", "org", "collective"]
 
-    /// A row of a peer. An expiry in the past is fine here.
+    /// Validates a memory received from a peer. An expiry in the past is allowed here.
     static func memory(_ memory: PeerMemory) throws(RuleError) {
         try id(memory.id)
         try title(memory.title)
@@ -134,7 +134,8 @@ enum Rules {
 
     // MARK: characters
 
-    /// Line feeds and tabs are fine, carriage returns are not.
+    /// Whether a scalar is a forbidden control character. Line feeds and tabs are allowed, but carriage returns are
+    /// not.
     private static func isControl(_ scalar: Unicode.Scalar) -> Bool {
         scalar != "\n" && scalar != "\t" && scalar.properties.generalCategory == .control
     }
@@ -144,7 +145,7 @@ enum Rules {
         text.unicodeScalars.allSatisfy(\.properties.isWhitespace)
     }
 
-    /// Lengths count scalars, not what people call characters.
+    /// Trims whitespace and returns Unicode scalars, because length limits count scalars rather than grapheme clusters.
     private static func trimmed(_ text: String) -> ArraySlice<Unicode.Scalar> {
         let scalars = Array(text.unicodeScalars)
         guard let first = scalars.firstIndex(where: { !$0.properties.isWhitespace }),
@@ -160,7 +161,7 @@ enum Rules {
         }
     }
 
-    /// A scalar counts nothing, an object that holds only scalars counts 1.
+    /// The nesting depth: 0 for a scalar, and 1 for an object that contains only scalars.
     private static func depth(_ value: JSONValue) -> Int {
         switch value {
         case .array(let elements): 1 + (elements.map(depth).max() ?? 0)

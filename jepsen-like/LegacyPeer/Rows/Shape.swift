@@ -1,17 +1,17 @@
-// Reads typed fields out of JSON as strictly as the original's decoder does.
+// Reads typed fields from JSON as strictly as the decoder of v0.6.3 does.
 //
 // Only types are checked here; `Rules` checks the values.
 
 import JSON
 
-/// A document that is JSON, but not of the expected shape. One such element refuses a whole request.
+/// An error for valid JSON that does not have the expected structure. One such element fails the whole request.
 struct ShapeError: Error, CustomStringConvertible {
     var path: String
     var reason: String
     var description: String { path.isEmpty ? reason : "\(path): \(reason)" }
 }
 
-/// The members of one JSON object, with the way that leads to it.
+/// The members of one JSON object, with the object's path for error messages.
 struct Fields {
     typealias Reader<Value> = (JSONValue, String) throws(ShapeError) -> Value
 
@@ -26,19 +26,19 @@ struct Fields {
 
     private func place(_ key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
 
-    /// Has to be there; null is a value like any other.
+    /// Reads a field that must be present. Null is passed to `read` like any other value.
     func required<Value>(_ key: String, _ read: Reader<Value>) throws(ShapeError) -> Value {
         guard let value = object[key] else { throw ShapeError(path: path, reason: "missing field `\(key)`") }
         return try read(value, place(key))
     }
 
-    /// Null is the same as absent.
+    /// Reads an optional field, treating null as absent.
     func optional<Value>(_ key: String, _ read: Reader<Value>) throws(ShapeError) -> Value? {
         guard let value = object[key], !value.isNull else { return nil }
         return try read(value, place(key))
     }
 
-    /// May be absent, but not null.
+    /// Reads a field that has a default when absent. Null does not select the default.
     func defaulted<Value>(_ key: String, _ fallback: Value, _ read: Reader<Value>) throws(ShapeError) -> Value {
         guard let value = object[key] else { return fallback }
         return try read(value, place(key))
@@ -67,13 +67,13 @@ enum Read {
         return number
     }
 
-    /// Priorities have 32 bits in the original.
+    /// Reads a 32-bit integer, the type of priorities in v0.6.3.
     static func smallInteger(_ value: JSONValue, _ path: String) throws(ShapeError) -> Int {
         guard let number = value.integerValue, Int32(exactly: number) != nil else { throw mismatch(value, "i32", path) }
         return number
     }
 
-    /// Integers are numbers too.
+    /// Reads a floating-point number, also accepting an integer.
     static func number(_ value: JSONValue, _ path: String) throws(ShapeError) -> Double {
         guard let number = value.doubleValue else { throw mismatch(value, "f64", path) }
         return number
@@ -87,7 +87,7 @@ enum Read {
         return tier
     }
 
-    /// The elements of an array, each read by `element`.
+    /// Returns a reader for an array whose elements are read by `element`.
     static func list<Value>(_ element: @escaping Fields.Reader<Value>) -> Fields.Reader<[Value]> {
         { (value, path) throws(ShapeError) in
             guard let elements = value.arrayValue else { throw mismatch(value, "a sequence", path) }

@@ -1,6 +1,6 @@
-// Times as v0.6.3 writes them, and what it takes for one.
+// Formats and parses RFC 3339 timestamps as v0.6.3 does.
 //
-// Do not use this to compare the times of rows: the original compares them as text.
+// Do not use this to compare the timestamps of rows, because v0.6.3 compares them as text.
 
 #if canImport(Glibc)
 import Glibc
@@ -11,14 +11,14 @@ import Darwin
 enum TimeText {
     private static let secondsPerDay: Int64 = 86_400
 
-    /// Of this machine, since 1970.
+    /// The machine's wall clock, in nanoseconds since 1970.
     static func machineNanoseconds() -> Int64 {
         var time = timespec()
         clock_gettime(CLOCK_REALTIME, &time)
         return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
     }
 
-    /// RFC 3339 with `+00:00` and the shortest exact fraction of 0, 3, 6 or 9 digits.
+    /// Formats a time as RFC 3339 with `+00:00` and the shortest exact fraction of 0, 3, 6 or 9 digits.
     static func text(nanoseconds: Int64) -> String {
         let (seconds, fraction) = floored(nanoseconds, by: 1_000_000_000)
         let (days, secondOfDay) = floored(seconds, by: secondsPerDay)
@@ -35,7 +35,7 @@ enum TimeText {
         return text + "+00:00"
     }
 
-    /// - Returns: seconds since 1970, or nil when this is no RFC 3339 time.
+    /// - Returns: seconds since 1970, or nil if the text is not an RFC 3339 timestamp.
     static func seconds(_ text: String) -> Int64? {
         let bytes = Array(text.utf8)
         guard bytes.count >= 20, bytes[4] == UInt8(ascii: "-"), bytes[7] == UInt8(ascii: "-"),
@@ -57,7 +57,7 @@ enum TimeText {
         return days(year: year, month: month, day: day) * secondsPerDay + hour * 3600 + minute * 60 + second - offset
     }
 
-    /// `Z`, or hours and minutes with a sign.
+    /// Parses a UTC offset: `Z`, or signed hours and minutes.
     private static func offsetSeconds(_ bytes: [UInt8]) -> Int64? {
         if bytes == [UInt8(ascii: "Z")] || bytes == [UInt8(ascii: "z")] { return 0 }
         guard bytes.count == 6, bytes[3] == UInt8(ascii: ":"), let hours = number(bytes[1..<3]),
@@ -105,12 +105,12 @@ enum TimeText {
         var days = before * 365 + floored(before, by: 4).quotient - floored(before, by: 100).quotient
         days += floored(before, by: 400).quotient
         for earlier in 1..<month { days += daysOf(month: earlier, year: year) }
-        // 719 162 days lie between the first day of year 1 and 1970.
+        // There are 719,162 days from the first day of year 1 to 1970-01-01.
         return days + day - 1 - 719_162
     }
 
     private static func date(days target: Int64) -> (year: Int64, month: Int64, day: Int64) {
-        // The mean year leads to the right one or its neighbour.
+        // Dividing by the mean year length gives the correct year or an adjacent one.
         var year = 1970 + floored(target * 400, by: 146_097).quotient
         while days(year: year, month: 1, day: 1) > target { year -= 1 }
         while days(year: year + 1, month: 1, day: 1) <= target { year += 1 }

@@ -9,7 +9,7 @@ enum Identifier {
             .map { String($0) }.joined(separator: "-")
     }
 
-    /// Who sends a request without a name: a new nobody for each.
+    /// A new id for a request that names no agent. Each request gets a different one.
     static func anonymous() -> String { "anonymous:req-" + hexadecimal(.random(in: 0...0xffff_ffff), 8) }
 
     private static func hexadecimal(_ value: UInt64, _ width: Int) -> String {

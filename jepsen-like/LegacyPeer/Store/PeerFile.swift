@@ -1,11 +1,12 @@
-// What a killed node comes back with: a file of rows as JSON lines, each standing for the last word on its key.
+// Persists a node's rows so that they survive a kill. The file has one JSON line per change, and the last line for a
+// key wins.
 //
-// The node must not go on after a failed write, or a test would blame it for rows that the disk refused.
+// The node must crash after a failed write. Otherwise a test would blame it for rows that the disk rejected.
 
 import Foundation
 import JSON
 
-/// The file cannot be used.
+/// An error for a data file that cannot be read or written.
 public struct PeerFileError: Error, CustomStringConvertible {
     public var description: String
 }
@@ -15,7 +16,7 @@ final class PeerFile: Sendable {
 
     private init(handle: FileHandle) { self.handle = handle }
 
-    /// Reads what is there into an empty store, and writes it anew without the rows that were replaced.
+    /// Loads the file into an empty store, then rewrites it without the superseded lines.
     static func open(_ path: String, into store: inout PeerStore) throws(PeerFileError) {
         do {
             if let content = FileManager.default.contents(atPath: path) { try load(Array(content), into: &store) }
@@ -73,7 +74,7 @@ final class PeerFile: Sendable {
 
     private static func load(_ content: [UInt8], into store: inout PeerStore) throws {
         for line in content.split(separator: UInt8(ascii: "\n")) {
-            // A node that was killed while it wrote leaves half a line at the end, which it had told nobody about.
+            // A node that was killed during a write leaves a partial last line. That write was never acknowledged.
             if line.endIndex == content.endIndex { break }
             let fields = try Fields(try JSONValue.parse(Array(line)), at: "")
             try apply(
@@ -116,7 +117,7 @@ final class PeerFile: Sendable {
 }
 
 extension PeerStore {
-    /// Most questions change nothing, and need no line.
+    /// Whether any table has unsaved changes. Most requests change nothing and need no write.
     fileprivate var hasUnsaved: Bool {
         !memories.unsaved.isEmpty || !archive.unsaved.isEmpty || !links.unsaved.isEmpty || !pendings.unsaved.isEmpty
             || !standards.unsaved.isEmpty || !clock.unsaved.isEmpty

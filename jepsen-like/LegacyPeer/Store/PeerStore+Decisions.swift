@@ -1,11 +1,11 @@
 import JSON
 
-/// Pending actions, their execution, and the standards of namespaces.
+/// Pending actions, their execution, and namespace standards.
 ///
-/// A node that receives a decision does not ask who made it.
+/// A node that receives a decision does not verify who made it.
 extension PeerStore {
-    /// Only a row that is still pending can be decided.
-    /// - Returns: the decided row, or nil when nothing changed.
+    /// Approves or rejects an action that is still pending.
+    /// - Returns: the decided row, or nil if nothing changed.
     mutating func decide(_ id: String, approved: Bool, by decider: String) -> PeerPending? {
         guard var pending = pendings[RowKey(id)], pending.status == "pending" else { return nil }
         pending.status = approved ? "approved" : "rejected"
@@ -15,8 +15,9 @@ extension PeerStore {
         return pending
     }
 
-    /// Does what was asked for. A node that hears of an approval does this by itself, so a store gets another id on each.
-    /// - Returns: the id of the memory that was made or changed.
+    /// Executes an approved action. Every node that receives the approval does this itself, so an approved store gets a
+    /// different id on each node.
+    /// - Returns: the id of the affected memory.
     mutating func execute(_ pending: PeerPending) throws(StoreError) -> String? {
         switch pending.actionType {
         case "store":
@@ -69,7 +70,7 @@ extension PeerStore {
 
     // MARK: standards
 
-    /// The last one that arrives stands; nobody compares times.
+    /// Sets a namespace's standard. The last one to arrive wins; timestamps are not compared.
     mutating func setStandard(
         namespace: String, memoryID: String, parent: String?
     ) throws(StoreError) -> PeerStandard {
@@ -82,7 +83,7 @@ extension PeerStore {
         return standard
     }
 
-    /// `a-b-c` belongs to `a-b` or else to `a`, if one of them has a standard.
+    /// Infers a parent: for `a-b-c`, the first of `a-b` and `a` that has a standard.
     private func guessedParent(of namespace: String) -> String? {
         var name = Substring(namespace)
         while let dash = name.lastIndex(of: "-") {

@@ -1,18 +1,18 @@
 import JSON
 
-/// What becomes of two memories with one title: the merge of v0.6.3, with its faults.
+/// How v0.6.3 merges two memories with the same title, including its bugs.
 ///
-/// Do not improve these rules: tests need the faults.
+/// Do not improve these rules, because tests depend on the bugs.
 extension PeerStore {
-    /// A row of a peer. What is merged depends on the title and namespace, never on the id.
+    /// Merges a row from a peer. Rows are matched by title and namespace, never by id.
     mutating func merge(_ incoming: PeerMemory) throws(StoreError) {
         guard let stored = memory(title: incoming.title, namespace: incoming.namespace) else {
-            // The same id under another title is refused here, so a renamed memory never arrives.
+            // The insert fails for an existing id with a different title, so a rename never replicates.
             try insert(incoming)
             return
         }
-        // The id that breaks a tie is that of the stored row, not of whoever wrote its content last, so three rows of
-        // one time end differently on different nodes.
+        // A tie is broken by the id of the stored row, not that of the row whose content won last. Three rows with the
+        // same timestamp can therefore merge differently on different nodes.
         let isNewer =
             incoming.updatedAt.isBytewise(above: stored.updatedAt)
             || incoming.updatedAt == stored.updatedAt && incoming.id.isBytewise(above: stored.id)
@@ -22,8 +22,8 @@ extension PeerStore {
         put(merged)
     }
 
-    /// A row written here: its text wins whatever its time.
-    /// - Returns: the row that now stands, perhaps under the id of an older one.
+    /// Stores a local write. Its text always wins, regardless of timestamps.
+    /// - Returns: the resulting row, which keeps the id of an existing row with the same title.
     @discardableResult
     mutating func store(_ incoming: PeerMemory) throws(StoreError) -> PeerMemory {
         guard let stored = memory(title: incoming.title, namespace: incoming.namespace) else {
@@ -36,8 +36,8 @@ extension PeerStore {
         return merged
     }
 
-    /// What both ways have in common: priority and confidence only grow, the tier is never lowered, and the expiry is
-    /// that of the row which arrived last, even if it is older.
+    /// The merge rules shared by local and replicated writes. Priority, confidence and tier never decrease, and the
+    /// expiry comes from the row that arrived last, even if that row is older.
     private func combined(_ stored: PeerMemory, _ incoming: PeerMemory, takesText: Bool) -> PeerMemory {
         var merged = stored
         if takesText {

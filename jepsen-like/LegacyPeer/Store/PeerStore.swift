@@ -1,10 +1,10 @@
-// The tables of one node, and what every write to them keeps true.
+// The tables of one node, and the constraints that every write maintains.
 //
-// The store stamps rows with the wall clock and removes dependent rows together. It never waits.
+// The store stamps rows with the wall clock and cascades deletions to dependent rows. Its methods are synchronous.
 
 import JSON
 
-/// What the original's database would refuse. Receivers count such an item as skipped; clients see a 500.
+/// A write that v0.6.3's database would reject. A push counts the item as skipped, and a client receives a 500.
 struct StoreError: Error {
     var reason: String
     init(_ reason: String) { self.reason = reason }
@@ -17,10 +17,10 @@ struct PeerStore: Sendable {
     var pendings = Table<PeerPending>()
     var standards = Table<PeerStandard>()
     var clock = Table<PeerClockRow>()
-    /// Added to the machine's clock.
+    /// The offset added to the machine's clock.
     var clockOffsetNanoseconds: Int64 = 0
     var machineClock: @Sendable () -> Int64 = { TimeText.machineNanoseconds() }
-    /// Which id owns a title in a namespace; follows from `memories`.
+    /// An index from title and namespace to memory id, derived from `memories`.
     private var owners: [RowKey: String] = [:]
     var file: PeerFile?
 
@@ -37,14 +37,14 @@ struct PeerStore: Sendable {
         owners[RowKey(title, namespace)].flatMap { memory($0) }
     }
 
-    /// Writes a row whose title is free or its own.
+    /// Inserts or replaces a row. No other row may have its title.
     mutating func put(_ memory: PeerMemory) {
         if let old = self.memory(memory.id) { owners[RowKey(old.title, old.namespace)] = nil }
         owners[RowKey(memory.title, memory.namespace)] = memory.id
         memories[RowKey(memory.id)] = memory
     }
 
-    /// A new row; both its id and its title have to be free.
+    /// Inserts a new row, and throws if its id or its title is taken.
     mutating func insert(_ memory: PeerMemory) throws(StoreError) {
         guard self.memory(memory.id) == nil else { throw StoreError("UNIQUE constraint failed: memories.id") }
         guard self.memory(title: memory.title, namespace: memory.namespace) == nil else {
@@ -53,7 +53,7 @@ struct PeerStore: Sendable {
         put(memory)
     }
 
-    /// Links of the row and standards that point at it go with it. Nothing remembers that it was there.
+    /// Deletes a memory with its links and the standards that refer to it. No tombstone is kept.
     @discardableResult
     mutating func remove(_ id: String) -> PeerMemory? {
         guard let memory = memory(id) else { return nil }
@@ -66,14 +66,15 @@ struct PeerStore: Sendable {
         return memory
     }
 
-    /// - Returns: whether there was such a row.
+    /// - Returns: whether the memory existed.
     mutating func archive(_ id: String, reason: String) -> Bool {
         guard let memory = remove(id) else { return false }
         archive[RowKey(id)] = PeerArchived(memory: memory, archivedAt: now, reason: reason)
         return true
     }
 
-    /// Every node that restores stamps its own time, and the row comes back as a long one whatever it was.
+    /// Restores an archived memory into the long tier, whatever its previous tier. Each node stamps it with its own
+    /// time.
     /// - Returns: whether there was an archived copy.
     mutating func restore(_ id: String) throws(StoreError) -> Bool {
         guard var memory = archive[RowKey(id)]?.memory else { return false }
@@ -87,7 +88,7 @@ struct PeerStore: Sendable {
 
     // MARK: links
 
-    /// An existing link stays as it is; a new one is stamped here, whatever its sender says.
+    /// Creates a link stamped with this node's time, ignoring the sender's. An existing link is left unchanged.
     mutating func link(_ source: String, _ target: String, _ relation: String) throws(StoreError) -> PeerLink {
         guard memory(source) != nil, memory(target) != nil else { throw StoreError("FOREIGN KEY constraint failed") }
         let key = RowKey(source, target, relation)
@@ -97,7 +98,7 @@ struct PeerStore: Sendable {
         return link
     }
 
-    /// All links between the two in this direction, whatever their relation.
+    /// Removes all links from `source` to `target`, whatever their relation, and returns whether there were any.
     mutating func unlink(_ source: String, _ target: String) -> Bool {
         let found = links.rows.filter { $0.sourceID == source && $0.targetID == target }
         for link in found { links[RowKey(link.sourceID, link.targetID, link.relation)] = nil }
@@ -110,7 +111,7 @@ struct PeerStore: Sendable {
 
     func lastSeen(agent: String, peer: String) -> String? { clock[RowKey(agent, peer)]?.lastSeenAt }
 
-    /// Only ever moves up, as a text.
+    /// Advances the last-seen timestamp if `time` is greater when compared as text.
     mutating func observe(agent: String, peer: String, _ time: String) {
         if let seen = lastSeen(agent: agent, peer: peer), !time.isBytewise(above: seen) { return }
         clock[RowKey(agent, peer)] = PeerClockRow(agentID: agent, peerID: peer, lastSeenAt: time)
@@ -118,7 +119,8 @@ struct PeerStore: Sendable {
 
     // MARK: the file
 
-    /// Every item of a push is a transaction of its own, so this is called after each.
+    /// Appends unsaved changes to the file. Each item of a push is a separate transaction, so this is called after
+    /// each.
     mutating func commit() {
         if let file { file.append(PeerFile.lines(of: self, onlyUnsaved: true)) }
         memories.markSaved()

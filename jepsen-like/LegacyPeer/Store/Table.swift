@@ -1,14 +1,14 @@
-// Rows by key, in the order they were first written, with the keys that the file does not know yet.
+// A table of rows by key. It preserves insertion order and tracks the keys that are not yet saved to the file.
 //
-// Keys are compared by bytes, so texts that Unicode calls equivalent stay distinct.
+// Keys are compared bytewise, so canonically equivalent Unicode strings stay distinct.
 
 import JSON
 
-/// One or more texts as a key.
+/// A key made of one or more strings.
 struct RowKey: Hashable, Sendable {
     private let bytes: [UInt8]
 
-    /// A zero byte stands between the parts; none of them can hold one.
+    /// Joins the parts with a zero byte, which no part can contain.
     init(_ parts: String...) { bytes = Array(parts.map { Array($0.utf8) }.joined(separator: [0])) }
 
     var text: String { String(decoding: bytes, as: UTF8.self) }
@@ -24,7 +24,7 @@ struct Table<Row: Sendable>: Sendable {
     private var nextOrder = 0
     private(set) var unsaved: [RowKey] = []
 
-    /// Setting nil removes the row. A row that is replaced keeps its place.
+    /// Setting nil removes the row. A replaced row keeps its position in the order.
     subscript(key: RowKey) -> Row? {
         get { entries[key]?.row }
         set {
@@ -40,7 +40,7 @@ struct Table<Row: Sendable>: Sendable {
     }
 
     var count: Int { entries.count }
-    /// Oldest first.
+    /// The rows in insertion order.
     var rows: [Row] { entries.values.sorted { $0.order < $1.order }.map(\.row) }
     var keys: [RowKey] { entries.sorted { $0.value.order < $1.value.order }.map(\.key) }
 
@@ -48,6 +48,6 @@ struct Table<Row: Sendable>: Sendable {
 }
 
 extension String {
-    /// Bytewise, as the original's database compares texts: times, and ids where times are equal.
+    /// Compares bytewise, as v0.6.3's database does for timestamps and for the ids that break ties.
     func isBytewise(above other: String) -> Bool { other.utf8.lexicographicallyPrecedes(utf8) }
 }

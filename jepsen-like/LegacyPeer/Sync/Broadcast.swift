@@ -1,8 +1,8 @@
 import JSON
 
-/// The ten kinds of news a node tells its peers.
+/// The ten kinds of change that a node pushes to its peers.
 ///
-/// They carry only what v0.6.3 sends, even where a receiver would need more.
+/// They carry only the data that v0.6.3 sends, even where a receiver would need more.
 enum Broadcast: Sendable {
     case store(PeerMemory)
     case delete(String)
@@ -15,7 +15,7 @@ enum Broadcast: Sendable {
     case standard(PeerStandard)
     case clearStandards([String])
 
-    /// The `Idempotency-Key`, and the id that an answer with ids would have to contain.
+    /// The `Idempotency-Key`. A response that lists ids must contain it to count as an acknowledgement.
     var key: String {
         switch self {
         case .store(let memory), .consolidate(let memory, _): memory.id
@@ -48,7 +48,7 @@ enum Broadcast: Sendable {
         return .object(object)
     }
 
-    /// What every push has.
+    /// The fields that every push contains.
     static func envelope(from sender: String, memories: [PeerMemory]) -> JSONObject {
         JSONObject([
             ("sender_agent_id", .string(sender)), ("memories", .array(memories.map(\.json))), ("dry_run", false),

@@ -1,8 +1,8 @@
 import JSON
 
-/// Asks peers for memories that never arrived.
+/// Catch-up: pulls missed memories from peers.
 ///
-/// This is the only repair that v0.6.3 has. It fetches one page per pass and repairs nothing but memories.
+/// This is the only repair mechanism of v0.6.3. It fetches one page per peer and pass, and repairs only memories.
 extension FormerPeer {
     func catchUpForever() async {
         do {
@@ -16,20 +16,20 @@ extension FormerPeer {
         }
     }
 
-    /// One pass over all peers, one after another. The loop does the same; tests may call it when they need it.
+    /// Runs one catch-up pass over all peers in sequence. The loop calls this, and tests may call it directly.
     public func catchUp() async {
         for (index, peer) in quorumPeers.enumerated() {
-            // Progress belongs to the place in the list, whoever stands there.
+            // Progress is stored by position in the peer list, not by the peer's identity.
             let label = "peer-\(index)"
             let watermark = store { $0.lastSeen(agent: senderID, peer: label) }
             guard let page = await page(of: peer, since: watermark) else { continue }
             store { store in
                 var latest = ""
                 for row in page {
-                    // Rows that cannot be read or break a rule do not move the watermark either.
+                    // Malformed and invalid rows are skipped and do not advance the watermark.
                     guard let memory = FormerPeer.validMemory(row) else { continue }
                     if memory.updatedAt.isBytewise(above: latest) { latest = memory.updatedAt }
-                    // A row that the table refuses, such as a renamed one, is passed over for good.
+                    // A row that the store rejects, such as a renamed one, is skipped permanently.
                     try? store.merge(memory)
                     store.commit()
                 }
@@ -45,7 +45,7 @@ extension FormerPeer {
             let reply = try await ask("GET", url)
             return (200..<300).contains(reply.status) ? reply.json["memories"]?.arrayValue : nil
         } catch {
-            // The next pass asks again.
+            // The next pass retries.
             return nil
         }
     }

@@ -1,25 +1,25 @@
-// Tells peers what was written here, and counts who heard it.
+// Pushes local writes to peers and counts their acknowledgements.
 //
-// The local write stays even if too few peers heard it, and failed deliveries are forgotten.
+// The local write is kept even if the quorum is missed, and failed deliveries are not queued for later.
 
 import JSON
 
-/// How a broadcast ended for the client who waits for it.
+/// The result of a broadcast, as reported to the waiting client.
 enum QuorumOutcome: Sendable {
-    /// No federation.
+    /// Federation is disabled.
     case off
     case met(acknowledgements: Int)
     case missed(got: Int, needed: Int, reason: QuorumMiss)
 }
 
-/// The original's own names; only bulk writes show them to clients.
+/// Why a quorum was missed. The raw values are v0.6.3's internal names, which only bulk writes expose to clients.
 enum QuorumMiss: String, Sendable {
     /// Every peer had failed before the deadline.
     case inFlight = "InFlight"
     case timeout = "Timeout"
     case unreachable = "Unreachable"
 
-    /// So a peer that is down reads as a time-out, and one that hangs as unreachable.
+    /// The reason in a 503 response. A peer that is down is reported as a timeout, and one that hangs as unreachable.
     var publicName: String { self == .unreachable ? "unreachable" : "timeout" }
 }
 
@@ -31,26 +31,26 @@ extension FormerPeer {
     private enum Attempt {
         case acknowledged
         case failed
-        /// Not repeated.
+        /// The response lists other ids than the pushed one. This is not retried.
         case drifted
     }
 
-    /// Between the two attempts.
+    /// The delay between the two delivery attempts.
     private static let retryPause = Duration.milliseconds(250)
 
-    func broadcast(_ news: Broadcast) async -> QuorumOutcome {
+    func broadcast(_ change: Broadcast) async -> QuorumOutcome {
         let peers = quorumPeers
         guard isFederated else { return .off }
         let needed = min(max(options.quorumWrites, 1), peers.count + 1)
         let (events, feed) = AsyncStream.makeStream(of: Event.self)
-        let body = news.body(from: senderID).encoded()
+        let body = change.body(from: senderID).encoded()
         for peer in peers {
-            // An errand of the node, not of this request: it goes on when the client has its answer.
-            errands.start { feed.yield(.answered(isAcknowledged: await self.deliver(body, key: news.key, to: peer))) }
+            // The delivery is a background task of the node, so it continues after the client gets its response.
+            errands.start { feed.yield(.answered(isAcknowledged: await self.deliver(body, key: change.key, to: peer))) }
         }
         let timeout = options.quorumTimeout
         let alarm = Task {
-            // Cancelled when nobody waits any more.
+            // The sleep throws only when the broadcast has finished and cancels this task.
             try? await Task.sleep(for: timeout)
             feed.yield(.deadline)
         }
@@ -59,7 +59,7 @@ extension FormerPeer {
         var got = 1
         var outstanding = peers.count
         var isLate = false
-        // Looked at only after something has happened, so that even W = 1 waits for a first peer.
+        // The quorum is evaluated only after an event, so even W = 1 waits for the first peer or the deadline.
         for await event in events {
             switch event {
             case .deadline: isLate = true
@@ -73,11 +73,11 @@ extension FormerPeer {
         return .missed(got: got, needed: needed, reason: isLate ? (got == 1 ? .unreachable : .timeout) : .inFlight)
     }
 
-    /// The same for a client, who gets a 503 when too few heard.
-    /// - Returns: how many nodes have it, this one included; nil without federation.
+    /// Broadcasts a change for a client request, and throws a 503 response if the quorum is missed.
+    /// - Returns: the number of nodes that have the change, including this one; nil without federation.
     @discardableResult
-    func tellPeers(_ news: Broadcast) async throws(Refusal) -> Int? {
-        switch await broadcast(news) {
+    func tellPeers(_ change: Broadcast) async throws(Refusal) -> Int? {
+        switch await broadcast(change) {
         case .off: return nil
         case .met(let acknowledgements): return acknowledgements
         case .missed(let got, let needed, let reason):
@@ -111,7 +111,7 @@ extension FormerPeer {
         do throws(PeerCallError) {
             let reply = try await sendPush(body, header: header, to: peer)
             guard (200..<300).contains(reply.status) else { return .failed }
-            // Counters are not looked at: an item that was skipped is acknowledged.
+            // The response's counters are ignored, so a skipped item counts as acknowledged.
             let ids = reply.json["ids"]?.arrayValue ?? []
             return ids.isEmpty || ids.contains(.string(id)) ? .acknowledged : .drifted
         } catch {
@@ -119,7 +119,7 @@ extension FormerPeer {
         }
     }
 
-    /// Neither a name nor an API key goes with it.
+    /// Sends a push, with neither an agent id header nor an API key.
     private func sendPush(_ body: [UInt8], header: PeerHeader, to peer: String) async throws(PeerCallError) -> PeerReply
     {
         try await ask(
@@ -127,20 +127,20 @@ extension FormerPeer {
             body: body)
     }
 
-    /// One request to a peer, unless this node is cut off from them.
+    /// Sends one request to a peer. Under the `cutOff` fault it times out instead.
     func ask(
         _ method: String, _ url: String, headers: [PeerHeader] = [], body: [UInt8]? = nil
     ) async throws(PeerCallError) -> PeerReply {
         if isCutOff {
-            // A stop of the node ends the wait early, with the same result.
+            // Stopping the node cancels the sleep, and the request fails either way.
             try? await Task.sleep(for: options.quorumTimeout)
             throw PeerCallError(description: "cut off")
         }
         return try await PeerCall.send(method, url, headers: headers, body: body, timeout: options.quorumTimeout)
     }
 
-    /// After a bulk write each peer gets all its rows once more in one push.
-    /// - Returns: what went wrong, a sentence for each peer.
+    /// Sends all rows of a bulk write to each peer again, in a single push.
+    /// - Returns: one error message for each peer that failed.
     func pushBatch(_ memories: [PeerMemory]) async -> [String] {
         let body = JSONValue.object(Broadcast.envelope(from: senderID, memories: memories)).encoded()
         var failures: [String] = []

@@ -2,7 +2,7 @@ import JSON
 
 /// The two sync routes, by which other nodes push and fetch rows.
 ///
-/// As in v0.6.3, they do not ask who the caller is.
+/// As in v0.6.3, they do not verify the caller's identity.
 extension FormerPeer {
     /// `POST /api/v1/sync/push`
     func receivePush(_ request: PeerRequest) throws(Refusal) -> PeerReply {
@@ -12,7 +12,7 @@ extension FormerPeer {
         if let field = push.oversized {
             throw .error(400, "sync_push limited to \(PushRequest.itemsMax) \(field) per request")
         }
-        // The caller's header is taken for the receiver's own name.
+        // v0.6.3 uses the caller's `X-Agent-Id` header as the id of the receiver.
         let receiverID = request.callerClaim ?? Identifier.anonymous()
         try Refusal.unlessValid("invalid x-agent-id: ") { () throws(RuleError) in try Rules.agentID(receiverID) }
 
@@ -37,7 +37,7 @@ extension FormerPeer {
         guard since.isEmpty || TimeText.seconds(since) != nil else {
             throw .error(400, "invalid `since` parameter — expected RFC 3339 timestamp")
         }
-        // A bad name in the header is no error here; the row is then noted under nobody's.
+        // An invalid agent id in the header is not an error here; the caller's progress is just not recorded.
         let localID = request.callerClaim ?? Identifier.anonymous()
         let page = store { store in
             let page = FormerPeer.page(of: store.memories.rows, since: since, limit: limit)
@@ -58,8 +58,8 @@ extension FormerPeer {
             ])
     }
 
-    /// Ordered by time alone, so that a page may end among rows of one time; whoever then asks for later ones never
-    /// gets the rest.
+    /// Returns one page, ordered only by timestamp. A page may end among rows with equal timestamps, and a caller that
+    /// then requests later rows never receives the rest.
     private static func page(of rows: [PeerMemory], since: String, limit: Int) -> [PeerMemory] {
         let later = rows.enumerated().filter { since.isEmpty || $0.element.updatedAt.isBytewise(above: since) }
         let sorted = later.sorted { left, right in

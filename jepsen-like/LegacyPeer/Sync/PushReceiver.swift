@@ -1,10 +1,10 @@
 import JSON
 
-/// Applies a push, item by item, each for itself.
+/// Applies the items of a push independently of each other.
 ///
-/// A push never fails as a whole: the answer is 200 whatever was skipped.
+/// A push never fails as a whole: the status is 200 even if items were skipped.
 struct PushReceiver {
-    /// What became of an item that follows the rules.
+    /// The result of applying a valid item.
     private enum Outcome {
         case done
         case nothingToDo
@@ -15,13 +15,14 @@ struct PushReceiver {
 
     init(_ push: PushRequest) { self.push = push }
 
-    /// - Parameter receiverID: under which name the sender's progress is noted; a new one for nearly every push.
+    /// - Parameter receiverID: the id under which the sender's progress is recorded. It is a new anonymous id for
+    ///   almost every push.
     mutating func apply(to store: inout PeerStore, receiverID: String) {
         var latest: String?
         for memory in push.memories {
             let counted = item(\.applied, &store, { () throws(RuleError) in try Rules.memory(memory) }) {
                 (store) throws(StoreError) in
-                // A row that lost the comparison counts as applied as well.
+                // A row that loses the merge also counts as applied.
                 try store.merge(memory)
                 return .done
             }
@@ -50,7 +51,7 @@ struct PushReceiver {
     private mutating func applyPendings(to store: inout PeerStore) {
         for pending in push.pendings {
             item(\.pendingsApplied, &store, { () throws(RuleError) in try Rules.id(pending.id) }) { store in
-                // Every column, so that an old copy makes a decided row pending again.
+                // This overwrites every column, so a stale copy makes a decided action pending again.
                 store.pendings[RowKey(pending.id)] = pending
                 return .done
             }
@@ -65,7 +66,7 @@ struct PushReceiver {
                     return .nothingToDo
                 }
                 if decision.approved {
-                    // The decision stands and is counted, even if what it allows cannot be done.
+                    // The decision is kept and counted even if the approved action fails.
                     _ = try? store.execute(pending)
                 }
                 return .done
@@ -105,8 +106,8 @@ struct PushReceiver {
         }
     }
 
-    /// Checks, does and counts one item, in a transaction of its own.
-    /// - Returns: whether it followed the rules.
+    /// Validates, applies and counts one item in its own transaction.
+    /// - Returns: whether the item was valid.
     @discardableResult
     private mutating func item(
         _ counter: WritableKeyPath<PushCounters, Int>, _ store: inout PeerStore, _ check: () throws(RuleError) -> Void,

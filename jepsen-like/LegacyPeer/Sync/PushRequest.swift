@@ -2,7 +2,7 @@ import JSON
 
 /// The body of `POST /api/v1/sync/push`.
 ///
-/// Only its fields and caps are checked here, so an item that breaks a rule does not fail the others.
+/// Only the structure and the list lengths are checked here, so an invalid item does not fail the others.
 struct PushRequest {
     static let itemsMax = 1000
 
@@ -21,7 +21,7 @@ struct PushRequest {
     init(_ value: JSONValue) throws(ShapeError) {
         let fields = try Fields(value, at: "")
         senderID = try fields.required("sender_agent_id", Read.string)
-        // The sender's clock has to be well-formed, and is then ignored.
+        // The sender's clock must be well formed, but is otherwise ignored.
         if let clock = try fields.defaulted("sender_clock", nil, Read.any) {
             let entries = try Fields(clock, at: "sender_clock").defaulted("entries", [:], Read.any)
             let path = "sender_clock.entries"
@@ -40,7 +40,7 @@ struct PushRequest {
         isDryRun = try fields.defaulted("dry_run", false, Read.bool)
     }
 
-    /// The first list that is too long, in the order in which the original looks. Links have no cap.
+    /// The name of the first list that exceeds `itemsMax`, in the order that v0.6.3 checks them. Links have no limit.
     var oversized: String? {
         let counts = [
             ("memories", memories.count), ("deletions", deletions.count), ("archives", archives.count),
@@ -51,7 +51,7 @@ struct PushRequest {
     }
 }
 
-/// What one push did, item by item.
+/// The number of items of a push with each result.
 struct PushCounters {
     var applied = 0
     var deleted = 0

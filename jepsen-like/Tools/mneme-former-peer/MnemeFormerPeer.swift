@@ -1,6 +1,6 @@
-// The command `mneme-former-peer`: one node of the model as a process.
+// The `mneme-former-peer` command, which runs one model v0.6.3 node as a process.
 //
-// Its flags are those of `serve` in v0.6.3, as far as the model supports them.
+// Its flags are those of v0.6.3's `serve` command, as far as the model supports them.
 
 import ArgumentParser
 import LegacyPeer
@@ -15,31 +15,31 @@ import Darwin
 struct MnemeFormerPeer: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "mneme-former-peer",
-        abstract: "Run a model of an ai-memory v0.6.3 node, with its faults, beside real Mneme nodes.")
+        abstract: "Run a model of an ai-memory v0.6.3 node, including its bugs, to test federation with Mneme.")
 
     @Option(help: "The address to listen on.")
     var host = "127.0.0.1"
-    @Option(help: "The port to listen on; 0 takes a free one, which the first line of output names.")
+    @Option(help: "The port to listen on; 0 selects a free port, which is printed in the first line of output.")
     var port = 9077
-    @Option(help: "How many nodes have to have a write, this one included; 0 turns federation off.")
+    @Option(help: "The number of nodes, including this one, that must have a write; 0 disables federation.")
     var quorumWrites = 0
     @Option(help: "Base URLs of the other nodes, separated by commas.")
     var quorumPeers = ""
-    @Option(help: "How long a write waits for peers, and a peer may take for an answer.")
+    @Option(help: "How long a write waits for its quorum, and the timeout of each request to a peer.")
     var quorumTimeoutMs = 2000
-    @Option(help: "Between two passes of the catch-up; fractions are allowed, 0 turns it off.")
+    @Option(help: "The time between catch-up passes; fractions are allowed, and 0 disables catch-up.")
     var catchupIntervalSecs = 30.0
 
-    // What follows is the model's own.
-    @Option(help: "Before the first pass of the catch-up.")
+    // The remaining options are specific to the model.
+    @Option(help: "The delay before the first catch-up pass.")
     var catchupDelaySecs = 5.0
-    @Option(help: "Keep all rows in this file, so that a killed node comes back with them.")
+    @Option(help: "Persist all rows in this file, so that they survive a restart.")
     var db: String?
-    @Option(help: "Shift this node's wall clock.")
+    @Option(help: "Shift this node's wall clock by this many seconds.")
     var clockOffsetSecs = 0.0
-    @Option(help: "Ask every caller for this key.")
+    @Option(help: "Require this API key from every caller.")
     var apiKey: String?
-    @Option(help: "The host name in this node's sender id; without it the machine's.")
+    @Option(help: "The host name in this node's sender id; defaults to the machine's host name.")
     var hostName: String?
 
     func run() async throws {
@@ -57,7 +57,7 @@ struct MnemeFormerPeer: AsyncParsableCommand {
         let peer = FormerPeer(options)
         try await peer.start()
         print("mneme-former-peer listens on \(peer.url)")
-        // Whoever started it waits for this line, perhaps at the other end of a pipe.
+        // The parent process waits for this line, possibly through a pipe, where output is buffered.
         fflush(nil)
         await peer.waitUntilStopped()
     }

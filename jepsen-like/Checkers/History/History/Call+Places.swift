@@ -1,7 +1,7 @@
-/// Where a call stands in its history.
+/// The positions of a call's events in its history.
 ///
-/// A finding shows these positions beside the call, so each must exist in the history.
+/// A finding refers to these positions, so each must exist in the history.
 extension Call {
-    /// The place where it began, and the one where it ended if anybody knows.
+    /// The position of the invocation, followed by that of the completion if the outcome is known.
     var places: [Int] { completed == .max ? [invoked] : [invoked, completed] }
 }

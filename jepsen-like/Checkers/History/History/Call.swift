@@ -1,33 +1,35 @@
 import JSON
 
-/// An operation as a whole: an invocation and its end, if that was seen.
+/// One client operation: an invocation paired with its completion, if there is one.
 ///
-/// Events are paired only within one process. An operation without an end is kept.
+/// Events are paired only within one process. An operation that never completes is kept, with an unknown outcome.
 public struct Call: Hashable, Sendable {
+    /// Whether an operation took effect.
     public enum Outcome: Hashable, Sendable {
         case ok
-        /// It did not and will not happen.
+        /// The operation did not take effect and never will.
         case fail
-        /// It may have happened, or may happen still.
+        /// The operation is indeterminate: it may have taken effect, or may still do so.
         case unknown
     }
     public var process: Int
     public var function: String
     public var key: String?
-    /// What was asked for.
+    /// The value of the invocation.
     public var input: JSONValue
-    /// What was answered; `null` unless `outcome` is `ok`.
+    /// The value of the completion; `null` unless `outcome` is `ok`.
     public var output: JSONValue
     public var outcome: Outcome
-    /// Places in the history. `completed` is `Int.max` for an unknown outcome: it may take effect at any later time.
+    /// `invoked` and `completed` are positions in the history. `completed` is `Int.max` for an unknown outcome, because
+    /// the operation may take effect at any later time.
     public var invoked: Int
     public var completed: Int
     public var invokedNanoseconds: Int64
-    /// When its end, known or not, was noted; nil when the history ends before.
+    /// The time of the completion event, including an `info` event; nil if the history ends first.
     public var endedNanoseconds: Int64?
     public var node: String?
     public var error: String?
-    /// The log index that the node says it was decided at.
+    /// The log index that the node reported for the operation.
     public var index: UInt64?
 
     public init(
@@ -50,16 +52,16 @@ public struct Call: Hashable, Sendable {
         self.index = index
     }
 
-    /// One that has begun, and of whose end nothing is known yet.
+    /// Creates a call from its invocation. The outcome is unknown until a completion is recorded.
     init(begun event: Event, at place: Int) {
         self.init(
             process: event.process, function: event.function, key: event.key, input: event.value, outcome: .unknown,
             invoked: place, completed: .max, invokedNanoseconds: event.nanoseconds, node: event.node)
     }
 
-    /// The calls of clients, ascending by invocation.
-    /// - Throws: when a process begins a second operation before the first has ended, or ends one it never began. For
-    /// histories of others, see `ForeignCalls`.
+    /// Pairs client invocations with their completions, and returns the calls in invocation order.
+    /// - Throws: if a process invokes a second operation before the first completes, or completes one that it never
+    ///   invoked. `ForeignCalls` tolerates both, for histories from other harnesses.
     public static func pair(_ events: [Event]) throws(HistoryError) -> [Call] {
         var calls: [Call] = []
         var open: [Int: Int] = [:]
@@ -101,7 +103,7 @@ public struct Call: Hashable, Sendable {
 }
 
 extension Call: CustomStringConvertible {
-    /// One line for people: who, what, when, and how it ended.
+    /// A one-line summary for reports: process, operation, times and outcome.
     public var description: String {
         var text = "process \(process) \(function)"
         if let key { text += " \(key)" }

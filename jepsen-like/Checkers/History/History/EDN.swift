@@ -1,8 +1,8 @@
 import JSON
 
-/// A value in EDN, the notation in which Jepsen keeps its histories.
+/// A value in EDN, the notation in which Jepsen stores its histories.
 ///
-/// It covers the values that histories use, and their JSON equivalents.
+/// It covers the values that histories use and converts them to JSON.
 enum EDNValue: Hashable, Sendable {
     case null
     case bool(Bool)
@@ -10,12 +10,12 @@ enum EDNValue: Hashable, Sendable {
     /// Only values above `Int64.max`.
     case unsigned(UInt64)
     case double(Double)
-    /// Also characters, and numbers that fit neither of the above.
+    /// A string, a character, or a number that fits none of the numeric cases.
     case string(String)
-    /// Without its colon.
+    /// A keyword, without its leading colon.
     case keyword(String)
     case symbol(String)
-    /// A vector or a list: histories mean the same by both.
+    /// A vector or a list. Histories do not distinguish the two.
     case sequence([EDNValue])
     case set([EDNValue])
     case map([Pair])
@@ -25,13 +25,14 @@ enum EDNValue: Hashable, Sendable {
         var value: EDNValue
     }
 
-    /// The value of a map under a keyword.
+    /// Looks up a keyword in a map; nil if it is absent or this value is not a map.
     subscript(keyword: String) -> EDNValue? {
         guard case .map(let pairs) = self else { return nil }
         return pairs.first { $0.key == .keyword(keyword) }?.value
     }
 
-    /// Keywords and symbols become strings, sets arrays. Keys that are no names become their JSON text.
+    /// The JSON equivalent. Keywords and symbols become strings, and sets become arrays. Map keys of other types become
+    /// their JSON text.
     var json: JSONValue {
         switch self {
         case .null: .null
@@ -45,7 +46,7 @@ enum EDNValue: Hashable, Sendable {
         }
     }
 
-    /// A name as it is, anything else as JSON text.
+    /// The text of a string, keyword or symbol, or the JSON text of any other value.
     var name: String {
         let json = json
         return json.stringValue ?? json.text

@@ -1,15 +1,14 @@
-/// Events from EDN: one map per line, or one vector of maps.
+/// Reads events from EDN, given as one map per line or as one vector of maps.
 ///
-/// Keys that Jepsen leaves out must be optional. Histories for Elle omit the name of a transaction, and sometimes who
-/// asked for it.
+/// Keys that Jepsen may omit must be optional. Elle's histories omit `:f` for transactions, and sometimes `:process`.
 struct EDNHistory {
-    /// Where there are no times, the events are this far apart.
+    /// The time between consecutive events in a history that has no timestamps.
     static let stepNanoseconds: Int64 = 1_000_000
 
     private var events: [Event] = []
-    /// By process: the name of what it has begun.
+    /// The function of each process's pending operation.
     private var open: [Int: String] = [:]
-    /// How many transactions without a process have ended. Each counts as a process of its own.
+    /// The number of completed transactions that name no process. Each is assigned its own process number.
     private var strangerCount = 0
 
     static func events(_ bytes: [UInt8]) throws(HistoryError) -> [Event] {
@@ -18,7 +17,7 @@ struct EDNHistory {
         while true {
             let value: EDNValue?
             do throws(HistoryError) { value = try parser.next() } catch {
-                // Cut off in the middle of its last event.
+                // The input is truncated inside its last event, so keep the events before it.
                 if parser.place >= bytes.count, !history.events.isEmpty { return history.events }
                 throw error
             }
@@ -38,7 +37,7 @@ struct EDNHistory {
             throw HistoryError("event \(number): :type must be :invoke, :ok, :fail or :info")
         }
         let who: EDNValue = operation["process"] ?? .null
-        // Whoever is not a number does not speak to the database.
+        // A process that is not a number is not a client, so it is treated as the nemesis.
         var process = Event.nemesis
         if case .integer(let named) = who { process = Int(named) }
         if who == .null { process = strangerCount }
@@ -60,15 +59,15 @@ struct EDNHistory {
         events.append(event)
     }
 
-    /// Transactions need no name: their value shows what they are. An end without a value is that of what its process
-    /// has begun.
+    /// Returns the operation's `:f`, or infers it. A transaction is recognized by its value, and any other completion
+    /// takes the function of its process's pending operation.
     private func function(of operation: EDNValue, _ kind: Event.Kind, _ process: Int) -> String? {
         if let name = operation["f"], name != .null { return name.name }
         if EDNHistory.isTransaction(operation["value"]) { return "txn" }
         return kind == .invoke || process == Event.nemesis ? nil : open[process] ?? "txn"
     }
 
-    /// Whether it is a vector of steps such as `[:append x 1]` and `[:r x]`.
+    /// Whether the value is a vector of micro-operations such as `[:append x 1]` and `[:r x]`.
     private static func isTransaction(_ value: EDNValue?) -> Bool {
         guard case .sequence(let steps)? = value else { return false }
         return steps.allSatisfy { step in

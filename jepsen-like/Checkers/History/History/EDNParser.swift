@@ -1,8 +1,8 @@
-/// Reads EDN values from bytes, one after the other.
+/// Parses a sequence of EDN values from bytes.
 ///
-/// It covers as much of the notation as histories use. Tags say how to build a value in Clojure, so they are skipped
-/// and the tagged value is kept: `#jepsen.history.Op{…}` is a map. The parser must bound its recursion and never read
-/// past the buffer.
+/// It supports the subset of EDN that histories use. Tags only describe how Clojure constructs a value, so the parser
+/// skips the tag and keeps the value: `#jepsen.history.Op{…}` is a map. The parser must bound its recursion and never
+/// read past the buffer.
 struct EDNParser {
     private static let depthMax = 128
     private let bytes: [UInt8]
@@ -26,7 +26,7 @@ struct EDNParser {
         return HistoryError("line \(line): \(text)")
     }
 
-    // MARK: blanks
+    // MARK: whitespace
 
     private static func isBlank(_ byte: UInt8) -> Bool { byte <= 0x20 || byte == UInt8(ascii: ",") }
     private static func isDelimiter(_ byte: UInt8) -> Bool {
@@ -38,7 +38,7 @@ struct EDNParser {
         }
     }
 
-    /// Blanks, comments, and values behind `#_`.
+    /// Skips whitespace, comments, and values discarded with `#_`.
     private mutating func skipBlanks(depth: Int) throws(HistoryError) {
         while place < end {
             if EDNParser.isBlank(bytes[place]) {
@@ -57,7 +57,7 @@ struct EDNParser {
 
     // MARK: values
 
-    /// Stands at the first byte of a value.
+    /// Parses the value that starts at the current offset.
     private mutating func value(depth: Int) throws(HistoryError) -> EDNValue {
         guard depth < EDNParser.depthMax else { throw failure("nested deeper than \(EDNParser.depthMax) levels") }
         guard place < end else { throw failure("unexpected end") }
@@ -78,7 +78,7 @@ struct EDNParser {
         }
     }
 
-    /// Behind a `#`: a set, an infinity, a pattern, or a tag and its value.
+    /// Parses the form after a `#`: a set, an infinity, a regular expression, or a tagged value.
     private mutating func dispatched(_ depth: Int) throws(HistoryError) -> EDNValue {
         guard place < end else { throw failure("unexpected end") }
         if bytes[place] == UInt8(ascii: "{") {
@@ -87,7 +87,7 @@ struct EDNParser {
         }
         if bytes[place] == UInt8(ascii: "\"") { return try value(depth: depth + 1) }
         let tag = token()
-        // ##Inf, ##-Inf and ##NaN have no other form in JSON.
+        // JSON cannot represent ##Inf, ##-Inf and ##NaN as numbers, so they become strings.
         if tag.hasPrefix("#") { return .string(String(tag.dropFirst())) }
         try skipBlanks(depth: depth + 1)
         return try value(depth: depth + 1)
@@ -134,7 +134,7 @@ struct EDNParser {
         guard let first = digits.utf8.first, (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(first) else {
             return .symbol(token)
         }
-        // N and M ask for arbitrary precision.
+        // The suffixes N and M mark arbitrary-precision numbers.
         let number = token.hasSuffix("N") || token.hasSuffix("M") ? String(token.dropLast()) : token
         if let integer = Int64(number) { return .integer(integer) }
         if let integer = UInt64(number) { return .unsigned(integer) }
@@ -163,7 +163,7 @@ struct EDNParser {
         }
     }
 
-    /// Behind the opening quote.
+    /// Parses a string, starting after its opening quote.
     private mutating func string() throws(HistoryError) -> String {
         var text: [UInt8] = []
         while place < end {
@@ -189,7 +189,7 @@ struct EDNParser {
         throw failure("unexpected end")
     }
 
-    /// Behind `\u`: one character, of two escapes when it needs a surrogate pair.
+    /// Parses the character after `\u`, consuming a second escape for a surrogate pair.
     private mutating func codeUnits() throws(HistoryError) -> Character {
         var units: [UInt16] = []
         while true {

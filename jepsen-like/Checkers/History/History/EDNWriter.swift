@@ -1,12 +1,13 @@
-// Writes histories in EDN, one map per line, as other checkers read them.
+// Writes histories in EDN, one map per line, for external checkers.
 //
-// An event looks like `{:process 0, :type :invoke, :f :write, :value 3, :time 123, :index 0}`; if it has a key, its
-// value is `[key value]`. The importer must read everything back as the same event.
+// An event looks like `{:process 0, :type :invoke, :f :write, :value 3, :time 123, :index 0}`. If it has a key, its
+// value is `[key value]`. The importer must read every event back unchanged.
 
 import JSON
 
 extension RunHistory {
-    /// The events alone; header and verdicts have no place in this form.
+    /// Encodes the events as EDN. The header and the checker results are omitted, because the format has no fields for
+    /// them.
     public func edn() -> [UInt8] {
         var bytes: [UInt8] = []
         for (number, event) in events.enumerated() {
@@ -47,7 +48,7 @@ enum EDNWriter {
         bytes.append(UInt8(ascii: "}"))
     }
 
-    /// Micro-operations are called by keywords: `[[:append 5 1] [:r 5 nil]]`.
+    /// Writes the names of micro-operations as keywords: `[[:append 5 1] [:r 5 nil]]`.
     private static func appendTransaction(_ value: JSONValue, to bytes: inout [UInt8]) {
         guard case .array(let operations) = value else { return append(value, to: &bytes) }
         appendElements(operations, "[", "]", to: &bytes) { operation, bytes in
@@ -64,7 +65,7 @@ enum EDNWriter {
         }
     }
 
-    /// A keyword where the name can be one.
+    /// Writes a name as a keyword if its characters allow it, and as a string otherwise.
     private static func appendName(_ name: String, to bytes: inout [UInt8]) {
         let isPlain = name.utf8.allSatisfy { byte in
             UInt8(ascii: "a")...UInt8(ascii: "z") ~= byte || UInt8(ascii: "A")...UInt8(ascii: "Z") ~= byte
@@ -89,9 +90,9 @@ enum EDNWriter {
     static func append(_ value: JSONValue, to bytes: inout [UInt8]) {
         switch value {
         case .null: bytes.append(contentsOf: "nil".utf8)
-        // A number beyond 64 bits with sign is a big one for its readers.
+        // A number above `Int64.max` needs the big-integer suffix.
         case .unsigned(let number): bytes.append(contentsOf: "\(number)N".utf8)
-        // The escapes of JSON strings are valid in EDN, and so are its other atoms.
+        // JSON's string escapes, booleans and numbers are valid EDN.
         case .bool, .integer, .double, .string: bytes.append(contentsOf: value.encoded())
         case .array(let elements): appendElements(elements, "[", "]", to: &bytes) { append($0, to: &$1) }
         case .object(let object):

@@ -1,39 +1,40 @@
 import JSON
 
-/// One line of a history: something a client (or the fault injector) began, or how it ended.
+/// One line of a history: the invocation or completion of an operation by a client or by the nemesis (fault injector).
 ///
-/// An unknown outcome never becomes known: `info` stays `info`.
+/// An unknown outcome is never resolved later: an `info` event is final.
 public struct Event: Hashable, Sendable {
+    /// Jepsen's four event types.
     public enum Kind: String, Sendable {
-        /// Asked for; stamped before the first byte leaves.
+        /// The operation was invoked. The time is taken before the first byte is sent.
         case invoke
-        /// It happened; stamped after the answer was read.
+        /// The operation took effect. The time is taken after the response was read.
         case ok
-        /// It certainly did not happen and will not.
+        /// The operation definitely did not take effect and never will.
         case fail
-        /// Nobody knows. What the fault injector does is `info` as well.
+        /// The outcome is unknown. Nemesis events also have this type.
         case info
     }
-    /// The process of the fault injector.
+    /// The process number of the nemesis (fault injector).
     public static let nemesis = -1
 
-    /// Who. A process has one operation at a time, and none after one whose end is unknown: its worker goes on under a
-    /// new number.
+    /// The client process. A process runs one operation at a time and none after an unknown outcome; its worker then
+    /// continues under a new process number.
     public var process: Int
-    /// One monotonic clock for all events of a run.
+    /// The time of the event, on a monotonic clock shared by the whole run.
     public var nanoseconds: Int64
     public var kind: Kind
-    /// `read`, `write`, `cas`, `txn`, `add` …; the workload says what they mean.
+    /// The operation's name, such as `read`, `write`, `cas`, `txn` or `add`. The workload defines its meaning.
     public var function: String
-    /// Of an operation on one thing that is judged by itself; nil for the others.
+    /// The object that the operation targets, if objects are checked independently; otherwise nil.
     public var key: String?
-    /// `invoke`: what was asked for. `ok`: what was answered.
+    /// The request for `invoke`, or the response for `ok`.
     public var value: JSONValue
-    /// Name of the node that was asked.
+    /// The name of the node that received the request.
     public var node: String?
-    /// Why it failed, or is unknown.
+    /// The reason for a failure or an unknown outcome.
     public var error: String?
-    /// The log index that the node says it was decided at.
+    /// The log index that the node reported for the operation.
     public var index: UInt64?
 
     public init(
@@ -51,7 +52,7 @@ public struct Event: Hashable, Sendable {
         self.index = index
     }
 
-    /// - Parameter number: place of the event in its history.
+    /// - Parameter number: the position of the event in its history.
     func json(number: Int) -> JSONValue {
         var object: [(String, JSONValue)] = [
             ("i", .integer(Int64(number))),
@@ -65,7 +66,7 @@ public struct Event: Hashable, Sendable {
         return .object(JSONObject(object))
     }
 
-    /// - Throws: the name of the field that is missing or wrong.
+    /// - Throws: an error that names the missing or invalid field.
     init(_ json: JSONValue) throws(HistoryError) {
         switch json["p"] {
         case .integer(let number): process = Int(number)
@@ -88,7 +89,7 @@ public struct Event: Hashable, Sendable {
     }
 }
 
-/// Why a history cannot be read.
+/// An error for a history that cannot be parsed or whose events cannot be paired.
 public struct HistoryError: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String
     public init(_ description: String) { self.description = description }

@@ -1,11 +1,12 @@
-/// Histories of other harnesses, which may have holes: their beginning is missing, only ends were written down, the
-/// last line has no end, or a process goes on under its old number after a crash.
+/// Checks foreign histories, which come from other harnesses and may be incomplete: the start is missing, only
+/// completions were recorded, the last line is unterminated, or a process reuses its number after a crash.
 ///
-/// This code decides what an unpaired event means and what a verdict is then worth. Do not use it for our own
-/// histories, where a hole is an error of the harness.
+/// This code interprets unpaired events and weakens the results accordingly. Do not use it for our own histories, where
+/// a missing event is a bug in the harness.
 extension RunHistory {
-    /// - Parameter judges: what looks at the calls.
-    /// - Returns: what they say, with a doubt in place of each violation that something missing may explain.
+    /// Runs checkers on a history that may be incomplete.
+    /// - Parameter checkers: runs the checkers on the paired calls.
+    /// - Returns: their results, with each violation that missing data could explain downgraded to unknown.
     public func judgeForeign(by judges: ([Call]) -> [Judgement]) -> [Judgement] {
         let judgements = ForeignCalls(events).judge(by: judges)
         guard lastAnswerMayBeCut, judgements.overallResult == .invalid,
@@ -19,11 +20,11 @@ extension RunHistory {
     }
 }
 
-/// The calls of such a history.
+/// The calls of a possibly incomplete history, paired leniently.
 struct ForeignCalls {
-    /// Ascending by invocation.
+    /// The calls in invocation order.
     let calls: [Call]
-    /// How many of them ended without having begun.
+    /// The number of completions that have no matching invocation.
     let orphanCount: Int
 
     init(_ events: [Event]) {
@@ -32,13 +33,13 @@ struct ForeignCalls {
         var orphans: [Call] = []
         for (place, event) in events.enumerated() where event.process != Event.nemesis {
             if event.kind == .invoke {
-                // What the process had begun before has no end: it stays unknown.
+                // If the process has a pending operation, that operation never completes and stays unknown.
                 open[event.process] = begun.count
                 begun.append(Call(begun: event, at: place))
             } else if let number = open.removeValue(forKey: event.process), begun[number].function == event.function {
                 begun[number].end(with: event, at: place)
             } else {
-                // It may have been under way from the start. What it answers says what was asked.
+                // The operation may have been pending since the start. Its input is taken from the completion.
                 var call = Call(begun: event, at: 0)
                 call.end(with: event, at: place)
                 orphans.append(call)
@@ -60,7 +61,8 @@ struct ForeignCalls {
         }
         return judgements.map { judgement in
             judgement.doubted("no operation has a beginning here, so nobody can tell which answers were too old") {
-                // Lists tell their own order. Only a value that nobody appended may come from what is missing.
+                // List reads reveal the version order without real time. Only a phantom value can be explained by
+                // missing events.
                 judgement.name == "list-append" && !$0.text.hasPrefix("phantom")
             }
         }
@@ -68,8 +70,9 @@ struct ForeignCalls {
 }
 
 extension Judgement {
-    /// The same with one more doubt, and with doubts in place of violations.
-    /// - Parameter isCertain: whether a violation stays one all the same.
+    /// Returns a copy that is marked unknown for `reason`, with its violations downgraded to reasons for an unknown
+    /// result.
+    /// - Parameter isCertain: returns true for a violation that must not be downgraded.
     func doubted(_ reason: String, unless isCertain: (Finding) -> Bool = { _ in false }) -> Judgement {
         var result = Judgement(name)
         result.doubt(reason)

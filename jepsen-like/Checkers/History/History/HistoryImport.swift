@@ -1,15 +1,15 @@
 import JSON
 
-/// Reads histories of several forms: our own JSON lines, Jepsen's EDN, and the plain logs of register tests.
+/// Imports histories in three formats: our own JSON lines, Jepsen's EDN, and the plain logs of register tests.
 ///
-/// It detects the form and unpacks Jepsen's key-value pairs. It never makes up an end for an operation that has none.
+/// It detects the format and unpacks Jepsen's key-value pairs. It never invents a completion for a pending operation.
 public enum HistoryImport {
+    /// Detects the format of a history file and parses it. A truncated last event is dropped.
     /// - Parameters:
-    ///   - bytes: a file of any of the forms.
-    ///   - hasKeys: whether values are pairs `[key value]`, as Jepsen writes them for tests of many independent
-    ///     objects. nil: they are when all operations are `read`, `write` and `cas` and all their values can only be
-    ///     that.
-    /// - Throws: where and why it cannot be read. What was cut off in the middle of its last event loads without that.
+    ///   - bytes: the contents of a file in any supported format.
+    ///   - hasKeys: whether values are `[key value]` pairs, as in Jepsen's tests of many independent objects. If nil,
+    ///     pairs are assumed when all operations are register or set operations whose values can only be such pairs.
+    /// - Throws: an error with the location and cause of the parse failure.
     public static func read(_ bytes: [UInt8], hasKeys: Bool? = nil) throws(HistoryError) -> RunHistory {
         let blanks = " \t\r\n,".utf8
         let first = bytes.firstIndex { !blanks.contains($0) }
@@ -27,22 +27,22 @@ public enum HistoryImport {
         return history
     }
 
-    /// One value by itself, in EDN or JSON, such as what a register held at first.
+    /// Parses a single EDN or JSON value, such as the initial value of a register.
     public static func value(_ text: String) throws(HistoryError) -> JSONValue {
         var parser = EDNParser(Array(text.utf8))
         guard let value = try parser.next(), try parser.next() == nil else {
             throw HistoryError("'\(text)' is not one value")
         }
-        // What JSON calls nil.
+        // EDN parses JSON's `null` as a symbol.
         return value == .symbol("null") ? .null : value.json
     }
 
-    /// A last line that is whole counts even if its end is missing.
+    /// Parses JSON lines, accepting a complete last line even without a trailing newline.
     private static func jsonLines(_ bytes: [UInt8]) throws(HistoryError) -> RunHistory {
         let start = bytes.lastIndex(of: UInt8(ascii: "\n")).map { $0 + 1 } ?? 0
         guard start < bytes.count else { return try RunHistory(jsonLines: bytes) }
         do throws(JSONError) { _ = try JSONValue.parse(Array(bytes[start...])) } catch {
-            // Cut off: the reader leaves it out.
+            // The last line is truncated, and `RunHistory` ignores it.
             return try RunHistory(jsonLines: bytes)
         }
         return try RunHistory(jsonLines: bytes + [UInt8(ascii: "\n")])
@@ -55,12 +55,11 @@ public enum HistoryImport {
         return (parts[0], parts[1])
     }
 
-    /// Whether all operations are on registers or sets, and every value asked for is a pair of a key and what belongs
-    /// there.
+    /// Whether all operations are on registers or sets and every invocation's value is a `[key value]` pair.
     private static func usesKeys(_ events: [Event]) -> Bool {
         var isCertain = false
         for event in events where event.kind == .invoke && event.process != Event.nemesis {
-            // Ours name the key beside the value.
+            // Our own histories store the key in a separate field.
             guard event.key == nil, let pair = pair(event.value) else { return false }
             switch event.function {
             case "read":

@@ -1,14 +1,13 @@
 import JSON
 
-/// Registers of which nobody says what they held at first.
+/// Checks registers whose initial value is not specified.
 ///
-/// Tests begin with nil or zero, so either is accepted. Any other first value would excuse an answer that came from
-/// nowhere.
+/// Tests start from nil or zero, so both are considered. Allowing any other initial value would hide a phantom read.
 extension RegisterJudge {
     private static let otherFirstValue: JSONValue = 0
 
-    /// Judges registers that held nil at first. Where it would all fit if they had held zero, that is a doubt and no
-    /// violation.
+    /// Checks registers assuming an initial value of nil. A register that is linearizable only from an initial value of
+    /// zero makes the result unknown instead of invalid.
     public static func judgeFromUnknownValue(
         _ calls: [Call], limits: LinearizabilityLimits = LinearizabilityLimits()
     ) -> Judgement {
@@ -20,13 +19,16 @@ extension RegisterJudge {
             guard judge(own, limits: limits).violationCount > 0,
                 judge(own, limits: limits, initialValue: otherFirstValue).violationCount == 0
             else { continue }
-            // As if somebody had written it before everything else.
+            // Model the initial value as a write that precedes all other operations.
             writes.append(
                 Call(
                     process: Event.nemesis, function: "write", key: key, input: otherFirstValue,
                     output: otherFirstValue, outcome: .ok, invoked: -1, completed: -1))
             doubts.append(
-                "\(key.map { "key \($0)" } ?? "the register") fits if it held 0 at first, and not if it held nothing: if "
+                """
+                \(key.map { "key \($0)" } ?? "the register") fits if it held 0 at first, and not if it held nothing: \
+                if 
+                """
                     + "it did, say so with --initial 0")
         }
         var judgement = judge(writes + calls, limits: limits)

@@ -1,12 +1,12 @@
 import JSON
 
-/// Events from the log of a register test, one per line: process, type, operation, value, and perhaps an error, with
-/// blanks between them and whatever a logger puts in front:
+/// Reads events from the log of a register test. Each line has a process, a type, an operation, a value and an optional
+/// error, separated by whitespace and preceded by any logger prefix:
 ///
 ///     INFO  jepsen.util - 3   :invoke  :cas   [1 4]
 ///     INFO  jepsen.util - 3   :info    :cas   :timed-out
 ///
-/// Other lines are skipped. A fragment of a line is no event, but a last line without a line ending still counts.
+/// Other lines and incomplete lines are skipped. A last line without a newline is still read.
 enum RegisterLog {
     static func read(_ bytes: [UInt8]) -> RunHistory {
         var history = RunHistory()
@@ -23,8 +23,8 @@ enum RegisterLog {
         return history
     }
 
-    /// Whether the answer may have gone on behind the last byte: `1` may have been `12`. The ends of other operations
-    /// say nothing that their beginnings do not.
+    /// Whether a read's result may have been truncated at the last byte: `1` may have been `12`. The completions of
+    /// other operations only repeat their invocations.
     private static func isOpen(_ event: Event, _ last: UInt8) -> Bool {
         guard event.kind == .ok, event.function == "read", !event.value.isNull else { return false }
         return last > 0x20 && !"])}\"".utf8.contains(last)
@@ -60,7 +60,7 @@ enum RegisterLog {
         word == ":nemesis" ? Event.nemesis : Int(word).flatMap { $0 >= 0 ? $0 : nil }
     }
 
-    /// False when it is not well formed: then nobody knows what the event says.
+    /// Parses the event's value and error. Returns false if they are malformed, in which case the event is unusable.
     private static func readValue(_ bytes: [UInt8], _ start: Int, _ end: Int, into event: inout Event) -> Bool {
         if event.process == Event.nemesis {
             // Fault injectors write free text.
@@ -71,7 +71,7 @@ enum RegisterLog {
         do throws(HistoryError) {
             let value = try parser.next()
             let error = try parser.next()
-            // Without a second one, a keyword says why it failed instead of what was asked for.
+            // On a `fail` or `info` event, a lone keyword is the error rather than the value.
             if error == nil, case .keyword(let reason)? = value, event.kind == .fail || event.kind == .info {
                 event.error = reason
             } else {

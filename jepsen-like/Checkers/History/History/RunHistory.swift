@@ -1,19 +1,18 @@
 import JSON
 
-/// A run as it is kept in a file: what was run, every event in order, and what the judges said.
+/// The stored record of a run: its settings, every event in order, and the checker results.
 ///
-/// The file has one JSON object per line: a header (`"header"`), the events, and at the end the verdicts
-/// (`"verdicts"`). It is only ever appended to, so one that was cut off in the middle of a line still loads, without
-/// verdicts.
-///
-/// Events are never reordered.
+/// The file has one JSON object per line: a header (`"header"`), the events, and finally the checker results
+/// (`"verdicts"`). The file is append-only, so one that is truncated inside a line still loads, without results. Events
+/// are never reordered.
 public struct RunHistory: Sendable {
-    /// What was run: database, workload, faults, seed, commit, machine.
+    /// The settings of the run: database, workload, faults, seed, commit and machine.
     public var header: JSONObject
     public var events: [Event]
-    /// As they were stored; nil when the run never came to its end.
+    /// The checker results as stored; nil if the run did not finish.
     public var verdicts: JSONValue?
-    /// The last line has no end, and the answer in it may have been longer. A line of ours shows whether it is whole.
+    /// Whether the last line is unterminated and its value may be truncated. Never true for JSON lines, where
+    /// truncation is detectable.
     var lastAnswerMayBeCut = false
 
     public init(header: JSONObject = JSONObject(), events: [Event] = [], verdicts: JSONValue? = nil) {
@@ -22,17 +21,22 @@ public struct RunHistory: Sendable {
         self.verdicts = verdicts
     }
 
+    /// Pairs the events into calls, and throws if they are not well formed.
     public func calls() throws(HistoryError) -> [Call] { try Call.pair(events) }
 
     // MARK: lines
 
+    /// Encodes the first line of a history file.
     public static func headerLine(_ header: JSONObject) -> [UInt8] { line(["header": .object(header)]) }
+    /// Encodes the line for the event at position `number`.
     public static func eventLine(_ event: Event, number: Int) -> [UInt8] { line(event.json(number: number)) }
+    /// Encodes the last line of a history file, which holds the checker results.
     public static func verdictsLine(_ verdicts: JSONValue) -> [UInt8] { line(["verdicts": verdicts]) }
 
     private static func line(_ value: JSONValue) -> [UInt8] { value.encoded() + [UInt8(ascii: "\n")] }
 
-    /// - Throws: the number of the line and what is wrong with it. A last line without its end is left out.
+    /// Parses a history file, ignoring a last line that has no newline.
+    /// - Throws: an error with the line number and the cause.
     public init(jsonLines bytes: [UInt8]) throws(HistoryError) {
         self.init()
         var start = 0

@@ -1,16 +1,16 @@
 import JSON
 
-/// One register, replayed in the order of the log.
+/// Replays the operations of one register in log order.
 ///
-/// The replay never continues from a value that was refuted.
+/// After a violation, the replay continues from the value that the operation reported, not from the contradicted one.
 struct IndexReplay {
     let history: RegisterHistory
     let calls: [Call]
     let title: String
-    /// Indexes of all known changes of all registers, ascending.
+    /// The indexes of all acknowledged writes to all registers, in ascending order.
     let taken: [UInt64]
     var unknown: UnknownChanges
-    /// Answers that follow from changes without a known end alone.
+    /// The number of responses that only an indeterminate write explains.
     private(set) var explainedCount = 0
 
     init(history: RegisterHistory, calls: [Call], title: String, taken: [UInt64], unknown: UnknownChanges) {
@@ -25,7 +25,7 @@ struct IndexReplay {
         let ordered = steps.filter { !$0.isUnknown && calls[$0.call].index != nil }
             .map { (index: calls[$0.call].index ?? 0, step: $0) }
             .sorted { left, right in
-                // A read sees the change at its own index.
+                // A read observes the write at its own index, so it sorts after that write.
                 (left.index, left.step.operation.kind == .read ? 1 : 0, left.step.call)
                     < (right.index, right.step.operation.kind == .read ? 1 : 0, right.step.call)
             }
@@ -48,10 +48,10 @@ struct IndexReplay {
         }
     }
 
-    /// Whether changes without a known end can have made one value of another in this part of the log.
+    /// Whether indeterminate writes can have changed `old` to `value` in the given range of the log.
     private mutating func canBecome(_ value: Int32, from old: Int32, after first: UInt64, upTo last: UInt64) -> Bool {
         guard let earliest = unknown.take(value, from: old, upTo: last) else { return false }
-        // It needs an index that no other change has; that of a swap which found the value is taken by the swap.
+        // The write needs an unused index. A compare-and-set that observed the value occupies its own index.
         let start = max(first, earliest)
         return last > start && UInt64(takenCount(upTo: last) - takenCount(upTo: start)) < last - start
     }

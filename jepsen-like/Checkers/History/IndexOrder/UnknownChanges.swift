@@ -1,20 +1,21 @@
-/// Changes of one register whose place in the log is unknown, as explanations for values that nothing else explains.
+/// The writes to one register whose log index is unknown, used to explain otherwise impossible values.
 ///
-/// Such a change may stand at any index above all that had ended when it began. Whether each answer can have one of its
-/// own is asked by counting, which can be too lenient but never too strict.
+/// Such a write may have any index above those of the calls that completed before its invocation. Counting decides
+/// whether each response can be assigned its own write, which may be too lenient but is never too strict.
 struct UnknownChanges {
     private struct Swap: Hashable {
         var from: Int32
         var to: Int32
     }
-    /// For each value, the lower bounds of all changes that lead to it, ascending.
+    /// For each value, the lower index bounds of all writes that produce it, in ascending order.
     private var bounds: [Int32: [UInt64]] = [:]
     private var takenCounts: [Int32: Int] = [:]
-    /// The lowest bound of the writes of a value, and of its swaps from a value that such changes can bring about.
+    /// For each value, the lowest bound among its plain writes and the compare-and-sets that reach it from another
+    /// indeterminately written value.
     private var fromAnywhere: [Int32: UInt64] = [:]
     private var swaps: [Swap: UInt64] = [:]
 
-    /// - Parameter earliest: of a call, the index above which it stands.
+    /// - Parameter earliest: for each call, an exclusive lower bound on its index.
     init(_ steps: [RegisterHistory.Step], _ calls: [Call], _ earliest: [Int: UInt64]) {
         let open = steps.filter {
             ($0.isUnknown || calls[$0.call].index == nil) && $0.operation.kind != .read
@@ -37,14 +38,14 @@ struct UnknownChanges {
         }
     }
 
-    /// Uses up one change that leads to `value`.
-    /// - Returns: the index above which it can stand at the earliest; nil when there is none left up to `last`.
+    /// Consumes one write that produces `value`.
+    /// - Returns: an exclusive lower bound on its index, or nil if no such write remains up to index `last`.
     mutating func take(_ value: Int32, from old: Int32, upTo last: UInt64) -> UInt64? {
         let direct = swaps[Swap(from: old, to: value)] ?? .max
         let earliest = min(direct, fromAnywhere[value] ?? .max)
         guard earliest < last, let bounds = bounds[value] else { return nil }
         let taken = takenCounts[value] ?? 0
-        // The answers come by ascending index, so the bounds can be used up in their order.
+        // Responses arrive in index order, so the bounds can be consumed in order.
         guard taken < bounds.count, bounds[taken] < last else { return nil }
         takenCounts[value] = taken + 1
         return earliest

@@ -1,20 +1,20 @@
-/// The configurations that a sweep has to keep: the best ones only.
+/// The set of non-dominated configurations that a linearizability sweep has to keep.
 ///
-/// A configuration is dropped only if another can do everything that it can.
+/// A configuration is dropped only if another one allows every continuation that it allows.
 struct ConfigurationFront<Model: SequentialModel> {
     struct Configuration: Hashable {
-        /// Pending completed operations that have their place, as bits.
+        /// A bit set of the pending operations with known outcomes that are already linearized.
         var placed: UInt64 = 0
         var state: Model.State
         var spent = SpentCounts()
     }
 
     private let model: Model
-    /// Whether one that can become another by an operation without a known end makes that superfluous.
+    /// Whether a configuration also dominates those that it can reach through one indeterminate operation.
     private let countsDetours: Bool
     private var groups: [UInt64: [Configuration]] = [:]
     private(set) var count = 0
-    /// How often two were held against each other: most of the work.
+    /// The number of dominance comparisons, which account for most of the work.
     private(set) var comparisonCount = 0
 
     init(_ model: Model, countsDetours: Bool) {
@@ -32,7 +32,7 @@ struct ConfigurationFront<Model: SequentialModel> {
         groups[configuration.placed]?.contains(configuration) ?? false
     }
 
-    /// - Returns: false when there is one that is at least as good.
+    /// - Returns: false if an existing configuration dominates the new one.
     mutating func insert(_ configuration: Configuration, _ unknown: UnknownOperations<Model>) -> Bool {
         var group = groups.removeValue(forKey: configuration.placed) ?? []
         defer { groups[configuration.placed] = group }
@@ -45,7 +45,7 @@ struct ConfigurationFront<Model: SequentialModel> {
         return true
     }
 
-    /// Whether `left` can become `right`, or better, by at most one operation without a known end.
+    /// Whether `left` can reach `right`, or a better configuration, through at most one indeterminate operation.
     private func isBetter(
         _ left: Configuration, _ right: Configuration, _ unknown: UnknownOperations<Model>
     ) -> Bool {
@@ -64,8 +64,8 @@ struct ConfigurationFront<Model: SequentialModel> {
 }
 
 extension UnknownOperations {
-    /// Whether whoever has spent `left` can do all that one who has spent `right` can: for each operation that only
-    /// the latter has left, the former has a substitute that the latter has not.
+    /// Whether having spent `left` leaves every option that having spent `right` leaves. For each operation that only
+    /// `right` has unspent, `left` must have an unspent substitute that `right` lacks.
     func leaves(_ left: SpentCounts, noLessThan right: SpentCounts) -> Bool {
         if left.total > right.total { return false }
         if all(left.counts .<= right.counts) { return true }
@@ -81,7 +81,7 @@ extension UnknownOperations {
     }
 }
 
-/// Of each kind of operation without a known end, how many are spent.
+/// The number of indeterminate operations of each kind that are spent, that is, already linearized.
 struct SpentCounts: Hashable {
     static var kindsMax: Int { 64 }
     static var countMax: Int { 127 }

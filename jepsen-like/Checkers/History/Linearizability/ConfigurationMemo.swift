@@ -1,27 +1,29 @@
-/// The configurations that a linearizability search has met, so that none is explored twice.
+/// A cache of the configurations that a linearizability search has visited, so that none is explored twice.
 ///
-/// A configuration is a key (what of the completed operations has its place, and the state) and, for each kind of
-/// operation without a known end, how many are spent. One that has spent no less of any kind than another with the same
-/// key can do nothing that the other cannot, so it counts as met.
+/// A configuration consists of a key (the set of linearized completed operations, and the state) and the number of
+/// spent indeterminate operations of each kind. One that has spent at least as many of every kind as another with the
+/// same key is dominated by it, so it counts as visited.
 ///
-/// Everything is kept in two flat arrays, so that the memory use is known. Keys are compared in full, not only by hash.
+/// All data is stored in two flat arrays, so that the memory use is known. Keys are compared in full, not only by hash.
 struct ConfigurationMemo {
-    /// An entry: next entry of the bucket, hash, length of the key, length of the counts, key, counts.
+    /// An entry consists of four header words (next entry in the bucket, hash, key length, counts length), the key and
+    /// the counts.
     private static let headerLength = 4
     private var words: [UInt32] = [0]
-    /// Place of the first entry of each bucket; 0 is none.
+    /// The offset of each bucket's first entry in `words`; 0 for an empty bucket.
     private var buckets = [UInt32](repeating: 0, count: 256)
     private var entryCount = 0
-    /// How often two with the same key were held against each other.
+    /// The number of comparisons between configurations with the same key.
     private(set) var comparisonCount = 0
 
-    /// Whether it would soon take more than this many bytes. Asked before it grows, because growing doubles it.
+    /// Whether the cache is about to exceed `bytesMax`. Check this before inserting, because growth doubles the
+    /// storage.
     func isFull(bytesMax: Int) -> Bool {
         words.capacity - words.count < 4_096 && (words.capacity * 2 + buckets.capacity) * 4 > bytesMax
     }
 
-    /// - Parameter spent: without zeros at its end.
-    /// - Returns: false when this configuration or a better one was there.
+    /// - Parameter spent: the counts of spent operations, without trailing zeros.
+    /// - Returns: false if this configuration, or one that dominates it, is already cached.
     mutating func insert(key: [UInt32], spent: [UInt32]) -> Bool {
         let hash = ConfigurationMemo.hash(key)
         let bucket = Int(hash) & (buckets.count - 1)
@@ -34,7 +36,7 @@ struct ConfigurationMemo {
                 switch compare(entry, spent) {
                 case .better: return false
                 case .worse:
-                    // The new one says all that the old one said.
+                    // The new configuration dominates this entry, so unlink the entry.
                     if previous == 0 { buckets[bucket] = UInt32(next) } else { words[previous] = UInt32(next) }
                     entryCount -= 1
                     entry = next
@@ -58,7 +60,7 @@ struct ConfigurationMemo {
         return true
     }
 
-    /// How the counts of an entry stand to `spent`; equal ones are better.
+    /// Compares an entry's counts with `spent`. An entry with equal counts is `better`.
     private func compare(_ entry: Int, _ spent: [UInt32]) -> Comparison {
         let count = Int(words[entry + 3])
         let start = entry + ConfigurationMemo.headerLength + Int(words[entry + 2])

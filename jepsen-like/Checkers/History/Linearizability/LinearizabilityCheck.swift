@@ -1,15 +1,15 @@
-/// Both ways to decide about a history, in turn.
+/// Decides linearizability by running `LinearizabilitySearch` and `LinearizabilitySweep` in turn.
 ///
-/// The search is quick to find an order where there is one, but follows every explanation to its end; the sweep weighs
-/// all explanations of a moment against each other, but always goes through all of time. Histories in which little is
-/// unknown are decided at once by the first, the others mostly by the second.
+/// The depth-first search quickly finds a linearization if one exists, but must exhaust every branch otherwise. The
+/// sweep compares all configurations at each point in time, but always traverses the whole history. The search decides
+/// histories with few indeterminate operations immediately, and the sweep decides most of the others.
 ///
-/// The two share a budget of steps, and neither may overrule the other.
+/// The two share one step budget, and neither may overrule the other.
 enum LinearizabilityCheck {
-    /// Steps after which the search lets the sweep try.
+    /// The number of search steps after which the sweep is tried.
     private static let patience = 200_000
 
-    /// - Returns: the verdict, and what it cost.
+    /// - Returns: the result, and the number of steps used.
     static func run<Model: SequentialModel>(
         _ model: Model, _ history: [TimedOperation<Model.Operation>], stepsMax: Int, cacheBytesMax: Int
     ) -> (result: LinearizabilityResult<Model.State>, steps: Int) {

@@ -1,36 +1,37 @@
-/// Decides whether a concurrent history of one object is linearizable.
+/// Decides by depth-first search whether a concurrent history of one object is linearizable.
 ///
-/// Wing and Gong's search with Lowe's memory ("Testing for linearizability", 2017): the invocations and ends of the
-/// operations not yet placed stand in a linked list; whatever was invoked before the first end in it may come next. The
-/// search places one, goes on, and goes back when nothing fits. Configurations that were met are not explored again.
+/// This is Wing and Gong's algorithm with Lowe's memoization ("Testing for linearizability", 2017). A linked list holds
+/// the invocations and completions of the operations that are not yet linearized. Any operation invoked before the
+/// first completion in the list may come next. The search linearizes one, continues, and backtracks when none is legal.
+/// Visited configurations are not explored again.
 ///
-/// Three facts keep it small and lose nothing:
-/// - A read that fits is placed at once; whatever order exists without it exists with it.
-/// - Operations without a known end never have to be placed, so they are tried last, and equal ones are one kind, of
-///   which the earliest is spent first. `ConfigurationMemo` says which configurations that makes superfluous.
-/// - Such an operation is placed for the sake of the next one. If that leads to the same state without it, it was in
-///   vain.
+/// Three optimizations prune the search without losing any linearization:
+/// - A legal read is linearized immediately, because it does not change the state.
+/// - Indeterminate operations need not be linearized, so they are tried last. Equal ones form one kind, whose earliest
+///   member is spent first. `ConfigurationMemo` prunes the configurations that this makes redundant.
+/// - An indeterminate operation is linearized only to enable the next operation. If that one leads to the same state
+///   without it, the branch is pruned.
 ///
 /// An unfinished check never reports a history as linearizable.
 struct LinearizabilitySearch<Model: SequentialModel> {
     typealias State = Model.State
 
     let model: Model
-    /// Completed operations, ascending by invocation. Everything below speaks of places in it.
+    /// The completed operations in invocation order. Operation numbers below are indexes into this array.
     let operations: [Model.Operation]
-    /// Of each, its number in what the caller gave.
+    /// For each completed operation, its index in the caller's history.
     let numbers: [Int]
     let kinds: [UnknownKind<Model.Operation>]
-    /// Spent operations of each kind.
+    /// The number of spent (linearized) indeterminate operations of each kind.
     var spent: [Int]
 
     var list: PendingList
     var state: State
-    /// What was placed, in order: an operation, or a kind as its complement.
+    /// The linearization so far. Each element is an operation's index, or the bitwise complement of a kind's index.
     var trail: [Int32] = []
-    /// Completed operations that have their place, as bits.
+    /// A bit set of the completed operations that are linearized.
     private var placed: [UInt64]
-    /// The first end in the list.
+    /// The list entry of the first completion.
     private var horizon = 0
 
     private var frames: [Frame] = []
@@ -38,12 +39,13 @@ struct LinearizabilitySearch<Model: SequentialModel> {
     private var stateNumbers: [State: UInt32] = [:]
     private var key: [UInt32] = []
     private var spentKey: [UInt32] = []
-    /// Where to look for the next move: an entry of the list, or the complement of a kind; nil before the first.
+    /// The next candidate move: a list entry, or the bitwise complement of a kind's index; nil before the search
+    /// starts.
     private var cursor: Int?
     private var moveCount = 0
     private var reach = Reach<State>()
 
-    /// Where to go on when what was tried last has failed.
+    /// The search state to restore when backtracking from a move.
     private struct Frame {
         var cursor: Int
         var state: State
@@ -52,7 +54,7 @@ struct LinearizabilitySearch<Model: SequentialModel> {
         var move: Int32
     }
 
-    /// - Parameter history: in any order. Reads without a known end say nothing and are left out.
+    /// - Parameter history: the operations in any order. Indeterminate reads constrain nothing and are ignored.
     init(_ model: Model, _ history: [TimedOperation<Model.Operation>]) {
         self.model = model
         state = model.initialState
@@ -66,12 +68,12 @@ struct LinearizabilitySearch<Model: SequentialModel> {
         spent = Array(repeating: 0, count: kinds.count)
     }
 
-    /// What it has cost, in moves that were tried; eight comparisons take about as long as one.
+    /// The cost so far, in attempted moves. Eight cache comparisons take about as long as one move.
     var steps: Int { moveCount + memo.comparisonCount / 8 }
 
     // MARK: search
 
-    /// Goes on until there is an answer or the limits are reached; it may be called again with higher ones.
+    /// Searches until the history is decided or a limit is reached. Call it again with higher limits to resume.
     mutating func run(stepsMax: Int, cacheBytesMax: Int) -> LinearizabilityResult<State> {
         if cursor == nil {
             settle()
@@ -100,8 +102,8 @@ struct LinearizabilitySearch<Model: SequentialModel> {
         return .tooHard
     }
 
-    /// The next operation that may come now, and the state after it. `cursor` is an entry of the list, then the
-    /// complement of a kind.
+    /// Returns the next legal operation and the resulting state. `cursor` advances through the list entries, then
+    /// through the kinds of indeterminate operations (as bitwise complements).
     private mutating func nextMove(_ cursor: inout Int) -> (move: Int32, state: State)? {
         while cursor >= 0, cursor != horizon {
             let operation = list.operation(of: cursor)
@@ -126,13 +128,13 @@ struct LinearizabilitySearch<Model: SequentialModel> {
         return nil
     }
 
-    /// Whether the operation without a known end that was placed last made no difference to this one.
+    /// Whether the previous move was an indeterminate operation that makes no difference to the result of `operation`.
     private func isInVain(_ operation: Model.Operation, _ next: State) -> Bool {
         guard let last = frames.last, last.move < 0, trail.count == last.trailCount + 1 else { return false }
         return model.next(last.state, operation) == next
     }
 
-    /// Places every read that fits, and finds the horizon.
+    /// Linearizes every pending read that is legal in the current state, and updates `horizon`.
     private mutating func settle() {
         var entry = list.first
         while !list.isEnd(entry) {
@@ -171,11 +173,12 @@ struct LinearizabilitySearch<Model: SequentialModel> {
         reach.keep(count)
     }
 
-    /// Remembers the configuration; false when it need not be explored.
+    /// Caches the current configuration. Returns false if it need not be explored.
     private mutating func isNew() -> Bool {
         let number = stateNumbers[state] ?? UInt32(stateNumbers.count)
         if number == stateNumbers.count { stateNumbers[state] = number }
-        // What lies before the first operation in the list is placed, what was invoked after the horizon is not.
+        // The key needs only a window of the bit set: operations before the first list entry are all linearized, and
+        // those invoked after the horizon are not.
         let first = list.operation(of: list.first) / 64
         let last = (list.invokedCount(before: horizon) - 1) / 64
         key.removeAll(keepingCapacity: true)
@@ -194,9 +197,9 @@ struct LinearizabilitySearch<Model: SequentialModel> {
         return true
     }
 
-    // MARK: answers
+    // MARK: results
 
-    /// How far it came.
+    /// The furthest point that the search reached.
     var failure: LinearizabilityFailure<State> {
         LinearizabilityFailure(
             longestPrefix: order(of: reach.trail), blocked: numbers[list.operation(of: reach.horizon)],
@@ -213,15 +216,15 @@ struct LinearizabilitySearch<Model: SequentialModel> {
     }
 }
 
-/// How far a search came at best.
+/// The furthest progress of a search, recorded to explain a failure.
 ///
-/// It keeps a copy of the longest trail, and copies again only what differs.
+/// It keeps a copy of the longest trail and recopies only the suffix that differs.
 private struct Reach<State: Hashable> {
     private static var statesMax: Int { 16 }
     var horizon = -1
     var states: [State] = []
     var trail: [Int32] = []
-    /// So much of `trail` is the trail of the search as well.
+    /// The length of the prefix that `trail` shares with the search's current trail.
     private var sharedCount = 0
 
     mutating func keep(_ count: Int) { sharedCount = min(sharedCount, count) }

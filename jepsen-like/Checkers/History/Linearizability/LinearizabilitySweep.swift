@@ -1,10 +1,10 @@
-/// Decides whether a concurrent history of one object is linearizable, for histories with many operations whose end is
-/// unknown.
+/// Decides whether a concurrent history of one object is linearizable, for histories with many indeterminate
+/// operations.
 ///
-/// It goes once through time with all configurations that are possible at that moment, instead of following one after
-/// the other to its end. Only what the next end needs is placed (Lowe's just-in-time linearization), an operation
-/// without a known end only right before one for which it makes a difference, and of the configurations only the best
-/// are kept. So the cost depends on how many explanations there are at one time, not on how many there are together.
+/// It makes one pass through time and tracks all possible configurations at once, instead of following each to its end.
+/// It linearizes only the operations that the next completion requires (Lowe's just-in-time linearization), linearizes
+/// an indeterminate operation only directly before one that it affects, and drops dominated configurations. The cost
+/// therefore depends on the number of configurations at one time, not on the total number of linearizations.
 ///
 /// An unfinished check never reports a history as linearizable.
 struct LinearizabilitySweep<Model: SequentialModel> {
@@ -12,7 +12,8 @@ struct LinearizabilitySweep<Model: SequentialModel> {
     typealias Configuration = ConfigurationFront<Model>.Configuration
     enum Result {
         case linearizable
-        /// `states`: all that the object can have been; at most sixteen.
+        /// No linearization gets past operation `blocked`. `states` lists up to 16 states that the object could have
+        /// had.
         case stuck(blocked: Int, states: [State])
         case tooHard
     }
@@ -22,23 +23,23 @@ struct LinearizabilitySweep<Model: SequentialModel> {
     private let model: Model
     private let history: [TimedOperation<Model.Operation>]
     private var unknown: UnknownOperations<Model>
-    /// Completed operations under way, each in a slot.
+    /// The operations in progress that will complete, one per slot.
     private var pending: [Model.Operation?]
     private var occupied: UInt64 = 0
     private var reads: UInt64 = 0
 
     private var current: [Configuration]
-    /// What remains when the operation that ends has its place.
+    /// The configurations that remain once the completing operation is linearized.
     private var passed: ConfigurationFront<Model>
-    /// What was met on the way there after an operation with a known end.
+    /// The intermediate configurations that were reached through an operation with a known outcome.
     private var met: ConfigurationFront<Model>
-    /// Everything that was met on the way there.
+    /// All intermediate configurations that were reached.
     private var explored: ConfigurationFront<Model>
     private var queue: [Configuration] = []
     private var states: [State] = []
     private var placementCount = 0
 
-    /// What it has cost, in the measure of `LinearizabilitySearch.steps`.
+    /// The cost so far, in the units of `LinearizabilitySearch.steps`.
     var steps: Int {
         placementCount + (passed.comparisonCount + met.comparisonCount + explored.comparisonCount) / 8
     }
@@ -97,9 +98,9 @@ struct LinearizabilitySweep<Model: SequentialModel> {
         for place in current.indices { current[place] = settled(current[place]) }
     }
 
-    // MARK: one end
+    // MARK: one completion
 
-    /// Finds all ways to place the operation of `bit`. False when that is too much.
+    /// Finds all ways to linearize the operation in slot `bit`. Returns false if that exceeds a limit.
     private mutating func pass(_ bit: UInt64, stepsMax: Int, countMax: Int) -> Bool {
         passed.removeAll()
         met.removeAll()
@@ -111,7 +112,7 @@ struct LinearizabilitySweep<Model: SequentialModel> {
         while next < queue.count {
             let configuration = queue[next]
             next += 1
-            // A better one may have come since.
+            // A dominating configuration may have replaced this one since it was queued.
             if explored.contains(configuration) { explore(configuration, bit) }
             if steps > stepsMax || queue.count + passed.count > countMax { return false }
         }
@@ -128,7 +129,7 @@ struct LinearizabilitySweep<Model: SequentialModel> {
         }
     }
 
-    /// Places one more operation.
+    /// Extends a configuration by each operation that can be linearized next.
     private mutating func explore(_ start: Configuration, _ bit: UInt64) {
         if states.count < LinearizabilitySweep.statesMax, !states.contains(start.state) { states.append(start.state) }
         var candidates = occupied & ~start.placed & ~reads
@@ -152,7 +153,7 @@ struct LinearizabilitySweep<Model: SequentialModel> {
         }
     }
 
-    /// Gives every pending read that fits its place.
+    /// Returns the configuration with every legal pending read linearized.
     private func settled(_ configuration: Configuration) -> Configuration {
         var result = configuration
         var waiting = reads & ~configuration.placed

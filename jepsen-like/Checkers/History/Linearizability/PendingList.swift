@@ -1,23 +1,23 @@
-/// The invocations and ends of operations that have no place yet, in their order in time.
+/// The invocations and completions of the operations that are not yet linearized, in time order.
 ///
-/// This is a doubly linked list in flat arrays, so removing and putting back take constant time. Entries must be put
-/// back in the reverse order of their removal.
+/// This is a doubly linked list in flat arrays, so removal and restoration take constant time. Entries must be restored
+/// in the reverse order of their removal.
 struct PendingList {
-    /// Entry 0 is the head; entries count up in time.
+    /// Entry 0 is the list head, and the other entries are numbered in time order.
     private var nextEntry: [Int32]
     private var previousEntry: [Int32]
-    /// Of an entry: its operation, and for an end the complement.
+    /// For each entry, the index of its operation, bitwise complemented for a completion.
     private var owner: [Int32]
-    /// Of an entry: its place in the history.
+    /// For each entry, its position in the history.
     private let positions: [Int]
-    /// Of an entry: how many operations were invoked before it.
+    /// For each entry, the number of operations invoked before it.
     private let invokedCounts: [Int32]
-    /// Of an operation: the entries of its invocation and its end.
+    /// For each operation, the entries of its invocation and its completion.
     private let entries: [(invocation: Int32, end: Int32)]
 
-    /// - Parameter spans: ascending by invocation.
+    /// - Parameter spans: the history positions of each operation, in invocation order.
     init(_ spans: [(invoked: Int, completed: Int)]) {
-        // An end at the same place as an invocation comes after it: they overlap.
+        // A completion sorts after an invocation at the same position, so the two operations are concurrent.
         var stamps: [(position: Int, owner: Int32)] = []
         stamps.reserveCapacity(spans.count * 2)
         for (number, span) in spans.enumerated() {
@@ -54,7 +54,7 @@ struct PendingList {
     var first: Int { Int(nextEntry[0]) }
     func next(_ entry: Int) -> Int { Int(nextEntry[entry]) }
     func previous(_ entry: Int) -> Int { Int(previousEntry[entry]) }
-    /// Whether the entry is an end. The head counts as one, so that a walk stops there.
+    /// Whether the entry is a completion. The head counts as one, so that a traversal stops there.
     func isEnd(_ entry: Int) -> Bool { entry == 0 || owner[entry] < 0 }
     func operation(of entry: Int) -> Int { Int(owner[entry] < 0 ? ~owner[entry] : owner[entry]) }
     func position(of entry: Int) -> Int { positions[entry] }
@@ -64,7 +64,7 @@ struct PendingList {
         unlink(entries[operation].invocation)
         unlink(entries[operation].end)
     }
-    /// Only for the operation that was taken out last.
+    /// Reinserts an operation, which must be the one removed most recently.
     mutating func restore(_ operation: Int) {
         relink(entries[operation].end)
         relink(entries[operation].invocation)

@@ -1,43 +1,43 @@
-// The calls of a register workload, by key, as steps of a register.
+// Groups the calls of a register workload by key and converts them to register operations.
 //
-// The conventions are Jepsen's: `read` was answered with the value, `write` asked for one, `cas` asked for `[old,
-// new]`, and `ok` means that it swapped. One that failed did nothing, whatever it may have seen, and says nothing.
+// The conventions are Jepsen's: the output of `read` is the value, the input of `write` is the value, and the input of
+// `cas` is `[old, new]`, where `ok` means that it swapped. A failed operation had no effect and is ignored.
 //
-// Values are translated to small numbers.
+// Values are interned as small integers.
 
 import JSON
 
 struct RegisterOperation: Hashable {
     enum Kind: UInt8 { case read, write, swap }
     var kind: Kind
-    /// What was read, or is there afterwards.
+    /// The value that was read, or the value after the write or swap.
     var value: Int32
-    /// What a swap has to find.
+    /// The value that a swap (compare-and-set) expects.
     var expected: Int32 = 0
 }
 
 struct RegisterHistory {
     struct Step {
-        /// Place in the calls.
+        /// The index of the operation in the array of calls.
         var call: Int
         var operation: RegisterOperation
         var isUnknown: Bool
     }
     struct Key {
-        /// nil when the calls name none: there is one register.
+        /// Nil if the calls have no key, in which case there is a single register.
         var name: String?
-        /// In the order of the calls.
+        /// The operations on this key, in the order of the calls.
         var steps: [Step] = []
 
         var title: String { name.map { "key \($0)" } ?? "the register" }
     }
-    /// Ascending by name, so that the same history gives the same words.
+    /// Sorted by name, so that the same history always produces the same report.
     private(set) var keys: [Key] = []
-    /// Calls that are no register operations, or not well formed.
+    /// The indexes of the calls that are not well-formed register operations.
     private(set) var unreadable: [Int] = []
     private(set) var completedReadCount = 0
     private(set) var completedChangeCount = 0
-    /// By number. The first is the initial value.
+    /// The interned values, indexed by number. The first is the initial value.
     private(set) var values: [JSONValue]
     private var valueNumbers: [JSONValue: Int32]
 
@@ -51,7 +51,7 @@ struct RegisterHistory {
                 continue
             }
             if operation.kind == .read {
-                // A read without an answer changed nothing and says nothing.
+                // A read without a response has no effect and reveals nothing.
                 if call.outcome == .unknown { continue }
                 completedReadCount += 1
             } else if call.outcome == .ok {
@@ -88,7 +88,7 @@ struct RegisterHistory {
     }
 }
 
-/// A register, one operation after the other.
+/// The sequential specification of a register.
 struct RegisterModel: SequentialModel {
     var initialState: Int32 { 0 }
 

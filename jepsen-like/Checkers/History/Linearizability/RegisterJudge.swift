@@ -1,16 +1,18 @@
 import JSON
 
-/// Whether every register of a history was linearizable, each by itself (locality: Herlihy and Wing 1990).
+/// Checks that every register of a history is linearizable. Each is checked separately, because linearizability is a
+/// local property (Herlihy and Wing 1990).
 ///
-/// The check ignores log indexes and anything else that a node says about order.
+/// The check ignores log indexes and any other ordering information from the nodes.
 public enum RegisterJudge {
-    /// More undecided keys than one in so many make a run inconclusive as a whole.
+    /// The whole run is reported as inconclusive if more than one key in this many is undecided.
     private static let keysPerUndecidedMin = 100
     private static let evidenceMax = 6
 
+    /// Searches for a linearization of each register. A register that exceeds `limits` makes the result unknown.
     /// - Parameters:
-    ///   - calls: `read`, `write` and `cas`; see `RegisterHistory`.
-    ///   - initialValue: of a register that was never written.
+    ///   - calls: `read`, `write` and `cas` operations; see `RegisterHistory`.
+    ///   - initialValue: the value of a register that was never written.
     public static func judge(
         _ calls: [Call], limits: LinearizabilityLimits = LinearizabilityLimits(), initialValue: JSONValue = .null
     ) -> Judgement {
@@ -31,11 +33,11 @@ public enum RegisterJudge {
                 TimedOperation(
                     step.operation, invoked: calls[step.call].invoked, completed: calls[step.call].completed)
             }
-            let (result, stepCount) = LinearizabilityCheck.run(
+            let (outcome, stepCount) = LinearizabilityCheck.run(
                 RegisterModel(), timed, stepsMax: min(limits.stepsPerKeyMax, stepsLeft),
                 cacheBytesMax: limits.cacheBytesMax)
             stepsLeft -= stepCount
-            switch result {
+            switch outcome {
             case .linearizable: break
             case .stuck(let failure): explain(failure, key, steps, history, calls, &judgement)
             case .tooHard:
@@ -52,13 +54,13 @@ public enum RegisterJudge {
         return judgement
     }
 
-    /// Leaves out what has no known end and writes a value that nothing needs: nobody read it and no swap found it.
+    /// Drops the indeterminate writes whose value no read returned and no compare-and-set expected.
     static func relevant(_ steps: [RegisterHistory.Step]) -> [RegisterHistory.Step] {
         var needed: Set<Int32> = []
         for step in steps where !step.isUnknown && step.operation.kind != .write {
             needed.insert(step.operation.kind == .read ? step.operation.value : step.operation.expected)
         }
-        // A swap that is needed itself needs what it expects.
+        // If the value of an indeterminate compare-and-set is needed, so is the value that it expects.
         var expectations: [Int32: Set<Int32>] = [:]
         for step in steps where step.isUnknown && step.operation.kind == .swap {
             expectations[step.operation.value, default: []].insert(step.operation.expected)
@@ -70,7 +72,7 @@ public enum RegisterJudge {
         return steps.filter { !$0.isUnknown || needed.contains($0.operation.value) }
     }
 
-    // MARK: words
+    // MARK: explanations
 
     private static func explain(
         _ failure: LinearizabilityFailure<Int32>, _ key: RegisterHistory.Key, _ steps: [RegisterHistory.Step],

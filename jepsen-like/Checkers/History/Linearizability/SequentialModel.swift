@@ -1,23 +1,22 @@
-/// What an object does when its operations come one after the other: the definition that a concurrent history is
-/// held against.
+/// The sequential specification of an object, against which a concurrent history is checked.
 ///
 /// A model must hold no state of its own, because the search backtracks.
 public protocol SequentialModel {
     associatedtype State: Hashable
-    /// What was asked, with what was answered if that is known. Two equal ones are interchangeable.
+    /// A request, with its response if that is known. Equal operations are interchangeable.
     associatedtype Operation: Hashable
 
     var initialState: State { get }
 
-    /// The state after `operation`, or nil when its answer is impossible in `state`. One without a known answer is
-    /// placed for what it changes alone, so where it changes nothing, nil and `state` mean the same.
+    /// Returns the state after `operation`, or nil if its response is impossible in `state`. An indeterminate operation
+    /// is linearized only for its effect, so if it has none, returning nil and returning `state` are equivalent.
     func next(_ state: State, _ operation: Operation) -> State?
 
-    /// Whether it leaves every state as it is.
+    /// Whether the operation leaves every state unchanged.
     func isRead(_ operation: Operation) -> Bool
 
-    /// An operation that leads wherever this one leads, and from every state; nil when there is none. A write can
-    /// stand in for a swap to the same value.
+    /// Returns an operation that produces the same state as this one and is legal in every state, or nil if there is
+    /// none. For example, a write can replace a compare-and-set to the same value.
     func substitute(for operation: Operation) -> Operation?
 }
 
@@ -25,13 +24,14 @@ extension SequentialModel {
     public func substitute(for operation: Operation) -> Operation? { nil }
 }
 
-/// How much a search may cost before it gives up. Steps, not seconds: the same history always gets the same verdict.
+/// The cost limits of a linearizability check. They count steps rather than seconds, so that a history always gets the
+/// same result.
 public struct LinearizabilityLimits: Hashable, Sendable {
-    /// For one object. A million steps take a second at most.
+    /// The step limit for one object. A million steps take at most one second.
     public var stepsPerKeyMax = 60_000_000
-    /// For all objects of a history together.
+    /// The step limit for all objects of a history together.
     public var stepsMax = 300_000_000
-    /// For the configurations that one search remembers.
+    /// The memory limit for the configurations that one search caches.
     public var cacheBytesMax = 1 << 30
 
     public init() {}
@@ -42,11 +42,11 @@ public struct LinearizabilityLimits: Hashable, Sendable {
     }
 }
 
-/// An operation with its place in time.
+/// An operation with the history positions of its invocation and completion.
 public struct TimedOperation<Operation: Hashable> {
     public var operation: Operation
     public var invoked: Int
-    /// `Int.max`: its end is unknown. It may take effect at any time after its invocation, or never.
+    /// `Int.max` for an indeterminate operation, which may take effect at any time after its invocation, or never.
     public var completed: Int
 
     public init(_ operation: Operation, invoked: Int, completed: Int) {
@@ -57,22 +57,22 @@ public struct TimedOperation<Operation: Hashable> {
     var isUnknown: Bool { completed == .max }
 }
 
-/// What a search found. Numbers are places in the operations it was given.
+/// The result of a linearizability search. Operations are identified by their indexes in the input.
 public enum LinearizabilityResult<State: Hashable> {
-    /// In this order everything fits; nil when none was kept. Operations without a known end that are not needed are
-    /// not in it.
+    /// `order` is a valid linearization, or nil if none was recorded. It omits the indeterminate operations that are
+    /// not needed.
     case linearizable(order: [Int]?)
     case stuck(LinearizabilityFailure<State>)
-    /// Over a limit: undecided.
+    /// The search exceeded a limit before it could decide.
     case tooHard
 }
 
-/// Why there is no order.
+/// The evidence that a history is not linearizable.
 public struct LinearizabilityFailure<State: Hashable> {
-    /// The longest order that fits as far as it goes.
+    /// The longest legal partial linearization.
     public var longestPrefix: [Int]
-    /// No order gets past the end of this one.
+    /// The operation whose completion no linearization gets past.
     public var blocked: Int
-    /// All that the object can have been while `blocked` was waiting for its place; at most sixteen.
+    /// Up to 16 states that the object could have had while `blocked` was pending.
     public var states: [State]
 }

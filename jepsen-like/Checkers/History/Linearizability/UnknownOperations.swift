@@ -1,13 +1,13 @@
-// The operations of a history that have no known end: each may take effect at any time after its invocation, or never.
+// The indeterminate operations of a history. Each may take effect at any time after its invocation, or never.
 //
-// This code decides when one can stand in for another, which it never can before it was invoked.
+// This code decides when one can substitute for another, which is never before its own invocation.
 
-/// Equal operations without a known end, ascending by invocation. They are interchangeable: of two, the later can take
-/// effect at no time at which the earlier could not.
+/// A group of equal indeterminate operations, in invocation order. They are interchangeable, because an earlier one can
+/// take effect whenever a later one can.
 struct UnknownKind<Operation: Hashable> {
     var operation: Operation
     var invoked: [Int] = []
-    /// Their numbers in the caller's history.
+    /// The indexes of the operations in the caller's history.
     var numbers: [Int] = []
 
     static func all(_ order: [Int], _ history: [TimedOperation<Operation>]) -> [UnknownKind] {
@@ -26,12 +26,12 @@ struct UnknownKind<Operation: Hashable> {
     }
 }
 
-/// All of them at one moment of a sweep.
+/// All indeterminate operations of a history, and how many are available at the current point of a sweep.
 struct UnknownOperations<Model: SequentialModel> {
     let kinds: [UnknownKind<Model.Operation>]
-    /// Of each kind, how many were invoked by now.
+    /// For each kind, the number of operations invoked so far.
     private(set) var available: [Int]
-    /// Of each kind, one that leads wherever this one leads, and from every state.
+    /// For each kind, another kind that produces the same state and is legal in every state, if there is one.
     let substitutes: [Int?]
 
     init(_ model: Model, _ history: [TimedOperation<Model.Operation>]) {

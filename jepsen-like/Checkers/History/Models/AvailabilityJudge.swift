@@ -1,23 +1,23 @@
-// Measures how long clients waited after each fault, and judges faults that they should not have noticed.
+// Measures how long clients waited after each fault, and checks the faults that the cluster must mask.
 //
-// Every event of the fault injector counts as an injection of the kind that its function names, at the moment when it
-// took effect; healing is a kind as well.
+// Every nemesis event counts as one injection, at the time when it took effect. The event's function names the kind of
+// fault; healing is also a kind.
 //
-// Time in which nobody asked for anything does not count as waiting. A kind of fault is judged only if the caller gave
-// a limit for it.
+// Time without client requests does not count as waiting. A kind of fault is checked only if the caller gives a limit
+// for it.
 
 import JSON
 
-/// How clients fared after one kind of fault. A quantity has fewer samples than there were injections when it was not
-/// seen to happen before the history ended.
+/// Recovery times after one kind of fault. A measure has fewer samples than there were injections if the history ended
+/// before a recovery was observed.
 public struct FaultRecovery: Hashable, Sendable {
     public var kind: String
     public var injections = 0
-    /// From the injection to the end of the first successful call that began after it.
+    /// The time from the injection to the completion of the first successful call invoked after it.
     public var firstSuccess = DurationQuantiles()
-    /// From the injection to the first second with at least 80 % of the successes per second that there were before it.
+    /// The time from the injection to the first second with at least 80 % of the previous success rate.
     public var fullRate = DurationQuantiles()
-    /// The longest time until the next fault in which clients asked and none had success.
+    /// The longest period before the next fault in which clients sent requests and none succeeded.
     public var longestGap = DurationQuantiles()
 
     var json: JSONValue {
@@ -28,12 +28,15 @@ public struct FaultRecovery: Hashable, Sendable {
     }
 }
 
+/// Checks that clients were not without a successful call for longer than each kind of fault allows.
 public enum AvailabilityJudge {
+    /// Measures the recovery from every fault and compares the gaps in service with their limits.
     /// - Parameters:
-    ///   - events: the whole history, so that places mean the same everywhere.
-    ///   - gapLimitsNanoseconds: by kind, for faults that must be masked: how long clients may be without success.
-    ///   - ignoredKinds: what the fault injector noted that is no fault, such as a look at the nodes.
-    /// - Returns: the recoveries by kind, in alphabetical order.
+    ///   - events: the whole history, so that event positions match those of other checkers.
+    ///   - gapLimitsNanoseconds: for each kind of fault that must be masked, the longest time allowed without a
+    ///     successful call.
+    ///   - ignoredKinds: nemesis events that are not faults, such as status polls of the nodes.
+    /// - Returns: the result, and the recoveries sorted by kind.
     public static func judge(
         _ events: [Event], gapLimitsNanoseconds: [String: Int64] = [:], ignoredKinds: Set<String> = []
     ) -> (judgement: Judgement, recoveries: [FaultRecovery]) {

@@ -1,13 +1,13 @@
 import JSON
 
-/// Judges accounts between which money is moved.
+/// Checks the bank workload, which transfers money between accounts.
 ///
-/// Functions: `transfer` with `{"from": account, "to": account, "amount": n}`, n above zero, which may fail for lack of
-/// money; and `read`, which answers `{account: balance}` for all accounts at one moment.
+/// `transfer` takes `{"from": account, "to": account, "amount": n}` with n above zero, and may fail for insufficient
+/// funds. `read` returns `{account: balance}` for all accounts at one point in time.
 ///
-/// There are two rules. Every read has all accounts, the right total, and no balance below zero. A read that began
-/// after the last transfer was acknowledged has the first balances, moved once by each acknowledged transfer and by
-/// some of the unknown ones. A transfer of unknown outcome is never assumed to be done or not done.
+/// There are two invariants. Every read has all accounts, the correct total, and no negative balance. A read invoked
+/// after the last transfer was acknowledged shows the initial balances with every acknowledged transfer and some subset
+/// of the indeterminate transfers applied once. An indeterminate transfer is never assumed to have succeeded or failed.
 public enum BankJudge {
     struct Transfer: Hashable {
         var from: Int
@@ -15,12 +15,13 @@ public enum BankJudge {
         var amount: Int
     }
     private static let amountMax = 1 << 31
-    /// Keeps sums of balances from overflowing, whatever a broken node answers.
+    /// Prevents a sum of balances from overflowing, whatever a faulty node returns.
     private static let balanceMax = 1 << 50
 
+    /// Checks the total of every read, and the balances of the reads that follow the last transfer.
     /// - Parameters:
-    ///   - calls: ascending by invocation.
-    ///   - initial: what the accounts held before the first call. Their sum is the total.
+    ///   - calls: the calls in invocation order.
+    ///   - initial: the balances before the first call. Their sum is the expected total.
     public static func judge(
         _ calls: [Call], initial: [String: Int], allowsNegativeBalances: Bool = false
     ) -> Judgement {
@@ -56,12 +57,13 @@ public enum BankJudge {
         let numbers: [String: Int]
         let total: Int
         let allowsNegativeBalances: Bool
-        /// The first balances moved by every acknowledged transfer.
+        /// The initial balances with every acknowledged transfer applied.
         var expected: [Int]
-        /// Unknown transfers, ascending by invocation.
+        /// The indeterminate transfers in invocation order.
         var open: [(invoked: Int, transfer: Transfer)] = []
         var isExact = true
-        /// Answers for differences seen before: the last reads mostly agree. The count says which transfers were open.
+        /// Cached subset searches, because the final reads usually agree. The key is the balance differences followed
+        /// by the number of candidate transfers.
         var decided: [[Int]: TransferSubset.Answer] = [:]
 
         init(initial: [String: Int], allowsNegativeBalances: Bool) {
@@ -73,7 +75,8 @@ public enum BankJudge {
             self.allowsNegativeBalances = allowsNegativeBalances
         }
 
-        /// - Returns: the balances in the order of `names`, when they are all there.
+        /// Validates one read.
+        /// - Returns: the balances in the order of `names`, or nil if the set of accounts or the total is wrong.
         func balances(_ read: Call, _ judgement: inout Judgement) -> [Int]? {
             let members = read.output.objectValue?.members ?? []
             var balances: [Int] = []
@@ -100,7 +103,8 @@ public enum BankJudge {
             return balances
         }
 
-        /// - Returns: false when one cannot be read, so that nobody can say what should be left.
+        /// Applies the acknowledged transfers and collects the indeterminate ones.
+        /// - Returns: false if a transfer is malformed, so that the final balances cannot be predicted.
         mutating func take(_ transfers: [Call], _ judgement: inout Judgement) -> Bool {
             for call in transfers where call.outcome != .fail {
                 guard let from = call.input["from"]?.stringValue.flatMap({ numbers[$0] }),

@@ -1,25 +1,25 @@
 import JSON
 
-/// Judges claims: at no moment may two owners both be sure of the same task.
+/// Checks mutual exclusion of task claims: two owners must never hold the same task at the same time.
 ///
-/// Functions: `cas` with `[free, owner]` takes the task `key`, `cas` with `[owner, "free"]` gives it back. An owner
-/// is sure from the moment when its claim was acknowledged until it begins to give the task back. Nobody can take a
-/// task away either: giving back what one holds cannot find another owner. An unacknowledged claim does not count.
+/// `cas` with `[free, owner]` claims the task `key`, and `cas` with `[owner, "free"]` releases it. An owner holds a
+/// task from the acknowledgement of its claim until it invokes the release. A task also cannot be stolen, so a release
+/// must not find another owner. An unacknowledged claim does not count.
 public enum ClaimJudge {
     private struct Hold {
         var claim: Call
-        /// Place in the history at which it began to be given back.
+        /// The history position at which the release was invoked.
         var until: Int
     }
 
-    /// - Parameter calls: ascending by invocation.
+    /// Checks calls, given in invocation order, for overlapping and stolen claims.
     public static func judge(_ calls: [Call]) -> Judgement {
         var judgement = Judgement("claims")
         var holds: [String: [Hold]] = [:]
         for call in calls where call.function == "cas" {
             guard let key = call.key, let pair = call.input.arrayValue, pair.count == 2 else { continue }
             if pair[1] == "free" {
-                // Whatever became of it: from now on the owner relies on nothing.
+                // The owner stops relying on the claim here, whatever the outcome of the release.
                 guard let place = holds[key]?.lastIndex(where: { $0.claim.input.arrayValue?[1] == pair[0] }) else {
                     continue
                 }

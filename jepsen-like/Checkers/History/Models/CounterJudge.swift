@@ -1,19 +1,18 @@
 import JSON
 
-/// Judges a counter that is only added to, by bounds.
+/// Checks the reads of a grow-only counter against lower and upper bounds.
 ///
-/// Functions: `add` with a whole number above zero, and `read`, which answers the sum. Calls with different keys are
-/// about different counters. Reads are linearizable.
+/// `add` takes a positive integer, and `read` returns the sum. Each key is a separate counter. Reads are linearizable.
 ///
-/// A read has three lower bounds: what was acknowledged before it began, what an earlier read answered, and that answer
-/// plus everything added wholly between the two. Its upper bound is what was begun before it ended and had not failed.
-/// A correct history always passes. Some incorrect ones do too, because the judge does not ask which subsets of the
-/// unknown adds give which sums.
+/// A read has three lower bounds: the adds acknowledged before its invocation, the result of an earlier read, and that
+/// result plus the adds that lie entirely between the two reads. Its upper bound is the sum of the adds that were
+/// invoked before it completed and did not fail. A correct history always passes. Some incorrect ones do too, because
+/// the checker does not test which sums the subsets of indeterminate adds can produce.
 public enum CounterJudge {
-    /// Far above what a workload adds, far below what would overflow a sum.
+    /// The largest valid increment. It is far above those of any workload and far too small to overflow a sum.
     private static let amountMax = 1 << 31
 
-    /// - Parameter calls: ascending by invocation.
+    /// Checks every read among the calls, given in invocation order, against its bounds.
     public static func judge(_ calls: [Call]) -> Judgement {
         var judgement = Judgement("counter")
         var (adds, unknownAdds, reads) = (0, 0, 0)
@@ -42,18 +41,19 @@ public enum CounterJudge {
         return judgement
     }
 
-    /// A read that was right by itself.
+    /// A read whose value is within its own bounds.
     private struct Sample {
-        /// Place among the calls.
+        /// The index of the read in the array of calls.
         var number: Int
         var invoked: Int
         var completed: Int
         var value: Int
-        /// What it had beyond all acknowledged adds begun before it ended: the least that came from unknown ones.
+        /// The value minus all acknowledged adds invoked before the read completed. At least this much came from
+        /// indeterminate adds.
         var surplus: Int
     }
 
-    /// - Returns: how many reads there were.
+    /// - Returns: the number of successful reads.
     private static func judgeReads(_ calls: [Call], _ judgement: inout Judgement) -> Int {
         var (byEnd, byStart, possibleByStart) = ([RunningSum.Add](), [RunningSum.Add](), [RunningSum.Add]())
         for call in calls where call.function == "add" && call.outcome != .fail {
@@ -90,7 +90,7 @@ public enum CounterJudge {
         return reads
     }
 
-    /// Compares each read with those that had ended when it began.
+    /// Compares each read with the reads that completed before its invocation.
     private static func judgeGrowth(
         _ samples: [Sample], _ calls: [Call], _ acknowledgedByEnd: RunningSum, _ judgement: inout Judgement
     ) {
@@ -121,11 +121,11 @@ public enum CounterJudge {
     }
 }
 
-/// How much had been added by any place of the history.
+/// Prefix sums of the added amounts, by position in the history.
 private struct RunningSum {
     typealias Add = (place: Int, amount: Int)
     private var places: [Int] = []
-    /// `sums[n]`: of the first n.
+    /// `sums[n]` is the sum of the first n adds.
     private var sums = [0]
 
     init(_ adds: [Add]) {

@@ -1,20 +1,21 @@
 import JSON
 
-/// What one watcher was told, and what was written.
+/// The events delivered to one watcher.
 ///
-/// A write of unknown outcome is never assumed to be written or not written.
+/// An indeterminate write is never assumed to have succeeded or failed.
 struct EventStream {
-    /// In order of arrival, without repetitions.
+    /// The events in arrival order, without duplicates.
     private(set) var events: [WatchedEvent] = []
     private(set) var places: Set<WatchedEvent.Place> = []
     private var deliveries: [WatchedEvent.Place: JSONValue] = [:]
     private var lowest = UInt64.max
     private var highest = UInt64.min
 
-    /// Whether an index lies between the first and the last that the watcher was told of.
+    /// Whether an index lies strictly between the lowest and the highest index delivered to the watcher.
     func spans(_ index: UInt64) -> Bool { lowest < index && index < highest }
 
-    /// - Returns: false for a repetition, allowed or not.
+    /// Records an event, and reports it if it is out of order or a forbidden duplicate.
+    /// - Returns: false for a duplicate, whether or not it is allowed.
     mutating func take(_ event: WatchedEvent, _ allowsRepeats: Bool, _ judgement: inout Judgement) -> Bool {
         let name = "watcher \(event.watcher)"
         guard places.insert(event.place).inserted else {
@@ -40,7 +41,7 @@ struct EventStream {
     }
 }
 
-/// The writes that events may be about.
+/// The writes that delivered events may refer to.
 struct WatchedWrites {
     private struct Content: Hashable {
         var key: String?
@@ -48,14 +49,14 @@ struct WatchedWrites {
         var value: JSONValue?
     }
     private(set) var acknowledged: [WatchedEvent.Place: Call] = [:]
-    /// Ascending by index.
+    /// The event IDs of the acknowledged writes, in index order.
     private let places: [WatchedEvent.Place]
     /// The first write of each content, by outcome.
     private var written: [Content: [Call.Outcome: Call]] = [:]
 
     init(_ calls: [Call]) {
         for call in calls where call.function == "write" {
-            // One that was acknowledged without an index may stand anywhere, like one of unknown outcome.
+            // A write acknowledged without an index may be anywhere in the log, like an indeterminate one.
             let outcome = call.outcome == .ok && call.index == nil ? .unknown : call.outcome
             for content in [Content(key: call.key, value: call.input), Content(key: call.key)]
             where written[content]?[outcome] == nil { written[content, default: [:]][outcome] = call }
@@ -66,7 +67,7 @@ struct WatchedWrites {
         places = acknowledged.keys.sorted { $0.index < $1.index }
     }
 
-    /// An event has to come from a write that may have happened at its index.
+    /// Checks that an event comes from a write that may have taken effect at the event's index.
     func judgeOrigin(_ event: WatchedEvent, _ judgement: inout Judgement) {
         let index = event.place.index
         if let write = acknowledged[event.place] {
@@ -89,7 +90,8 @@ struct WatchedWrites {
         }
     }
 
-    /// - Returns: how many writes the watcher had to be told of.
+    /// Reports the acknowledged writes that are missing from a watcher's stream.
+    /// - Returns: the number of writes that the watcher had to receive.
     func judgeGaps(_ watcher: String, _ stream: EventStream, _ judgement: inout Judgement) -> Int {
         var expected = 0
         for place in places where stream.spans(place.index) {

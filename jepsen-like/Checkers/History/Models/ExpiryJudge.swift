@@ -1,20 +1,22 @@
 import JSON
 
-/// Judges lifetimes: what was stored for n seconds is there for n seconds and not for longer.
+/// Checks TTLs: a memory stored with a TTL of n seconds exists for n seconds and no longer.
 ///
-/// Functions: `store` with `{"seconds": n}` → id; `look` with an id → whether it is there. Both bounds allow for the
-/// time that a request was under way, plus a tolerance for the clocks of several nodes and for time stamps of whole
-/// seconds. Within that tolerance either answer is right.
+/// `store` takes `{"seconds": n}` and returns an id. `look` takes an id and returns whether the memory exists. Both
+/// bounds allow for the duration of the request, plus a tolerance for clock skew between nodes and for timestamps in
+/// whole seconds. Within that tolerance either response is correct.
 public enum ExpiryJudge {
     private struct Life {
         var store: Call
-        /// Certainly there before, certainly gone after, in nanoseconds of the run.
+        /// The memory must exist before this range and be expired after it, in nanoseconds of the run.
         var end: ClosedRange<Int64>
     }
 
+    /// Checks every lookup that falls clearly before or after the expiry of its memory.
     /// - Parameters:
-    ///   - calls: ascending by invocation.
-    ///   - toleranceNanoseconds: 1.5 s unless given: lifetimes have whole seconds.
+    ///   - calls: the calls in invocation order.
+    ///   - toleranceNanoseconds: the margin around each expiry. The default is 1.5 s, because expiry times have whole
+    ///     seconds.
     public static func judge(_ calls: [Call], toleranceNanoseconds: Int64 = 1_500_000_000) -> Judgement {
         var judgement = Judgement("expiry")
         var lives: [JSONValue: Life] = [:]

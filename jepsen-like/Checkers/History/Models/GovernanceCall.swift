@@ -1,20 +1,21 @@
 import JSON
 
-/// The vocabulary of the governance workload: what its calls look like in a history. The only place that knows it.
+/// A parsed call of the governance workload. Only this type knows how those calls appear in a history.
 ///
-/// | function | asked | answered |
+/// | function | input | output |
 /// |---|---|---|
 /// | `propose` | `{"title", …}` | `{"pending": id}` |
 /// | `approve` | `{"pending": id, "agent": name}` | `{"status": "pending" \| "approved" \| "executed", "memory"?}` |
 /// | `reject` | `{"pending": id, "agent": name}` | anything |
 /// | `final` | anything | `{pending id: {"status", "approvals": [agent], "executed": count}}` |
 ///
-/// `pending`: the vote counts, more are needed. `approved`: decided, not yet carried out. `executed`: decided and
-/// carried out; a system that does both at once says this, and to one vote alone. At the end there is `rejected` as
-/// well. `executed` counts the effects that can be seen, such as memories with the proposal's title. A refused vote
-/// (already decided, not allowed to vote) is a `fail`; its `error` has the words `pending action not found` when there
-/// is no such proposal, and `already decided` when it may be that. `final` is read from every node after the last
-/// decision.
+/// The status `pending` means that the vote counted and more are needed, `approved` that the proposal is decided but
+/// not yet executed, and `executed` that it is both. A system that decides and executes in one step returns `executed`
+/// to exactly one vote. `final` may also report `rejected`, and its `executed` field counts the visible effects, such
+/// as memories with the proposal's title. `final` is read from every node after the last decision.
+///
+/// A refused vote (already decided, or not allowed to vote) is a `fail`. Its `error` contains `pending action not
+/// found` if the proposal does not exist, and `already decided` if it may have been decided.
 struct GovernanceCall {
     enum Status: String {
         case pending, approved, executed, rejected
@@ -22,20 +23,21 @@ struct GovernanceCall {
         /// Approved and executed are two steps of one decision.
         var isApproval: Bool { self == .approved || self == .executed }
     }
-    /// How a proposal was found at the end.
+    /// The state of a proposal in a final read.
     struct Entry {
         var status: Status
-        /// Each agent once.
+        /// The distinct agents that approved.
         var approvals: Set<String>
         var executed: Int
     }
     enum Content {
-        /// The id; nil when the outcome is unknown.
+        /// Carries the proposal's id, or nil if the outcome is unknown.
         case propose(String?)
-        /// The status; nil when the outcome is unknown.
+        /// Carries the proposal's id, the agent, and the resulting status (nil if the outcome is unknown).
         case approve(String, agent: String, Status?)
         case reject(String, agent: String)
-        /// A vote that failed for want of an open proposal. `mayBeDecided`: it does not say that there is none at all.
+        /// A vote that failed because it found no open proposal. `mayBeDecided` is true if the error leaves open that
+        /// the proposal exists and is decided.
         case refused(String, mayBeDecided: Bool)
         case final([String: Entry])
     }
@@ -43,8 +45,9 @@ struct GovernanceCall {
     var call: Call
     var content: Content
 
-    /// - Returns: nil for other functions, for what failed otherwise, and for final reads without an answer.
-    /// - Throws: what is missing.
+    /// - Returns: nil for other functions, for failures other than a refused vote, and for final reads without a
+    ///   response.
+    /// - Throws: an error that names the missing field.
     init?(_ call: Call) throws(HistoryError) {
         if call.outcome == .fail {
             guard let refusal = GovernanceCall.refusal(call) else { return nil }

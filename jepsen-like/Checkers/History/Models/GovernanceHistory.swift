@@ -1,6 +1,6 @@
-/// What agents were told about each proposal, and what was found in the end.
+/// The responses that agents received about each proposal, and the state that the final reads found.
 ///
-/// A decision is never held against a read that began before it was acknowledged.
+/// A read is never required to reflect a decision that was acknowledged after the read was invoked.
 struct GovernanceHistory {
     struct Approval {
         var call: Call
@@ -10,20 +10,20 @@ struct GovernanceHistory {
     }
     struct Refusal {
         var call: Call
-        /// It says no more than that the proposal is not open.
+        /// Whether the error says only that the proposal is not open, rather than that it does not exist.
         var mayBeDecided: Bool
     }
     struct Proposal {
-        /// Nil when only votes name it.
+        /// The call that created the proposal; nil if only votes refer to it.
         var proposal: Call?
-        /// Votes that did not fail, ascending by invocation.
+        /// The approvals that did not fail, in invocation order.
         var approvals: [Approval] = []
-        /// Those that did not fail, ascending by invocation.
+        /// The rejections that did not fail, in invocation order.
         var rejectionAttempts: [Call] = []
         /// Votes that found no open proposal.
         var refusals: [Refusal] = []
         var rejections: [Call] { rejectionAttempts.filter { $0.outcome == .ok } }
-        /// Approvals after which it was approved.
+        /// The approvals whose response says that the proposal is approved or executed.
         var decisions: [Approval] { approvals.filter { $0.status?.isApproval == true } }
     }
     struct Final {
@@ -54,12 +54,12 @@ struct GovernanceHistory {
         }
     }
 
-    /// Everything that was proposed, voted on or found in the end.
+    /// The sorted ids of all proposals that were created, voted on or found by a final read.
     var ids: [String] {
         finals.reduce(into: Set(proposals.keys)) { $0.formUnion($1.entries.keys) }.sorted()
     }
 
-    /// Whether the answers to the votes fit one another.
+    /// Checks that the responses to the votes on a proposal are consistent with each other.
     func judgeAnswers(_ id: String, quorum: Int, _ judgement: inout Judgement) {
         guard let proposal = proposals[id] else { return }
         if let decision = proposal.decisions.first, let rejection = proposal.rejections.first {
@@ -78,7 +78,7 @@ struct GovernanceHistory {
             judgement.violated(
                 "proposal \(id) was executed twice: it made two memories", by: [first.call, other.call])
         } else if let first = executions.first, let other = executions.dropFirst().first {
-            // One of the same title may have been merged into the first, so that there is only one to be seen.
+            // A second memory with the same title may have been merged into the first, leaving only one visible.
             judgement.violated(
                 "proposal \(id) was executed twice: two votes were answered with it", by: [first.call, other.call])
         }
@@ -89,7 +89,7 @@ struct GovernanceHistory {
         }
     }
 
-    /// Whether votes were refused for want of a proposal that was there, and open. Nothing takes one away.
+    /// Reports votes that were refused although the proposal existed and was open. Proposals are never removed.
     func judgeRefusals(_ id: String, quorum: Int, _ judgement: inout Judgement) {
         guard let proposal = proposals[id], let origin = proposal.proposal else { return }
         for refusal in proposal.refusals where origin.completed < refusal.call.invoked {
@@ -105,9 +105,9 @@ struct GovernanceHistory {
         }
     }
 
-    /// Whether every node has in the end what was acknowledged.
+    /// Checks that the final read on every node reflects the acknowledged operations on a proposal.
     func judgeEnd(_ id: String, quorum: Int, _ judgement: inout Judgement) {
-        // One of unknown outcome may be there without having been named in any call.
+        // A proposal with an unknown outcome may exist although no call names it.
         let proposal = proposals[id] ?? Proposal()
         var terminal: (status: GovernanceCall.Status, call: Call)?
         for final in finals {
@@ -130,7 +130,7 @@ struct GovernanceHistory {
         }
     }
 
-    /// Whether an entry is possible at all.
+    /// Checks that an entry of a final read is self-consistent and backed by actual votes.
     private func judgeEntry(
         _ id: String, _ entry: GovernanceCall.Entry, _ proposal: Proposal, _ final: Call, quorum: Int,
         _ judgement: inout Judgement
@@ -157,7 +157,7 @@ struct GovernanceHistory {
         }
     }
 
-    /// Whether an entry has what was acknowledged before it was read.
+    /// Checks that an entry reflects the votes that were acknowledged before the read was invoked.
     private func judgeAcknowledged(
         _ id: String, _ entry: GovernanceCall.Entry, _ proposal: Proposal, _ final: Call,
         _ judgement: inout Judgement
@@ -178,7 +178,7 @@ struct GovernanceHistory {
         }
     }
 
-    /// Proposals found at the end that no acknowledged call made can only come from those of unknown outcome.
+    /// Checks that the indeterminate `propose` calls can account for all unacknowledged proposals in the final reads.
     func judgeStrangers(_ judgement: inout Judgement) {
         let known = Set(proposals.filter { $0.value.proposal != nil }.keys)
         let strangers = finals.reduce(into: Set<String>()) { $0.formUnion($1.entries.keys) }.subtracting(known)

@@ -1,13 +1,14 @@
-/// Judges proposals that need the approval of several agents. `GovernanceCall` says how the calls look.
+/// Checks proposals that need the approval of several agents. `GovernanceCall` describes the format of the calls.
 ///
 /// Each proposal ends in at most one state, so it is never both approved and rejected. It is executed at most once, and
-/// only after enough different agents approved. What was acknowledged is found on every node at the end, and every
-/// acknowledged proposal is there, also for whoever votes on it. An outcome that nobody acknowledged is never required.
+/// only after enough distinct agents approved it. Every acknowledged operation is visible on every node at the end, and
+/// an acknowledged proposal is visible to later votes. An unacknowledged outcome is never required.
 public enum GovernanceJudge {
+    /// Checks the votes on every proposal against each other and against the final reads.
     /// - Parameters:
-    ///   - calls: ascending by invocation.
-    ///   - quorum: how many different agents have to approve.
-    ///   - nodes: how many nodes have to be read at the end; of fewer the judge says that it cannot know.
+    ///   - calls: the calls in invocation order.
+    ///   - quorum: the number of distinct agents that must approve.
+    ///   - nodes: the number of nodes that need a final read. With fewer, the result is unknown.
     public static func judge(_ calls: [Call], quorum: Int, nodes: Int = 1) -> Judgement {
         var judgement = Judgement("governance")
         var history = GovernanceHistory()

@@ -1,8 +1,9 @@
-/// Findings about calls.
+/// Helpers for findings that cite calls as their evidence.
 ///
-/// A finding lists its calls as evidence. A history with nothing to judge proves nothing and does not pass.
+/// A history with nothing to check proves nothing, so it does not pass.
 extension Judgement {
-    /// - Parameter calls: shown below the sentence, one a line; their places are the evidence.
+    /// - Parameter calls: the evidence. Each is printed on its own line below the sentence, and its events are attached
+    ///   to the finding.
     mutating func violated(_ sentence: @autoclosure () -> String, by calls: [Call]) {
         violated(Judgement.text(sentence(), calls), events: Judgement.places(calls))
     }
@@ -11,7 +12,9 @@ extension Judgement {
         doubt(Judgement.text(sentence(), calls), events: Judgement.places(calls))
     }
 
-    /// Says so when the history has none of what the judge needs.
+    /// Marks the result unknown if `count` is zero, because the history then lacks the operations that the checker
+    /// needs.
+    /// - Parameter what: a singular noun phrase for the counted operations, such as "successful read".
     public mutating func need(_ count: Int, _ what: String) {
         if count == 0 { doubt("there was no \(what), so this was not put to the test") }
     }

@@ -1,15 +1,16 @@
 import JSON
 
-/// Judges what single clients were promised: a call says itself what has to be found, because its client is the only
-/// one that changes the thing, or because nothing that anybody does may take it away.
+/// Checks expectations that calls carry in their own input. A client can state the expected result because it is the
+/// only writer of the object, or because no other operation may remove the object.
 ///
-/// Input: `promise` names it; `expects` has what the answer has to have; `least` has numbers that it may not fall
-/// below, where null in the answer stands for "no end". Calls without `promise` are steps on the way, and not judged. A
-/// call that got no answer is not judged either.
+/// In the input, `promise` names the guarantee, `expects` holds the fields that the response must have, and `least`
+/// holds lower bounds for numeric fields, where null in the response means "no expiry". Calls without `promise` are
+/// setup steps and are not checked. Neither are calls that did not succeed.
 public enum KeptPromiseJudge {
+    /// Compares each response with the expectations in its call's input.
     /// - Parameters:
-    ///   - calls: ascending by invocation.
-    ///   - promises: each has to have been put to the test.
+    ///   - calls: the calls in invocation order.
+    ///   - promises: the guarantees that must each be tested at least once.
     public static func judge(_ calls: [Call], promises: [String]) -> Judgement {
         var judgement = Judgement("promises")
         var kept = Dictionary(uniqueKeysWithValues: promises.map { ($0, 0) })
@@ -35,7 +36,7 @@ public enum KeptPromiseJudge {
             if found != member.value { return "\(member.key) is \(found.text), not \(member.value.text)" }
         }
         for member in call.input["least"]?.objectValue?.members ?? [] {
-            // Whoever expects an end has seen one, or was told one; a memory may have got rid of it since.
+            // The client observed an expiry earlier, but the memory may have lost its expiry since, which is allowed.
             guard let found = call.output[member.key]?.integerValue else { continue }
             if let least = member.value.integerValue, found < least {
                 return "\(member.key) is \(found), and was to be \(least) at least"

@@ -1,25 +1,26 @@
 import JSON
 
-/// Judges whether memories are found, and only those that are there.
+/// Checks that searches return the memories that exist, and only those.
 ///
 /// Functions:
-/// - `store` with `{"title", "content", "word"}` → `{"id", "version"}`. `word` stands in the content of this memory and
-///   in no other. A title is used once.
-/// - `update` with `{"id", "content", "word"?}` → `{"version"}`. Without `word` the new content has none.
+/// - `store` with `{"title", "content", "word"}` → `{"id", "version"}`. `word` occurs in the content of this memory and
+///   of no other. Each title is used once.
+/// - `update` with `{"id", "content", "word"?}` → `{"version"}`. Without `word`, the new content has no unique word.
 /// - `delete` with the id.
-/// - `get` with the id → the content, or `null`. What the content must be is for the judge of registers.
-/// - `search` and `recall` with `{"query", "expects"?: [id], "only"?: true}` → `[id]`. `expects` may name memories that
-///   a query must find though it is not their word, such as one that is alone behind a filter; `only` says that nothing
-///   else passes that filter.
-/// An `update` or `delete` that failed with an `error` of 404 was told that there is no such memory. Nothing but
-/// `delete` takes one away.
+/// - `get` with the id → the content, or `null`. The register checker verifies the content.
+/// - `search` and `recall` with `{"query", "expects"?: [id], "only"?: true}` → `[id]`. `expects` lists memories that
+///   must be found although the query is not their word, such as the only memory that matches a filter. `only` means
+///   that no other memory matches the filter.
 ///
-/// A memory is found by its word when its last change was acknowledged before the search began and nobody may have
-/// changed or deleted it since; a `search` then finds it by no other word. A memory whose deletion was acknowledged
-/// before is not returned, and one that nobody deleted is not called missing. Nothing is returned that was not stored.
-/// Nothing is expected of a memory that somebody may be changing.
+/// An `update` or `delete` that failed with a 404 `error` reported the memory as missing. Only `delete` removes a
+/// memory.
+///
+/// A memory must be found by its word if its last change was acknowledged before the search was invoked and no later
+/// operation may have changed or deleted it. A `search` must then not find it by another word. A memory must not be
+/// returned after its deletion was acknowledged, or reported as missing if it was never deleted. Only stored memories
+/// may be returned. Nothing is required of a memory that may be changing concurrently.
 public enum MemoryJudge {
-    /// - Parameter calls: ascending by invocation.
+    /// Checks every search and lookup among the calls, given in invocation order.
     public static func judge(_ calls: [Call]) -> Judgement {
         var judgement = Judgement("memories")
         var shelf = MemoryShelf(calls)
@@ -63,14 +64,14 @@ public enum MemoryJudge {
         return judgement
     }
 
-    /// What was said of one memory to somebody who named it.
+    /// Checks the response to an operation that addresses one memory by id.
     private static func judgeSingle(_ call: Call, _ shelf: MemoryShelf, _ judgement: inout Judgement) {
         guard let id = MemoryShelf.id(of: call) else { return }
         switch (call.function, call.outcome) {
         case ("get", .ok):
             if !call.output.isNull { judgeReturned(id, call, shelf, &judgement) }
         case ("update", .fail), ("delete", .fail):
-            // Whether the memory is there is decided at the write's own place in the log: an answer like any other.
+            // A write tests for the memory at its own position in the log, so its 404 is as binding as a read.
             if call.error?.hasPrefix("404") == true { judgeMissing(id, call, shelf, &judgement) }
         default: break
         }
@@ -88,7 +89,7 @@ public enum MemoryJudge {
             $0.function == "delete" && $0.outcome == .ok && $0.completed < search.invoked
         }
         guard let deletion else { return }
-        // Stored again under the same id, or at the same time.
+        // The id may have been stored again, after the deletion or concurrently with it.
         if stores.contains(where: { $0.completed > deletion.invoked && $0.invoked < search.completed }) { return }
         judgement.violated(
             "memory \(id.text) was returned after its deletion was acknowledged", by: [deletion, search])
@@ -105,7 +106,7 @@ public enum MemoryJudge {
             "memory \(id.text) was called missing, but it was stored and nobody had deleted it", by: [store, refused])
     }
 
-    /// Ids that no acknowledged store has can only come from stores of unknown outcome, one from each.
+    /// Checks that each returned id without an acknowledged store can be attributed to a separate indeterminate store.
     private static func judgeStrangers(
         _ searches: [Call], _ shelf: inout MemoryShelf, _ judgement: inout Judgement
     ) {

@@ -1,19 +1,19 @@
 import JSON
 
-/// What was done to each memory.
+/// The changes made to each memory, which determine the memories that a search must find.
 ///
-/// This determines which memories a search has to find. Failed changes do not count.
+/// Failed changes are ignored.
 struct MemoryShelf {
-    /// By id, ascending by invocation: stores, updates and deletions that did not fail.
+    /// For each id, the stores, updates and deletions that did not fail, in invocation order.
     private(set) var changes: [JSONValue: [Call]] = [:]
     /// Ids of acknowledged stores.
     private(set) var stored: Set<JSONValue> = []
     private(set) var acknowledgedStores = 0
-    /// Ascending by invocation. Nobody knows their ids.
+    /// The indeterminate stores in invocation order. Their ids are unknown.
     private(set) var unknownStores: [Call] = []
-    /// Where the first acknowledged deletion ended.
+    /// The history position at which the first acknowledged deletion completed.
     private(set) var firstDeletion: Int?
-    /// Ids of the memories that ever had a word.
+    /// For each word, the ids of the memories that ever contained it.
     private var idsByWord: [JSONValue: [JSONValue]] = [:]
 
     init(_ calls: [Call]) {
@@ -38,35 +38,36 @@ struct MemoryShelf {
         }
     }
 
-    /// The memory that a change or a `get` is about; nil for a store that was not answered.
+    /// The id of the memory that a change or a `get` addresses; nil for a store without a response.
     static func id(of call: Call) -> JSONValue? {
         call.function == "store" ? call.output["id"] : call.input["id"] ?? call.input
     }
 
-    /// What a search must return: memories that nobody may have touched between the end of their last change and the
-    /// end of the search.
+    /// Returns the ids that a search must find: the matching memories that cannot have changed between the completion
+    /// of their last change and the completion of the search.
     func required(_ search: Call) -> [JSONValue] {
         guard let query = search.input["query"] else { return [] }
         let named = search.input["expects"]?.arrayValue ?? []
         return Set((idsByWord[query] ?? []) + named).filter { id in
             guard let last = settledChange(id, search), last.function != "delete" else { return false }
-            // What an update made of a memory that was named is not known here; a store is as it was named.
+            // `expects` describes a memory as it was stored. After an update, it may no longer match.
             return last.input["word"] == query || last.function == "store" && named.contains(id)
         }
         .sorted { $0.text < $1.text }
     }
 
-    /// The change after which a memory does not have the word that a search asked for, if nobody may have touched it
-    /// between the end of that change and the end of the search. A search has to find every word, a recall need not.
+    /// Returns the change that left a memory without the searched word, if no other change can have followed it before
+    /// the search completed. This applies only to `search`, because `recall` need not match every word.
     func contradiction(_ id: JSONValue, _ search: Call) -> Call? {
-        // Of a query that is no memory's own word nobody knows what else has it.
+        // If the query is not a memory's unique word, the set of memories that contain it is unknown.
         guard search.function == "search", search.input["expects"] == nil, let query = search.input["query"],
             idsByWord[query] != nil, let last = settledChange(id, search)
         else { return nil }
         return last.function == "delete" || last.input["word"] == query ? nil : last
     }
 
-    /// The last change that may have happened before the search ended, if it certainly came last and before the search.
+    /// Returns the last change invoked before the search completed, if it definitely followed all earlier changes and
+    /// preceded the search.
     private func settledChange(_ id: JSONValue, _ search: Call) -> Call? {
         let earlier = (changes[id] ?? []).filter { $0.invoked < search.completed }
         guard let last = earlier.last, last.completed < search.invoked else { return nil }

@@ -1,42 +1,44 @@
 import JSON
 
-/// Judges whether stores that federate hold the same once they had time to tell each other.
+/// Checks that federated stores converge once they have had time to replicate.
 ///
-/// A mesh is seen as a set of facts, such as `memory t17`, and each store says at the end what each fact is there.
-/// All facts
-/// of one thing (`t17`) are changed through one store, one after the other, so that what they should be is known;
-/// only the
-/// memories of things that begin with `s` are changed through every store at once.
+/// A mesh is modelled as a set of facts, such as `memory t17`, and each store reports its value for each fact at the
+/// end. All facts about one subject (`t17`) are changed sequentially through one store, so their expected values are
+/// known. Only the memories of subjects that start with `s` are changed through all stores concurrently.
 ///
-/// What may differ, and why:
+/// The stores may differ in these ways:
 ///
-/// 1. **A link that was removed or given an end, and the names of an entity**, are told in lists that v0.6.3 passes
-///    over: its nodes keep the link as it was made, and know no names.
-/// 2. **v0.6.3 tells a change twice at most, and repairs memories only.** Its nodes here wait for all stores, so
-///    their answer says whether everybody heard. Once somebody did not, each other store may hold whatever a fact of
-///    this thing was at any time; but the text of a memory that is live at its own store arrives everywhere, because
-///    it can be read again. What Mneme passes on for others (memories and deletions) its stores have to agree on all
-///    the same.
-/// 3. **v0.6.3 does not look into its archive when it takes a memory in, or deletes one**: a node of it may have a
-///    memory live and archived at once, and keeps the archived copy of one that was deleted after it was restored.
-/// 4. **Ids, authors and dates of creation** of a memory that two stores made at once: each keeps its own.
+/// 1. **Removed or ended links, and the names of an entity**, are sent in lists that v0.6.3 ignores. Its nodes keep the
+/// link as it was created, and store no names.
+/// 2. **v0.6.3 pushes a change at most twice, and repairs only memories.** Here its nodes wait for all stores, so their
+/// response shows whether every store received the change. After a missed push, each other store may hold any earlier
+/// value of that subject's facts. The text of a memory that is live at its origin must still arrive everywhere, because
+/// it can be fetched again. Mneme stores must also agree on the changes that Mneme relays for others (memories and
+/// deletions).
+/// 3. **v0.6.3 does not check its archive when it receives or deletes a memory.** Its nodes may hold a memory as both
+/// live and archived, and keep the archived copy of one that was restored and then deleted.
+/// 4. **The id, author and creation date** of a memory that two stores created concurrently: each store keeps its own.
 ///
-/// Anything else that differs is a violation, and so is a fact that its own store lost or that nobody made.
-/// A store is never held to what a client does not know to have happened.
+/// Any other difference is a violation, as is a fact that its origin store lost or that no client created. A store is
+/// never required to reflect a change whose outcome is unknown to the client.
 public enum MeshJudge {
     public static let cluster = "cluster"
     public static let single = "single"
     public static let formerStores = ["old-1", "old-2"]
     public static let mnemeStores = [cluster, single]
-    /// One change: `key` is the fact, `node` the store, the input `[how, value]`; the answer says whether all stores heard.
+    /// The function of a change. `key` is the fact, `node` is the store, and the input is `[how, value]`. The output
+    /// says whether all stores received the change.
     public static let changeFunction = "change"
-    /// What a store holds: the input is its name, the answer an object of facts.
+    /// The function that reads a store's final state. The input is the store's name, and the output maps facts to
+    /// values.
     public static let lookFunction = "look"
-    /// Whatever a Mneme store has in the columns of a memory that clients of this run never ask for.
+    /// The prefix of the facts that hold a memory's other columns in a Mneme store, which clients of this workload
+    /// never set.
     public static let rowKind = "row"
 
     typealias Facts = [String: String]
 
+    /// Checks the changes in a history against the final states that the same history records.
     public static func judge(_ calls: [Call]) -> Judgement {
         var stores: [String: Facts] = [:]
         for call in calls where call.function == lookFunction && call.outcome == .ok {
@@ -46,7 +48,8 @@ public enum MeshJudge {
         return judge(calls, finally: stores)
     }
 
-    /// - Parameter stores: what each holds, by name.
+    /// Checks the changes in a history against the given final states.
+    /// - Parameter stores: the facts of each store, keyed by the store's name.
     public static func judge(_ calls: [Call], finally stores: [String: [String: String]]) -> Judgement {
         var judgement = Judgement("mesh")
         for name in mnemeStores + formerStores where stores[name] == nil {
@@ -55,8 +58,8 @@ public enum MeshJudge {
         let changes = calls.filter { $0.function == changeFunction }.map(MeshChange.init)
         let things = Dictionary(grouping: changes, by: \.thing)
         for (thing, changes) in things.sorted(by: { $0.key < $1.key }) {
-            let judge = MeshThing(changes: changes, stores: stores)
-            if thing.hasPrefix("s") { judge.judgeShared(&judgement) } else { judge.judgeOwned(&judgement) }
+            let checker = MeshThing(changes: changes, stores: stores)
+            if thing.hasPrefix("s") { checker.judgeShared(&judgement) } else { checker.judgeOwned(&judgement) }
         }
         judgeStrangers(stores, known: Set(changes.map(\.fact)), &judgement)
         judgeRows(stores, &judgement)
@@ -67,7 +70,7 @@ public enum MeshJudge {
         return judgement
     }
 
-    /// What nobody can have made.
+    /// Reports facts that no change in the history created.
     private static func judgeStrangers(_ stores: [String: Facts], known: Set<String>, _ judgement: inout Judgement) {
         for (name, facts) in stores.sorted(by: { $0.key < $1.key }) {
             for (fact, value) in facts.sorted(by: { $0.key < $1.key })
@@ -77,27 +80,27 @@ public enum MeshJudge {
         }
     }
 
-    /// Between Mneme stores the other columns of a memory are the same too.
+    /// Checks that the Mneme stores also agree on the other columns of each memory.
     private static func judgeRows(_ stores: [String: Facts], _ judgement: inout Judgement) {
         guard let cluster = stores[cluster], let single = stores[single] else { return }
         for (fact, value) in cluster.sorted(by: { $0.key < $1.key }) where fact.hasPrefix(rowKind) {
-            // One that only one of them has is judged as a memory.
+            // A row that only one store has is covered by the check of its memory.
             guard let other = single[fact], other != value else { continue }
             judgement.violated("\(fact) differs: the cluster has \(value), the single node \(other)")
         }
     }
 }
 
-/// One change as its client saw it.
+/// One change to a fact, as its client observed it.
 struct MeshChange {
     var call: Call
     var fact: String
-    /// What the fact is afterwards; nil: there is none.
+    /// The value of the fact after the change; nil if the change removes it.
     var value: String?
     var how: String
     var store: String
     var outcome: Call.Outcome { call.outcome }
-    /// Every other store acknowledged it.
+    /// Whether every other store acknowledged the change.
     var isToldToAll: Bool { call.outcome == .ok && call.output.boolValue == true }
 
     init(_ call: Call) {
@@ -112,13 +115,13 @@ struct MeshChange {
     var kind: String { fact.split(separator: " ").first.map(String.init) ?? "" }
 }
 
-/// Everything that became of one thing.
+/// Checks all changes to one subject against the final state of each store.
 private struct MeshThing {
     static let archived = "archived"
-    /// Behind the text of a memory that is live and in the archive at once.
+    /// The suffix on the text of a memory that is both live and archived.
     static let andArchived = " and archived"
 
-    /// Ascending by invocation.
+    /// The changes in invocation order.
     var changes: [MeshChange]
     var stores: [String: MeshJudge.Facts]
 
@@ -142,13 +145,13 @@ private struct MeshThing {
     private func judge(_ fact: String, _ changes: [MeshChange], _ home: String, _ judgement: inout Judgement) {
         guard let own = stores[home] else { return }
         let known = changes.last { $0.outcome == .ok }
-        // What is unknown may have happened, or happen still.
+        // An indeterminate change may have taken effect, or may still do so.
         let possible = [known?.value] + changes.filter { $0.outcome == .unknown }.map(\.value)
         let ever = [nil] + changes.filter { $0.outcome != .fail }.map(\.value)
-        let isHeard = self.changes.allSatisfy { $0.outcome == .fail || $0.isToldToAll }
-        // The text of a live memory can be read again; the rest of what v0.6.3 does is told once.
+        let isReplicated = self.changes.allSatisfy { $0.outcome == .fail || $0.isToldToAll }
+        // The text of a live memory can be fetched again. v0.6.3 never repairs any other missed change.
         let isRepaired = ["memory", "target"].contains(changes[0].kind) && Self.isLive(known?.value)
-        let isOpen = isFormer(home) && !isHeard && !isRepaired
+        let isOpen = isFormer(home) && !isReplicated && !isRepaired
 
         func report(_ store: String, _ expected: [String?]) {
             let values = expected.map { $0 ?? "nothing" }
@@ -164,14 +167,14 @@ private struct MeshThing {
         guard allows(own[fact], homeAllows, at: home, kind: kind, isOpen: isOpen) else {
             return report(home, homeAllows)
         }
-        // Where its own store holds one of several possible values, the others hold the same.
+        // If the origin store holds one of several possible values, the other stores must hold the same one.
         let expected = isOpen ? ever : isFormer(home) ? possible : [own[fact]]
         for store in stores.keys.sorted() where store != home {
             if !allows(stores[store]?[fact], expected, at: store, kind: kind, isOpen: isOpen) {
                 report(store, expected)
             }
         }
-        // Deletions are passed on, so both have it or neither.
+        // Mneme relays deletions, so either both Mneme stores have the fact or neither does.
         if isOpen, changes.last?.how == "delete", let cluster = stores[MeshJudge.cluster],
             let single = stores[MeshJudge.single], (cluster[fact] == nil) != (single[fact] == nil)
         {
@@ -181,15 +184,15 @@ private struct MeshThing {
 
     private static func isLive(_ value: String?) -> Bool { value != nil && value != archived }
 
-    /// Whether a store may hold a value where it should be one of `expected`.
+    /// Whether `value` is acceptable at `store`, given the expected values and the known limitations of v0.6.3.
     private func allows(
         _ value: String?, _ expected: [String?], at store: String, kind: String, isOpen: Bool
     ) -> Bool {
         if expected.contains(value) { return true }
-        // Of a request that v0.6.3 told in vain, what it made may be there without it.
+        // If v0.6.3 failed to push a request, the memory that it created may exist without the request.
         if kind == "request", isOpen, let value {
             if expected.contains("approved: \(value)") { return true }
-            // Or beside it, if only the decision was told in vain.
+            // If only the push of the decision failed, the memory may exist while the request is still pending.
             let (open, isPending) = ("pending: ", value.hasPrefix("pending: "))
             if isPending, expected.contains("approved: \(value.dropFirst(open.count))") { return true }
         }
@@ -203,7 +206,8 @@ private struct MeshThing {
             guard let value else { return false }
             if value == Self.archived { return expected.contains(nil) && changes.contains { $0.how == "archive" } }
             guard value.hasSuffix(Self.andArchived) else { return false }
-            // Where a Mneme store archived it, whoever shows it live is told again.
+            // If a Mneme store archived the memory, it sends the archival again to any peer that still shows it as
+            // live.
             return expected.contains(String(value.dropLast(Self.andArchived.count)))
                 || isFormer(changes[0].store) && expected.contains(Self.archived)
         default: return false
@@ -212,7 +216,8 @@ private struct MeshThing {
 
     // MARK: changed through all stores
 
-    /// The last write wins everywhere: one that no acknowledged write followed. The clocks of one machine agree.
+    /// Checks last-write-wins: every store must hold the same value, from a write that no acknowledged write followed.
+    /// All stores run on one machine, so their clocks agree.
     func judgeShared(_ judgement: inout Judgement) {
         let fact = changes[0].fact
         let done = changes.filter { $0.outcome == .ok }

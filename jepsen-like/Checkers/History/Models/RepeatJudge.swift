@@ -1,16 +1,18 @@
 import JSON
 
-/// Judges writes that were sent again under the key of the first, though that had been acknowledged: what a client does
-/// that never saw the answer.
+/// Checks idempotent retries: acknowledged writes that are sent again with the same idempotency key, as by a client
+/// that lost the response.
 ///
-/// Function: `again` with what the first was answered → what this one was answered.
+/// The function is `again`. Its input is the first response, and its output is the second.
 ///
-/// The second answer must equal the first, and no key may be refused as used for something else, since no client here
-/// does that. A node may say that it cannot answer. The judge of the workload checks whether anything was done twice.
+/// The second response must equal the first. No key may be rejected as belonging to a different request, because these
+/// clients never reuse a key that way. A node may report that it is unavailable. The workload's own checker verifies
+/// that no write was applied twice.
 public enum RepeatJudge {
-    /// What a node says of a key that it knows from another request.
+    /// The error text for an idempotency key that the node has seen with a different request.
     private static let confusion = "Idempotency-Key was used before"
 
+    /// Compares the response to each retry with the original response.
     public static func judge(_ calls: [Call]) -> Judgement {
         var judgement = Judgement("repeats")
         var answered = 0
@@ -26,7 +28,7 @@ public enum RepeatJudge {
                 if call.output != call.input {
                     judgement.violated("a write that was sent again under its key got another answer", by: [call])
                 }
-            // By its condition, or because there is no such thing any more: it was taken for a new write.
+            // A failed precondition or a 4xx status means that the node treated the retry as a new write.
             case .fail where call.error == "mismatch" || call.error?.hasPrefix("4") == true:
                 judgement.violated("an acknowledged write was refused when it was sent again under its key", by: [call])
             case .fail, .unknown: break

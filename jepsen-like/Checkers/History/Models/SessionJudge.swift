@@ -1,12 +1,12 @@
 import JSON
 
-/// Judges what each client may rely on while it goes from node to node (Terry et al. 1994).
+/// Checks the four session guarantees (Terry et al. 1994) for clients that move between nodes.
 ///
-/// Functions: `read` and `write` of the register `key`; anything else that answers with a log index counts as a write.
-/// The index of a write is where it was decided, that of a read is what the node had applied when it answered.
+/// The functions are `read` and `write` on the register `key`. Any other call that returns a log index counts as a
+/// write. A write reports the index at which it was committed, and a read reports the node's applied index.
 ///
-/// The four guarantees are checked by index and again by value, which also finds a node that reports a wrong index. The
-/// check by value covers only registers whose writes all differ, and only values whose write has an index.
+/// The guarantees are checked by index and again by value, which also detects a node that reports a wrong index. The
+/// check by value covers only registers whose writes are all distinct, and only values whose write has an index.
 public enum SessionJudge {
     enum Guarantee: String, CaseIterable {
         case monotonicReads = "monotonic reads"
@@ -24,7 +24,7 @@ public enum SessionJudge {
         }
     }
 
-    /// Where an operation stands in the order of writes.
+    /// An operation and its position in the order of writes.
     private struct Step {
         var call: Call
         var position: UInt64
@@ -39,7 +39,7 @@ public enum SessionJudge {
         var key: String?
     }
 
-    /// - Parameter calls: ascending by invocation.
+    /// Checks the session of each process in the calls, given in invocation order.
     public static func judge(_ calls: [Call]) -> Judgement {
         var judgement = Judgement("sessions")
         let answered = calls.filter { $0.outcome == .ok }
@@ -69,19 +69,20 @@ public enum SessionJudge {
         return judgement
     }
 
-    /// Compares a step with the last read and the last write of its session, then takes its place there.
+    /// Compares a step with the last read and the last write of its session, then records it in the session.
     private static func follow(
         _ step: Step, _ session: inout Session, _ report: (Guarantee, _ before: Call, _ isRight: Bool) -> Void
     ) {
         for before in [session.lastRead, session.lastWrite].compactMap(\.self) {
-            // A write makes an index of its own; a read may see the same state again.
+            // A write must get a new index, whereas a read may observe the same state again.
             let isRight = step.isRead ? step.position >= before.position : step.position > before.position
             report(Guarantee(before: before.isRead, step.isRead), before.call, isRight)
         }
         if step.isRead { session.lastRead = step } else { session.lastWrite = step }
     }
 
-    /// - Returns: how many reads could be placed.
+    /// Checks the guarantees by value.
+    /// - Returns: the number of reads whose value could be mapped to an index.
     private static func judgeValues(_ calls: [Call], _ judgement: inout Judgement) -> Int {
         let orders = Dictionary(grouping: calls, by: \.key).compactMapValues(positions)
         var sessions: [Register: Session] = [:]
@@ -103,9 +104,10 @@ public enum SessionJudge {
         return placed
     }
 
-    /// Where each value of a register was written; nil when values do not tell that.
+    /// Returns the log index at which each value of a register was written, or nil if a value does not identify its
+    /// write.
     private static func positions(_ calls: [Call]) -> [JSONValue: UInt64]? {
-        // Before the first write.
+        // Null is the value before the first write.
         var positions: [JSONValue: UInt64] = [.null: 0]
         var written: Set<JSONValue> = [.null]
         for call in calls where call.function != "read" && call.outcome != .fail {

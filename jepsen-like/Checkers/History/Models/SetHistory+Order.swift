@@ -1,18 +1,18 @@
-/// Whether one order of all operations explains every read of a growing set.
+/// Checks whether one total order of all operations explains every read of a grow-only set.
 ///
-/// Sorted by size, the reads must contain one another. That fixes what comes before what: the adds of the smaller read,
-/// the smaller read, the adds that the next one has more, and so on. Each operation is then put at the earliest moment
-/// that its own beginning and those before it allow; an order exists exactly when everybody gets there before its own
-/// end.
+/// Sorted by size, each read must contain the previous one. That fixes the order: the adds in the smallest read, that
+/// read, the additional adds in the next read, and so on. Each operation is then assigned the earliest point that its
+/// own invocation and its predecessors allow. An order exists if and only if each point precedes the operation's
+/// completion.
 ///
-/// This check requires a history in which no element is wrong by itself.
+/// This check requires a history that passed the per-element checks.
 extension SetHistory {
-    /// The latest beginning so far, and whose it is.
+    /// The latest invocation so far and its call, which bound the points of later operations from below.
     private struct Floor {
         var place = -1
         var call: Call?
-        /// Moves up to where `next` can be at the earliest.
-        /// - Returns: false when `next` had ended by then.
+        /// Advances the bound to the earliest point at which `next` can take effect.
+        /// - Returns: false if `next` had completed by then.
         mutating func rise(to next: Call, notBefore floor: Floor, _ judgement: inout Judgement) -> Bool {
             let (start, cause) = next.invoked > floor.place ? (next.invoked, next) : (floor.place, floor.call)
             guard start < next.completed else {
@@ -46,7 +46,7 @@ extension SetHistory {
             guard seen.rise(to: read.call, notBefore: adds, &judgement) else { return }
             smaller = read
         }
-        // Adds that no read has come after all reads.
+        // An add that no read observed is ordered after all reads.
         for (number, element) in elements.enumerated() where !isIn[number] && !element.isLeftOut {
             guard let add = element.add, add.outcome == .ok else { continue }
             guard adds.rise(to: add, notBefore: seen, &judgement) else { return }

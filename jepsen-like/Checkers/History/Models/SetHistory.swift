@@ -1,33 +1,35 @@
 import JSON
 
-/// One growing set as its clients saw it.
+/// The history of one grow-only set, as its clients observed it.
 ///
-/// It works out since when each element is known and which reads had or lacked it, in time linear in the size of the
-/// reads. An add of unknown outcome may show up or not.
+/// It determines when each element became known and which reads contained or lacked it, in time linear in the total
+/// size of the reads. An indeterminate add may or may not become visible.
 struct SetHistory {
     struct Element {
         var value: JSONValue
         var add: Call?
-        /// Wrong or ambiguous already; nothing more is said of it.
+        /// Whether the element was already reported as invalid or ambiguous, and is excluded from further checks.
         var isLeftOut = false
-        /// Place from which on every read must have it.
+        /// The history position after which every newly invoked read must contain the element.
         var knownPlace = Int.max
         var knownNanoseconds: Int64 = 0
-        /// Numbers of reads, the latest by invocation. Only absences after the element was known count.
+        /// The indexes of the last-invoked reads that contained and that lacked the element. An absence counts only
+        /// after the element was known.
         var lastPresent: Int?
         var lastAbsent: Int?
     }
     struct Read {
         var call: Call
-        /// Numbers of elements, each once.
+        /// The indexes of the returned elements, without duplicates.
         var elements: [Int32]
     }
 
     private(set) var elements: [Element] = []
-    /// Ascending by invocation.
+    /// The successful reads in invocation order.
     private(set) var reads: [Read] = []
     private var numbers: [JSONValue: Int] = [:]
-    /// By element: from which place on a read may have it. Apart, because every element of every read asks for it.
+    /// For each element, the first history position at which a read may contain it. It is a separate array because it
+    /// is accessed for every element of every read.
     private var earliestPlaces: [Int] = []
 
     private mutating func number(of value: JSONValue) -> Int {
@@ -60,7 +62,7 @@ struct SetHistory {
     }
 
     mutating func takeReads(_ calls: [Call], _ judgement: inout Judgement) {
-        // By element: the last read that had it.
+        // For each element, the last read that contained it.
         var marks = [Int](repeating: -1, count: elements.count)
         for call in calls where call.function == "read" && call.outcome == .ok {
             guard let values = call.output.arrayValue else {
@@ -87,7 +89,7 @@ struct SetHistory {
         }
     }
 
-    /// Says why an element cannot have been there when it was read.
+    /// Reports an element that was read although its add failed, came later, or does not exist.
     private mutating func judgeOrigin(_ number: Int, _ read: Call, _ judgement: inout Judgement) {
         let element = elements[number]
         if element.isLeftOut { return }
@@ -104,8 +106,8 @@ struct SetHistory {
         elements[number].isLeftOut = true
     }
 
-    /// Looks for known elements that a later read lacks. Counts first: a read that lacks nothing costs no more than its
-    /// length.
+    /// Finds known elements that a later read lacks. It compares counts first, so a complete read costs time
+    /// proportional only to its length.
     mutating func findAbsences() {
         let known = elements.indices
             .filter { !elements[$0].isLeftOut && elements[$0].knownPlace < .max }
@@ -133,7 +135,7 @@ struct SetHistory {
                 tally.adds += 1
                 if add.outcome == .ok { tally.acknowledged += 1 }
             }
-            // Left out, or an add that nobody ever saw the end or the effect of.
+            // Skip excluded elements, and adds that were neither acknowledged nor observed.
             if element.isLeftOut || element.knownPlace == .max { continue }
             let (present, absent) = (element.lastPresent, element.lastAbsent)
             guard let absent else {

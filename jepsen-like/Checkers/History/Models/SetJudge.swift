@@ -1,32 +1,32 @@
 import JSON
 
-/// Judges a set that only grows: what was added stays, and all reads fit one order.
+/// Checks a grow-only set: no added element is lost, and all reads are consistent with one order.
 ///
-/// Functions: `add` with a value that nobody else adds, and `read`, which answers the whole set as an array. Calls with
-/// different keys are about different sets. Reads are linearizable.
+/// `add` takes a unique value, and `read` returns the whole set as an array. Each key is a separate set. Reads are
+/// linearizable.
 ///
-/// An element is *known* from the moment its add was acknowledged or a read that had it ended. A read that begins later
-/// and lacks it is wrong; if no later read has it either, the element is lost. There must also be one order of all
-/// operations that explains every read, which is decided exactly. A set does not pass unless some element was seen to
-/// stay.
+/// An element is *known* once its add is acknowledged or a read that contains it completes. A read that is invoked
+/// later and lacks it is stale; if no later read contains it either, the element is lost. One order of all operations
+/// must also explain every read, which is decided exactly. A history does not pass unless at least one element was
+/// observed to be stable.
 public enum SetJudge {
-    /// What became of the elements.
+    /// Counts of the operations, and of the elements by final status.
     struct Tally {
         var adds = 0
         var acknowledged = 0
         var reads = 0
-        /// Known, seen, and never missed since.
+        /// Elements that were known, were read, and were never missing afterwards.
         var stable = 0
-        /// Missed by a read after they were known, and seen again.
+        /// Elements that were missing from a read after they were known, and then reappeared.
         var stale = 0
         var lost = 0
-        /// Acknowledged when no read came any more.
+        /// Elements that were acknowledged too late for any read to observe them.
         var neverRead = 0
-        /// From being known to the last read that lacked them, of stable and stale ones.
+        /// For each stable or stale element, the time from becoming known to the last read that lacked it.
         var staleNanoseconds: [Int64] = []
     }
 
-    /// - Parameter calls: ascending by invocation.
+    /// Checks each set in the calls, given in invocation order, for lost, stale and phantom elements.
     public static func judge(_ calls: [Call]) -> Judgement {
         var judgement = Judgement("set")
         var tally = Tally()
@@ -38,7 +38,7 @@ public enum SetJudge {
             history.takeReads(sets[key] ?? [], &judgement)
             history.findAbsences()
             history.judgeElements(&judgement, &tally)
-            // What is wrong with one element says more than that no order exists.
+            // Check the order only if no element has a violation, because those findings are more specific.
             if judgement.violationCount == violationsBefore { history.judgeOrder(&judgement) }
         }
         judgement.need(tally.acknowledged, "acknowledged add")

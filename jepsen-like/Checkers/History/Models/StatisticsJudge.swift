@@ -1,17 +1,17 @@
 import JSON
 
-/// Judges whether a history is worth judging.
+/// Checks that a history has enough successful and varied operations to be meaningful.
 ///
-/// A run is inconclusive if a function never succeeds, if it has only reads, only changes or a single key, or if one
-/// process has two operations at once. An end before its beginning is a contradiction. The judge looks at how
-/// operations ended, not at what they answered.
+/// A run is inconclusive if a function never succeeds, if it has only reads, only writes or a single key, or if one
+/// process has two concurrent operations. A completion before its invocation is a violation. The checker examines the
+/// outcomes of operations, not their values.
 public enum StatisticsJudge {
-    /// Functions that only look. Being told of an event is looking, too.
+    /// The read-only functions. Receiving a watch event counts as a read.
     public static let readFunctions: Set<String> = [
         "read", "get", "list", "look", "search", "recall", "final", WatchJudge.eventFunction,
     ]
 
-    /// - Parameter calls: ascending by invocation.
+    /// Checks the mix of operations and the timestamps of the calls, given in invocation order.
     public static func judge(_ calls: [Call], readFunctions: Set<String> = readFunctions) -> Judgement {
         var judgement = Judgement("statistics")
         let functions = Dictionary(grouping: calls, by: \.function)
@@ -40,7 +40,8 @@ public enum StatisticsJudge {
         return judgement
     }
 
-    /// A transaction is a list of steps, `[function, key, value]` each, and may do both; `r` is a read there.
+    /// Classifies a call as a read, a write or both. A transaction is a list of `[function, key, value]`
+    /// micro-operations, in which `r` is a read.
     private static func kinds(_ call: Call, _ readFunctions: Set<String>) -> (reads: Bool, changes: Bool) {
         guard call.function == "txn" else {
             let isRead = readFunctions.contains(call.function)
@@ -51,7 +52,8 @@ public enum StatisticsJudge {
         return (steps.contains(where: isRead), !steps.allSatisfy(isRead))
     }
 
-    /// Checkers that go by process rely on one operation at a time, and on none after an unknown end.
+    /// Checks that each process runs one operation at a time and none after an unknown outcome. Checkers that use
+    /// process order rely on this.
     private static func judgeProcesses(_ calls: [Call], _ judgement: inout Judgement) {
         var last: [Int: Call] = [:]
         for call in calls {

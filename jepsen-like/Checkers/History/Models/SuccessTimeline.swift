@@ -1,11 +1,11 @@
-/// When calls succeeded, and when clients waited in vain.
+/// The times at which calls succeeded, and the periods in which clients waited without a success.
 ///
-/// Each measure starts at a given moment, and its cost grows with the stretch of the run that it covers.
+/// Each measure starts at a given time, and its cost is proportional to the part of the run that it covers.
 struct SuccessTimeline {
-    /// A time in which clients asked and none had success.
+    /// A period in which clients sent requests and none succeeded.
     struct Gap {
         var nanoseconds: Int64
-        /// Place of the event that ended it.
+        /// The history position of the event that ended the gap.
         var endPlace: Int
     }
     private struct Span {
@@ -14,18 +14,18 @@ struct SuccessTimeline {
         var endPlace: Int
     }
     private static let second: Int64 = 1_000_000_000
-    /// The rate before a fault is the mean of this time, or of what there is of it.
+    /// The baseline rate is the mean over this period before a fault, or since the start of the run if that is shorter.
     private static let baselineNanoseconds = 5 * second
-    /// After so long without a call nobody is waiting any more.
+    /// After this long without a pending call, clients count as idle rather than waiting.
     private static let idleNanoseconds = second
 
-    /// Of all calls, ascending by invocation.
+    /// The invocation positions of all calls, in ascending order.
     private let invoked: [Int]
-    /// For each of them: the earliest end of a success among it and those after it.
+    /// For each call, the earliest completion time of a success among it and all later calls.
     private let earliestEnds: [Int64]
-    /// Ends of successful calls, ascending.
+    /// The completion times of the successful calls, in ascending order.
     private let successes: [Int64]
-    /// Ascending, without overlap.
+    /// The waiting periods, sorted and non-overlapping.
     private let gaps: [Span]
     private let start: Int64
 
@@ -50,7 +50,7 @@ struct SuccessTimeline {
         where event.process != Event.nemesis && event.function != WatchJudge.eventFunction {
             let isIdle = openCalls == 0 && event.nanoseconds - last.nanoseconds > idleNanoseconds
             if isIdle, let since = waitingSince {
-                // The clients gave up.
+                // The clients stopped sending requests, which ends the gap.
                 gaps.append(Span(start: since, end: last.nanoseconds, endPlace: last.place))
                 waitingSince = nil
             }
@@ -70,20 +70,21 @@ struct SuccessTimeline {
         return gaps
     }
 
-    /// - Returns: from then to the end of the first success among the calls that began later; nil when there was none.
+    /// Returns the time from `nanoseconds` to the first successful completion of a call invoked after the given history
+    /// position, or nil if there is none.
     func firstSuccess(after place: Int, _ nanoseconds: Int64) -> Int64? {
         let end = earliestEnds[SuccessTimeline.firstIndex(invoked) { $0 > place }]
         return end == .max ? nil : end - nanoseconds
     }
 
-    /// - Returns: from then to the beginning of the first second that has 80 % of the rate before; nil when there was
-    ///   none, or no rate before.
+    /// Returns the time from `nanoseconds` to the start of the first second with 80 % of the baseline rate, or nil if
+    /// there is no such second or no baseline.
     func fullRate(after nanoseconds: Int64) -> Int64? {
         let from = max(start, nanoseconds - SuccessTimeline.baselineNanoseconds)
         let next = SuccessTimeline.firstIndex(successes) { $0 > nanoseconds }
         let before = next - SuccessTimeline.firstIndex(successes) { $0 >= from }
         guard before > 0, nanoseconds > from else { return nil }
-        // Rounded up.
+        // The number of successes needed in one second is rounded up.
         let tenth = 10 * (nanoseconds - from)
         let needed = Int((8 * Int64(before) * SuccessTimeline.second + tenth - 1) / tenth)
         var last = next + needed - 1
@@ -96,8 +97,8 @@ struct SuccessTimeline {
         return nil
     }
 
-    /// - Returns: the longest wait of those that went on at `start` or began before `end`, counted from `start`; nil
-    ///   when nobody asked for anything.
+    /// Returns the longest gap that overlaps the period from `start` to `end`, excluding any part before `start`.
+    /// Returns nil if clients sent no requests.
     func longestGap(from start: Int64, until end: Int64) -> Gap? {
         var longest: Gap?
         var number = SuccessTimeline.firstIndex(gaps) { $0.end > start }
@@ -111,7 +112,8 @@ struct SuccessTimeline {
         return longest
     }
 
-    /// - Parameter isBeyond: false for the first elements, true for the others.
+    /// Binary search for the first element that satisfies `isBeyond`, which must be false for a prefix and true for the
+    /// rest.
     private static func firstIndex<Element>(_ ascending: [Element], where isBeyond: (Element) -> Bool) -> Int {
         var (low, high) = (0, ascending.count)
         while low < high {

@@ -1,30 +1,31 @@
-/// Whether some of a list of transfers, each once, make given changes of balances.
+/// Decides whether some subset of a list of transfers produces given changes in the balances.
 ///
-/// The search is exact but has a bound on its steps. At the bound it says so instead of guessing; the changes are then
-/// at least within what each account could have lost or gained.
+/// The search is exact but has a step limit. At the limit it returns `undecided` instead of guessing; the changes are
+/// then at least within the amounts that each account could have lost or gained.
 struct TransferSubset {
     enum Answer: Hashable, Sendable {
         case possible, impossible
-        /// Within the bounds of every account, and not decided.
+        /// The changes are within every account's bounds, but the search reached its step limit.
         case undecided
     }
     private struct Choice {
         var isTaken: Bool
-        /// The other way was tried before.
+        /// Whether the opposite choice was already tried.
         var isSecond: Bool
     }
 
     private let transfers: [BankJudge.Transfer]
-    /// For the first transfers; the others are open.
+    /// The choices made for a prefix of `transfers`. The remaining transfers are undecided.
     private var choices: [Choice] = []
-    /// By account: the change that the open transfers still have to make, and what they could take away or bring.
+    /// For each account: the change that the undecided transfers must still produce, and the most that they can
+    /// withdraw and deposit.
     private var missing: [Int]
     private var outgoing: [Int]
     private var incoming: [Int]
 
     /// - Parameters:
-    ///   - changes: by account; their sum is zero.
-    ///   - transfers: between different accounts.
+    ///   - changes: the change in each account's balance. The changes sum to zero.
+    ///   - transfers: the candidate transfers, each between two different accounts.
     static func decide(
         _ changes: [Int], from transfers: [BankJudge.Transfer], stepsMax: Int = 200_000
     ) -> Answer {
@@ -44,7 +45,8 @@ struct TransferSubset {
         }
     }
 
-    /// One account after the other, those with few transfers first: an account is settled as early as possible.
+    /// Orders the transfers account by account, starting with the accounts that have the fewest, so that each balance
+    /// is fixed as early as possible.
     private static func ordered(_ transfers: [BankJudge.Transfer], accounts: Int) -> [BankJudge.Transfer] {
         var left = transfers.sorted { $0.amount > $1.amount }
         var ordered: [BankJudge.Transfer] = []
@@ -65,11 +67,11 @@ struct TransferSubset {
         -outgoing[account] <= missing[account] && missing[account] <= incoming[account]
     }
 
-    /// Not recursive: there may be thousands of transfers.
+    /// Runs the backtracking search iteratively, because there may be thousands of transfers.
     private mutating func run(stepsMax: Int) -> Answer {
         var steps = 0
         while choices.count < transfers.count {
-            // First what brings the payer nearer to where it has to be.
+            // First try the choice that moves the payer towards its target balance.
             choose(Choice(isTaken: missing[transfers[choices.count].from] < 0, isSecond: false))
             while let last = choices.indices.last, !canReach(transfers[last].from) || !canReach(transfers[last].to) {
                 steps += 1

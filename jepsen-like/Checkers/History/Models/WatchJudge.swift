@@ -1,20 +1,23 @@
 import JSON
 
-/// Judges what watchers were told about writes.
+/// Checks the events that watchers received against the writes in the history.
 ///
-/// Functions: `write` of a value to `key`, answered with a log index; and `event`, one for each arrival, with
-/// `{"watcher", "index", "key", "value"?, "delivery"?}`. Every write that a watcher may be told about is in the
-/// history. An event is known by index and key, so one log entry may hold writes of several keys.
+/// `write` stores a value at `key` and returns a log index. `event` records one delivery, with `{"watcher", "index",
+/// "key", "value"?, "delivery"?}`. The history contains every write that a watcher may receive. An event is identified
+/// by index and key, so one log entry may write several keys.
 ///
-/// Each watcher gets the events ascending by index, each once, and all between its first and its last; none are
-/// expected outside that range. Nobody gets an event for what was not written, and all watchers are told the same.
+/// Each watcher must receive events in index order, each once, and without gaps between its first and its last. No
+/// events are required outside that range. Every event must come from a write, and all watchers must receive the same
+/// events.
 public enum WatchJudge {
-    /// Arrivals come unasked; no client waits for one.
+    /// The function of a delivery. Deliveries are not requests, so no client waits for one.
     static let eventFunction = "event"
 
+    /// Checks the order, completeness and origin of the events that each watcher received.
     /// - Parameters:
-    ///   - calls: ascending by invocation, which for events is the order of arrival.
-    ///   - allowsRepeats: delivery is at least once. An event may come again, under the delivery id that it had.
+    ///   - calls: the calls in invocation order, which for events is the order of arrival.
+    ///   - allowsRepeats: whether delivery is at-least-once, so that an event may be repeated with the same delivery
+    ///     id.
     public static func judge(_ calls: [Call], allowsRepeats: Bool = false) -> Judgement {
         var judgement = Judgement("watch")
         let writes = WatchedWrites(calls)
@@ -46,15 +49,15 @@ public enum WatchJudge {
         return judgement
     }
 
-    /// Whoever was watching at an index was told what the others were told.
+    /// Checks that all watchers whose streams span an index received the same event for it.
     private static func judgeAgreement(
         _ streams: [EventStream], _ writes: WatchedWrites, _ judgement: inout Judgement
     ) {
-        var told: [WatchedEvent.Place: WatchedEvent] = [:]
+        var delivered: [WatchedEvent.Place: WatchedEvent] = [:]
         for stream in streams {
             for event in stream.events {
-                guard let other = told[event.place] else {
-                    told[event.place] = event
+                guard let other = delivered[event.place] else {
+                    delivered[event.place] = event
                     continue
                 }
                 if other.value != event.value {
@@ -64,9 +67,9 @@ public enum WatchJudge {
                 }
             }
         }
-        let all = told.values.sorted { $0.place.index < $1.place.index }
+        let all = delivered.values.sorted { $0.place.index < $1.place.index }
         for stream in streams {
-            // What was acknowledged and is missing has been reported as a gap.
+            // A missing acknowledged write was already reported as a gap.
             for event in all where stream.spans(event.place.index) && !stream.places.contains(event.place) {
                 if writes.acknowledged[event.place] != nil { continue }
                 judgement.violated(
@@ -77,7 +80,7 @@ public enum WatchJudge {
     }
 }
 
-/// One arrival.
+/// One delivery of an event to a watcher.
 struct WatchedEvent {
     struct Place: Hashable {
         var index: UInt64
@@ -86,9 +89,9 @@ struct WatchedEvent {
     var call: Call
     var watcher: String
     var place: Place
-    /// Nil when events do not carry it.
+    /// The written value; nil if the event does not include it.
     var value: JSONValue?
-    /// Nil when it came without one, which is then no repetition of anything.
+    /// The delivery id. An event without one never counts as a redelivery.
     var delivery: JSONValue?
 
     init?(_ call: Call) {

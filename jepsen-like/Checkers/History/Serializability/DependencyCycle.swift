@@ -1,17 +1,16 @@
-/// A cycle of dependencies: the proof that no order of the transactions fits.
+/// A cycle of dependencies, which proves that no order of the transactions explains the history.
 ///
-/// The classes are Adya's ("Weak consistency", 1999), by the weakest dependencies that it needs.
-///
-/// A closed walk that meets a transaction twice is not a cycle.
+/// A cycle is classified by the weakest dependencies that it needs, following Adya ("Weak consistency", 1999). A closed
+/// walk that visits a transaction twice is not a cycle.
 struct DependencyCycle {
     enum Level: Int, CaseIterable {
-        /// Writes alone.
+        /// G0: only write-write dependencies.
         case writes
-        /// Somebody saw a write as well.
+        /// G1c: at least one write-read dependency, and no anti-dependency.
         case reads
-        /// Once, somebody did not see a write.
+        /// G-single: exactly one read-write dependency (anti-dependency).
         case oneMissed
-        /// More than once.
+        /// G2: more than one anti-dependency.
         case manyMissed
 
         var name: String {
@@ -23,7 +22,7 @@ struct DependencyCycle {
             }
         }
 
-        /// The level of a walk of this level and one more edge.
+        /// Returns the level of a path of this level after one more edge is appended.
         func with(_ kind: DependencyGraph.Kind) -> Level {
             switch kind {
             case .writeWrite, .process, .junction: self
@@ -33,12 +32,12 @@ struct DependencyCycle {
         }
         private func max(_ left: Level, _ right: Level) -> Level { left.rawValue < right.rawValue ? right : left }
     }
-    /// What it needs beside the data.
+    /// The ordering constraint that a cycle needs in addition to data dependencies.
     enum Order: Int, CaseIterable {
         case none
         /// The order of the operations of one process.
         case process
-        /// What ended before something else began.
+        /// Real-time order: one transaction completed before another was invoked.
         case realTime
 
         var suffix: String {
@@ -56,16 +55,17 @@ struct DependencyCycle {
     }
 
     var edges: [DependencyGraph.Edge]
-    /// With `realTime`, the last transaction of the edges ended before the first began.
+    /// For a `realTime` anomaly, a real-time edge closes the cycle: the last transaction of `edges` completed before
+    /// the first was invoked.
     var anomaly: Anomaly
 }
 
-/// Looks for the shortest cycles.
+/// Searches a dependency graph for the shortest cycle of each anomaly type.
 ///
-/// The cost is bounded, so in very large tangles the cycle it shows may not be the shortest of all;
-/// that there is one is certain before it starts.
+/// The cost is bounded, so in a very large component the reported cycle may not be the shortest. The search starts only
+/// when a cycle is known to exist.
 struct DependencyCycleSearch {
-    /// Where to start from, and how much to look at from one start.
+    /// Limits on the number of start nodes, and on the number of visits from each.
     private static let startsMax = 64
     private static let visitsMax = 20_000
 
@@ -84,9 +84,9 @@ struct DependencyCycleSearch {
         var code: Int { Int(node) << 3 | level.rawValue << 1 | (usesProcess ? 1 : 0) }
     }
 
-    /// Cycles within the components, the smallest first.
+    /// Searches for cycles within each strongly connected component, smallest component first.
     mutating func searchComponents(_ numbers: [Int32], _ components: [[Int32]]) {
-        // Transactions ascend by invocation, and every cycle goes back at least once.
+        // Transactions are numbered in invocation order, so every cycle has an edge that points backwards.
         let starts = components.sorted { $0.count < $1.count }.joined().lazy.filter { [graph] node in
             guard node < graph.transactionCount else { return false }
             return graph.edgePlaces(from: Int(node)).contains { place in
@@ -103,7 +103,7 @@ struct DependencyCycleSearch {
         }
     }
 
-    /// Walks from transactions to others that had ended before they began.
+    /// Searches for paths from a transaction to one that completed before it was invoked.
     mutating func searchRealTime(from starts: [Int32], _ transactions: [ListAppendHistory.Transaction]) {
         for start in starts.prefix(DependencyCycleSearch.startsMax) {
             let (invoked, count) = (transactions[Int(start)].invoked, transactions.count)
@@ -115,7 +115,7 @@ struct DependencyCycleSearch {
         }
     }
 
-    /// Breadth first, so that the first way to an end is the shortest of its class.
+    /// Searches breadth-first, so that the first path to a target is the shortest of its anomaly type.
     private mutating func walk(
         from start: Int32, order: DependencyCycle.Order, isEnd: (Int32) -> Bool, follows: (Int32) -> Bool
     ) {
@@ -152,7 +152,7 @@ struct DependencyCycleSearch {
         }
         if let known = shortest[anomaly], known.edges.count <= edges.count { return }
         var met = Set(edges.map(\.to))
-        // Real time closes the cycle, so the way there must not come back to its start.
+        // A real-time edge closes the cycle, so the path itself must not return to its start.
         if anomaly.order == .realTime, !met.insert(visits[0].node).inserted { return }
         guard met.count == edges.count + (anomaly.order == .realTime ? 1 : 0) else { return }
         shortest[anomaly] = DependencyCycle(edges: edges.reversed(), anomaly: anomaly)

@@ -1,15 +1,15 @@
-/// Which transaction has to come before which, and why.
+/// A directed graph of the dependencies between transactions, with the reason for each edge.
 ///
-/// Nodes and edges are kept in flat arrays. No edge may be a guess.
+/// Nodes and edges are stored in flat arrays. Every edge must follow from the history; none may be a guess.
 struct DependencyGraph {
     enum Kind: UInt8 {
-        /// Both appended to one key, in this order.
+        /// Both transactions appended to the same key, in this order.
         case writeWrite
-        /// The second saw what the first appended.
+        /// The second transaction read an element that the first appended.
         case writeRead
-        /// The first did not see what the second appended.
+        /// An anti-dependency: the first transaction did not observe an element that the second appended.
         case readWrite
-        /// One process ran both, in this order.
+        /// One process ran both transactions, in this order.
         case process
         /// Second half of a read-write dependency that goes through a junction.
         case junction
@@ -18,17 +18,17 @@ struct DependencyGraph {
         var from: Int32
         var to: Int32
         var kind: Kind
-        /// The append that it is about.
+        /// The index of the append that causes the dependency; -1 if there is none.
         var append: Int32 = -1
     }
 
-    /// Nodes from here on are junctions: they stand between all readers and all writers of something, instead of an
-    /// edge for each pair.
+    /// Nodes with this index or higher are junctions. A junction connects a group of readers to a group of writers,
+    /// which avoids an edge for each pair.
     let transactionCount: Int
     private(set) var nodeCount: Int
     /// Grouped by `from` once the graph is closed.
     private(set) var edges: [Edge] = []
-    /// Where the edges of a node begin.
+    /// For each node, the index of its first edge in `edges`.
     private(set) var starts: [Int32] = []
 
     init(transactionCount: Int) {
@@ -45,7 +45,7 @@ struct DependencyGraph {
         return Int32(nodeCount - 1)
     }
 
-    /// Groups the edges, by counting.
+    /// Groups the edges by source node with a counting sort.
     mutating func close() {
         starts = Array(repeating: 0, count: nodeCount + 1)
         for edge in edges { starts[Int(edge.from) + 1] += 1 }
@@ -62,8 +62,8 @@ struct DependencyGraph {
 
     func edgePlaces(from node: Int) -> Range<Int> { Int(starts[node])..<Int(starts[node + 1]) }
 
-    /// The strongly connected components, a number for each node; nodes on no cycle are alone in theirs (Tarjan 1972).
-    /// - Returns: the numbers, and the nodes of each component that has more than one.
+    /// Computes the strongly connected components (Tarjan 1972). A node that is on no cycle forms its own component.
+    /// - Returns: the component number of each node, and the nodes of each component that has more than one.
     func components() -> (numbers: [Int32], cyclic: [[Int32]]) {
         var numbers = [Int32](repeating: -1, count: nodeCount)
         var cyclic: [[Int32]] = []

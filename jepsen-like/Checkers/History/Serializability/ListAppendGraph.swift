@@ -1,9 +1,9 @@
-/// The dependencies between the transactions of a list-append history.
+/// Builds the dependency graph of a list-append history.
 ///
-/// The graph is complete: when it has no cycle, and none with real time either, any order along its edges gives every
-/// read what it saw. So no anomaly of a history whose reads agree with each other goes unseen.
+/// The graph is complete: if it has no cycle, even with real-time order added, every topological order gives each read
+/// the list that it returned. So no anomaly is missed in a history whose reads agree with each other.
 ///
-/// Where there would be many edges, junctions stand for them; none is left out.
+/// Junction nodes replace large sets of edges, but no dependency is omitted.
 struct ListAppendGraph {
     private(set) var graph: DependencyGraph
     private let versions: ListAppendVersions
@@ -25,7 +25,8 @@ struct ListAppendGraph {
 
     private func writer(_ append: Int32) -> Int32 { versions.history.appends[Int(append)].transaction }
 
-    /// An operation whose end nobody knows may take effect later than the next one of its process.
+    /// Adds process-order edges. An indeterminate transaction has no outgoing edge, because it may take effect after
+    /// the next one of its process.
     private mutating func addProcesses() {
         var last: [Int: Int32] = [:]
         for (number, transaction) in versions.history.transactions.enumerated() where versions.isCommitted[number] {
@@ -34,7 +35,8 @@ struct ListAppendGraph {
         }
     }
 
-    /// - Returns: whether the read saw all that anybody saw.
+    /// Adds the write-read and read-write edges of a read.
+    /// - Returns: whether the read observed the key's whole known version order.
     private mutating func add(_ read: ListAppendHistory.Read) -> Bool {
         let order = versions.keys[Int(read.key)].order
         let count = Int(read.outerCount)
@@ -58,14 +60,14 @@ struct ListAppendGraph {
         for append in key.unseen { graph.add(writer(last), writer(append), .writeWrite, append: append) }
     }
 
-    /// Whoever saw the whole list came before all whose appends nobody saw.
+    /// Orders the transactions that read the whole list before all transactions whose appends were never observed.
     private mutating func addReadersBefore(_ unseen: [Int32], _ readers: [Int32]) {
         guard !unseen.isEmpty, !readers.isEmpty else { return }
         let writers = Set(unseen.map(writer))
         let junction = graph.addJunction()
         for append in unseen { graph.add(junction, writer(append), .junction, append: append) }
-        // A transaction is not before itself, so one that did both cannot use the junction. The edges of two such
-        // transactions are enough: they are a cycle already.
+        // A transaction that is both a reader and a writer cannot use the junction, which would order it before itself.
+        // Direct edges for two such transactions are enough, because they already form a cycle.
         var both: [Int32] = []
         for reader in readers {
             guard writers.contains(reader) else {

@@ -1,13 +1,14 @@
 import JSON
 
-/// The transactions of a list-append workload, taken apart: what was appended where, and what the reads saw.
+/// The transactions of a list-append workload, split into their appends and reads.
 ///
-/// `txn` was asked for an array of `["append", key, value]` and `["r", key, null]`, and was answered with the same
-/// array with the lists in place of the nulls. Others ask for `["r", key]` as well.
+/// The input of `txn` is an array of `["append", key, value]` and `["r", key, null]`. The output is the same array with
+/// the lists in place of the nulls. Other harnesses also write a read as `["r", key]`.
 ///
-/// Keys are translated to small numbers. The only check here is that the history can be read.
+/// Keys are interned as small integers. This type only collects malformed and internally inconsistent transactions; it
+/// reports nothing.
 struct ListAppendHistory {
-    /// What most of the work needs to know of a call; the calls themselves are large.
+    /// The frequently used fields of a call, copied because `Call` is large.
     struct Transaction {
         var process: Int
         var invoked: Int
@@ -15,24 +16,25 @@ struct ListAppendHistory {
         var outcome: Call.Outcome
     }
     struct Append {
-        /// Place in the calls.
+        /// The index of the transaction in `calls`.
         var transaction: Int32
         var key: Int32
-        /// Place among the micro-operations of its transaction.
+        /// The index of the append among the micro-operations of its transaction.
         var place: Int32
-        /// How many appends to the same key stand before it in its transaction.
+        /// The number of earlier appends to the same key in its transaction.
         var ordinal: Int32
-        /// No other append to the same key follows in its transaction.
+        /// Whether this is its transaction's last append to the key.
         var isLast = true
-        /// Place in the version order of the key, when somebody saw it there.
+        /// The index in the key's version order; -1 if no read observed the append.
         var version: Int32 = -1
     }
     struct Read {
         var transaction: Int32
         var key: Int32
-        /// Place among the micro-operations of its transaction.
+        /// The index of the read among the micro-operations of its transaction.
         var place: Int32
-        /// How much of the list was there before the transaction; -1 when an earlier read of it has said so.
+        /// The length of the list before the transaction's own appends. It is -1 if the transaction read the key
+        /// earlier or the read is inconsistent.
         var outerCount: Int32
         var list: [JSONValue]
     }
@@ -43,15 +45,15 @@ struct ListAppendHistory {
 
     let calls: [Call]
     let transactions: [Transaction]
-    /// By number.
+    /// The interned keys, indexed by number.
     private(set) var keys: [JSONValue] = []
     private(set) var reads: [Read] = []
     var appends: [Append] = []
-    /// Calls that are no such transactions.
+    /// The indexes of the calls that are not well-formed list-append transactions.
     private(set) var unreadable: [Int] = []
-    /// Two appends of one value to one key.
+    /// The first two transactions that append the same value to the same key.
     private(set) var repeated: (first: Int, second: Int)?
-    /// Reads that do not fit what their own transaction did before, as places in `reads`.
+    /// The indexes in `reads` of the reads that contradict earlier operations of their own transaction.
     private(set) var contradictory: [Int] = []
 
     private var keyNumbers: [JSONValue: Int32] = [:]
@@ -77,13 +79,13 @@ struct ListAppendHistory {
         calls[Int(append.transaction)].input.arrayValue?[Int(append.place)].arrayValue?[2] ?? .null
     }
 
-    /// Takes back what a read says of the list before its transaction.
+    /// Discards a read's evidence about the list before its transaction, so that it produces no dependency edges.
     mutating func forget(_ read: Int) { reads[read].outerCount = -1 }
 
     // MARK: reading
 
-    /// False when not all of the call is a transaction of appends and reads. What it appended counts all the same:
-    /// others may have seen it.
+    /// Parses one transaction. Returns false if any part is malformed, but still records its appends, because other
+    /// transactions may have observed them.
     private mutating func add(_ number: Int) -> Bool {
         guard calls[number].function == "txn", case .array(let asked) = calls[number].input else { return false }
         let transaction = Int32(number)
@@ -115,7 +117,7 @@ struct ListAppendHistory {
         return isReadable
     }
 
-    /// What a read was answered; a key that is not there has an empty list.
+    /// Returns the list that a read returned. A missing key reads as an empty list.
     private static func list(in operation: JSONValue) -> [JSONValue]? {
         guard case .array(let parts) = operation, parts.count == 3 else { return nil }
         switch parts[2] {
@@ -148,7 +150,7 @@ struct ListAppendHistory {
         }
     }
 
-    /// Holds a read against what its transaction has read and appended before.
+    /// Records a read and checks it against the earlier reads and appends of its transaction.
     private mutating func read(
         _ list: [JSONValue], _ key: Int32, _ transaction: Int32, place: Int32, _ firstAppend: Int, _ firstRead: Int
     ) {

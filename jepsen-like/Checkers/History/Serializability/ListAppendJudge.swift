@@ -1,13 +1,15 @@
 import JSON
 
-/// Whether transactions that append to lists and read them were strictly serializable.
+/// Checks that transactions that append to lists and read them are strictly serializable.
 ///
-/// The idea is Elle's (Kingsbury and Alvaro 2020): unique appends make every read tell the whole history of its key, so
-/// the dependencies between transactions are known and not guessed, and an anomaly is a cycle among them.
+/// The method is Elle's (Kingsbury and Alvaro 2020). Appended values are unique, so each read reveals the version order
+/// of its key. The dependencies between transactions can then be inferred exactly, and an anomaly is a cycle among
+/// them.
 ///
-/// A history whose appends are not unique is not judged.
+/// The result is unknown if the appends are not unique.
 public enum ListAppendJudge {
-    /// - Parameter calls: `txn` alone; see `ListAppendHistory`.
+    /// Infers the version orders and reports the anomalies in them and in the dependency graph.
+    /// - Parameter calls: `txn` operations only; see `ListAppendHistory`.
     public static func judge(_ calls: [Call]) -> Judgement {
         var judgement = Judgement("list-append")
         let isAscending = calls.indices.dropFirst().allSatisfy { calls[$0 - 1].invoked <= calls[$0].invoked }
@@ -48,7 +50,8 @@ public enum ListAppendJudge {
             let cycles = DependencyCycle.Order.allCases.compactMap {
                 search.shortest[DependencyCycle.Anomaly(level: level, order: $0)]
             }
-            // The smallest witness, and of equal ones the one that needs the least beside the data.
+            // Report the shortest cycle. On a tie, prefer the one that needs the weakest order beyond data
+            // dependencies.
             if let cycle = cycles.min(by: { $0.edges.count < $1.edges.count }) {
                 explain(cycle, versions.history, &judgement)
             }
@@ -62,7 +65,7 @@ public enum ListAppendJudge {
         }
     }
 
-    // MARK: words
+    // MARK: explanations
 
     private static func explain(_ cycle: DependencyCycle, _ history: ListAppendHistory, _ judgement: inout Judgement) {
         let transactionCount = Int32(history.calls.count)

@@ -1,28 +1,26 @@
 import JSON
 
-/// In which order each list grew, and everything about it that is wrong by itself.
+/// Infers the version order of each list and reports the anomalies that need no dependency graph.
 ///
-/// A list only grows, so all reads of a key are prefixes of one order, the longest of them. What was appended but
-/// never seen comes after all that was.
-///
-/// The anomalies found here need no graph. No order is guessed for a key whose reads contradict each other.
+/// A list only grows, so every read of a key is a prefix of the longest read. Appends that no read observed come after
+/// all observed ones. No order is guessed for a key whose reads contradict each other.
 struct ListAppendVersions {
     struct Key {
-        /// The appends, as places in the history's; -1 for a value that nobody appended.
+        /// The version order, as indexes into `history.appends`; -1 for a value that was never appended.
         var order: [Int32] = []
-        /// The read that says so, and of those that agree the one that was invoked last, as places in the history's
-        /// reads; -1 for none.
+        /// The read that defines the order, and the last-invoked read that agrees with it. Both are indexes into
+        /// `history.reads`, or -1 if there is none.
         var longestRead: Int32 = -1
         var lastRead: Int32 = -1
-        /// Committed appends that nobody saw.
+        /// The committed appends that no read observed.
         var unseen: [Int32] = []
         var isUsable = true
     }
     private(set) var history: ListAppendHistory
     private(set) var keys: [Key]
-    /// Of each transaction: whether it took effect, as far as anybody knows.
+    /// For each transaction, whether it is known to have committed, because it was acknowledged or observed.
     private(set) var isCommitted: [Bool]
-    /// Appends that were acknowledged and not seen by any read.
+    /// The number of acknowledged appends that no read observed.
     private(set) var unseenCount = 0
 
     init(_ history: ListAppendHistory, _ judgement: inout Judgement) {
@@ -87,7 +85,7 @@ struct ListAppendVersions {
             events: events(read.transaction))
     }
 
-    /// Reports a value that was never appended, or by a transaction that did not take effect.
+    /// Reports a value that was never appended (a phantom) or whose transaction failed (G1a).
     private func isImpossible(
         _ value: JSONValue, _ number: Int?, in read: ListAppendHistory.Read, _ judgement: inout Judgement
     ) -> Bool {
@@ -106,7 +104,7 @@ struct ListAppendVersions {
         return true
     }
 
-    /// The appends of one transaction to one key stand together, in their order.
+    /// Checks that the appends of one transaction to one key are contiguous and in order.
     private func checkUnity(_ key: Int, _ judgement: inout Judgement) {
         var before: ListAppendHistory.Append?
         for number in keys[key].order {
@@ -129,10 +127,10 @@ struct ListAppendVersions {
 
     // MARK: reads
 
-    /// Where a list is no prefix of one that is at least as long.
+    /// Returns the first index at which `list` differs from `longest`, or nil if it is a prefix.
     private func firstDifference(_ list: [JSONValue], _ longest: [JSONValue]) -> Int? {
         for place in list.indices {
-            // Nearly all elements are integers, and this is where nearly all the time goes.
+            // Fast path: almost all elements are integers, and this loop dominates the running time.
             if case (.integer(let left), .integer(let right)) = (list[place], longest[place]) {
                 if left != right { return place }
             } else if list[place] != longest[place] {
@@ -155,11 +153,11 @@ struct ListAppendVersions {
                         + "\n    \(call(read))\n    \(call(longest))",
                     events: events(read.transaction) + events(longest.transaction))
             }
-            // No edges from what contradicts the order.
+            // A read that contradicts the version order must not produce dependency edges.
             history.forget(number)
             return
         }
-        // Transactions ascend by invocation.
+        // Reads are in invocation order, so this is the latest one so far.
         keys[Int(read.key)].lastRead = Int32(number)
         guard read.outerCount > 0 else { return }
         let last = keys[Int(read.key)].order[Int(read.outerCount) - 1]
@@ -190,7 +188,7 @@ struct ListAppendVersions {
         }
     }
 
-    // MARK: words
+    // MARK: explanations
 
     private func words(_ read: ListAppendHistory.Read) -> String {
         "a read of key \(history.keys[Int(read.key)].text)"

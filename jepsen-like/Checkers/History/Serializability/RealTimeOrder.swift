@@ -1,14 +1,14 @@
-/// Whether dependencies contradict real time.
+/// Finds dependencies that contradict real-time order.
 ///
-/// A cycle that needs real time needs it once: of two places where one transaction ended before another began, one can
-/// always be left out. So it is enough to know for each transaction the latest invocation among all that must come
-/// before it. Going through the transactions from the last invocation to the first and marking all that can be reached
-/// finds that with one look at each edge, and without an edge for any pair in time.
+/// A cycle never needs more than one real-time edge, because one of any two can always be eliminated. It is therefore
+/// enough to know, for each transaction, the latest invocation among those that must precede it. Marking the reachable
+/// nodes from each transaction, in reverse invocation order, finds that with one visit per edge and without creating
+/// any real-time edges.
 ///
 /// The pass also works on a graph with cycles.
 enum RealTimeOrder {
-    /// - Parameter transactions: ascending by invocation.
-    /// - Returns: transactions that must come before one which had ended before they began.
+    /// - Parameter transactions: the transactions in invocation order.
+    /// - Returns: the transactions that must precede one that completed before their invocation.
     static func contradictions(_ graph: DependencyGraph, _ transactions: [ListAppendHistory.Transaction]) -> [Int32] {
         var isMarked = [Bool](repeating: false, count: graph.nodeCount)
         var found: [Int32] = []

@@ -3,20 +3,23 @@ import JSON
 /// Checks that every memory of the title workload that was acknowledged, and not deleted or overwritten, is in every
 /// store at the end. Stores that agree with each other prove nothing here.
 ///
-/// A namespace that was written only through Mneme stores must also hold nothing else, and keep each id and title.
-/// Four situations of docs/federation-scenarios.md are exempt, because a v0.6.3 node decides them:
+/// A namespace that was written only through Mneme stores must also hold no other memories, and keep each id and title.
+/// Four scenarios in docs/federation-scenarios.md are exempt, because a v0.6.3 node determines their outcome:
 ///
-/// - S5: a v0.6.3 node that fetched an archived row back may keep the title's next memory under that id.
-/// - S7: a memory that was restored and then archived again may be live. One that a v0.6.3 node renamed and restored may
+/// - S5: a v0.6.3 node that re-fetched an archived row may store the next memory with that title under the old id.
+/// - S7: a memory that was restored and then archived again may be live. One that a v0.6.3 node renamed and restored
+///   may
 ///   have an earlier text, from the archive of the other node.
-/// - S30, S31: if one of a v0.6.3 node's pushes in the namespace was not confirmed, a memory may be lost that this node
-///   renamed, or stored under an id that it had deleted.
+/// - S30, S31: if a push from a v0.6.3 node in the namespace was not confirmed, a memory may be lost if that node
+///   renamed it or stored it under an id that it had deleted.
 public enum TitleJudge {
-    /// The input is `TitleWrite.json`. The output has the memory's id and the `TitleWrite.Outcome`.
+    /// The function of a write. The input is `TitleWrite.json`, and the output has the memory's id and the
+    /// `TitleWrite.Outcome`.
     public static let writeFunction = "title-write"
-    /// The input is the name of a store, and the output its live memories.
+    /// The function of a final read. The input is the name of a store, and the output is its live memories.
     public static let listFunction = "final"
 
+    /// Checks the writes in a history against the final reads in the same history.
     public static func judge(_ calls: [Call]) -> Judgement {
         var stores: [String: [TitleRow]] = [:]
         for call in calls where call.function == listFunction && call.outcome == .ok {
@@ -25,6 +28,7 @@ public enum TitleJudge {
         return judge(writes(in: calls), finally: stores)
     }
 
+    /// Extracts the title writes from a history, with their outcomes and memory ids.
     public static func writes(in calls: [Call]) -> [TitleWrite] {
         calls.filter { $0.function == writeFunction }.compactMap { call in
             guard let kind = call.input["kind"]?.stringValue.flatMap(TitleWrite.Kind.init) else { return nil }
@@ -38,7 +42,8 @@ public enum TitleJudge {
         }
     }
 
-    /// - Parameter stores: the live memories of each store, by its name.
+    /// Checks writes against the given final states.
+    /// - Parameter stores: the live memories of each store, keyed by the store's name.
     public static func judge(_ writes: [TitleWrite], finally stores: [String: [TitleRow]]) -> Judgement {
         var judgement = Judgement("titles")
         for name in MeshJudge.mnemeStores + MeshJudge.formerStores where stores[name] == nil {
@@ -67,7 +72,7 @@ public enum TitleJudge {
     }
 }
 
-/// The writes to one namespace, in their order.
+/// The writes to one namespace, in order.
 private struct TitleHistory {
     private let writes: [TitleWrite]
     let live: [TitleRow]

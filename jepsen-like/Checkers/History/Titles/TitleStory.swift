@@ -1,12 +1,13 @@
 import JSON
 
-/// One client that stores, edits, renames, swaps, deletes, archives, restores and imports a few titles of a namespace.
+/// Generates the requests of one client that stores, edits, renames, swaps, deletes, archives, restores and imports a
+/// few titles in one namespace.
 ///
 /// It sends one request at a time, so the last text of every memory is known. The harness and the mesh simulator both
 /// drive it.
 public struct TitleStory: Sendable {
     private static let titles = ["blue", "green", "red"]
-    /// The title that a memory has in the middle of a swap.
+    /// The temporary title of a memory during a swap.
     private static let spareTitle = "spare"
 
     private let namespace: String
@@ -18,8 +19,9 @@ public struct TitleStory: Sendable {
     private var exports: [JSONValue] = []
     private var textCount = 0
 
+    /// Creates a scenario for one client in an empty namespace.
     /// - Parameters:
-    ///   - stores: those that the client may use. It starts at the first.
+    ///   - stores: the stores that the client may use. It starts at the first.
     ///   - length: the number of actions, some of which take several requests.
     public init(namespace: String, stores: [String], length: Int) {
         self.namespace = namespace
@@ -28,7 +30,7 @@ public struct TitleStory: Sendable {
         remaining = length
     }
 
-    /// - Returns: nil when the story is over.
+    /// Returns the next request to send, or nil when the scenario is finished.
     public mutating func next(using random: inout some RandomNumberGenerator) -> TitleWrite? {
         while planned.isEmpty, remaining > 0 {
             planned = plan(using: &random)
@@ -37,12 +39,13 @@ public struct TitleStory: Sendable {
         return planned.isEmpty ? nil : planned.removeFirst()
     }
 
+    /// Updates the expected state with the outcome of a request. An indeterminate write ends the scenario.
     public mutating func record(_ write: TitleWrite) {
         ledger.apply(write)
         switch (write.outcome, write.kind) {
         case (.unknown, .move), (.unknown, .export), (.refused, _): planned = []
         case (.unknown, _):
-            // The write may still take effect, at any time.
+            // The write may still take effect at any time, so the expected state is no longer known.
             planned = []
             remaining = 0
         case (_, .export):
@@ -54,7 +57,7 @@ public struct TitleStory: Sendable {
         }
     }
 
-    /// - Returns: nothing if the chosen action is not possible now.
+    /// Returns the requests of one random action, or an empty array if that action is currently impossible.
     private mutating func plan(using random: inout some RandomNumberGenerator) -> [TitleWrite] {
         let memory = ledger.live.randomElement(using: &random)
         let free = Self.titles.filter { title in !ledger.live.contains { $0.title == title } }
@@ -86,7 +89,8 @@ public struct TitleStory: Sendable {
         }
     }
 
-    /// Imports a row that was exported and then deleted. A v0.6.3 node does not tell its peers of an import.
+    /// Imports a row that was exported and then deleted. Skipped on a v0.6.3 node, which does not push imports to its
+    /// peers.
     private func importing(_ free: [String]) -> [TitleWrite] {
         guard !MeshJudge.formerStores.contains(store) else { return [] }
         let known = Set((ledger.live + ledger.archived).map(\.id))

@@ -2,7 +2,7 @@
 
 import JSON
 
-/// A live memory as the title workload compares it.
+/// The fields of a live memory that the title workload compares.
 public struct TitleRow: Hashable, Sendable, CustomStringConvertible {
     public var namespace: String
     public var id: String
@@ -13,7 +13,7 @@ public struct TitleRow: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension TitleRow {
-    /// - Parameter memory: as the HTTP API returns it.
+    /// Extracts the compared fields from a memory as the HTTP API returns it.
     public init(_ memory: JSONValue) {
         func field(_ name: String) -> String { memory[name]?.stringValue ?? "" }
         self.init(namespace: field("namespace"), id: field("id"), title: field("title"), text: field("content"))
@@ -24,7 +24,9 @@ extension TitleRow {
     }
 }
 
+/// One request of the title workload and its outcome.
 public struct TitleWrite: Sendable {
+    /// The operation that a request performs.
     public enum Kind: String, Sendable {
         case store, edit, rename, delete, archive, restore, `import`
         /// Reads a row for a later import.
@@ -33,6 +35,7 @@ public struct TitleWrite: Sendable {
         case move
     }
 
+    /// How far a write is known to have been applied.
     public enum Outcome: String, Sendable {
         /// The store has the write, and so have the peers that it waits for.
         case replicated
@@ -42,14 +45,15 @@ public struct TitleWrite: Sendable {
         case unknown
     }
 
+    /// Sends an HTTP request to a store and returns the outcome and the response body.
     public typealias Send = (_ method: String, _ target: String, _ body: JSONValue?) async -> (Outcome, JSONValue)
 
     public var kind: Kind
     public var store: String
-    /// The memory after the write. A store learns its id from the response.
+    /// The memory after the write. For a `store` request, the id is filled in from the response.
     public var row: TitleRow
     public var outcome = Outcome.unknown
-    /// The exported row for an import; after a read, its result.
+    /// The exported row to import, replaced by the response body once the request is sent.
     var document = JSONValue.null
 
     public var json: JSONValue { ["kind": .string(kind.rawValue), "row": row.json] }
@@ -78,7 +82,7 @@ public struct TitleWrite: Sendable {
         guard kind == .store, outcome == .replicated || outcome == .committed else { return }
         var id = document["id"]?.stringValue
         if id == nil {
-            // The response for a missed quorum does not name the memory.
+            // The response for a missed quorum has no id, so look the memory up by its text.
             let rows = await send("GET", list, nil).1["memories"]?.arrayValue ?? []
             id = rows.map(TitleRow.init).first { $0.text == row.text }?.id
         }
@@ -86,7 +90,7 @@ public struct TitleWrite: Sendable {
     }
 }
 
-/// What the writes to one namespace add up to.
+/// The expected live and archived memories of one namespace after a sequence of writes.
 struct TitleLedger {
     private(set) var live: [TitleRow] = []
     private(set) var archived: [TitleRow] = []
