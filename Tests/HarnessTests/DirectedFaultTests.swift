@@ -8,8 +8,8 @@ import Testing
     @Test(arguments: [3, 4, 5, 7])
     func `the nodes that replace a stale leader are a majority and receive nothing from its side`(count: Int) throws {
         for seed in 1...20 as ClosedRange<UInt64> {
-            var dice = Dice(seed: seed)
-            let sides = try #require(StaleSides(count: count, leader: 1, &dice))
+            var random = Dice(seed: seed)
+            let sides = try #require(StaleSides(count: count, leader: 1, &random))
             #expect(sides.others.count == count / 2 + 1)
             #expect(Set(sides.others + sides.companions + [1]) == Set(0..<count))
             for other in sides.others {
@@ -25,16 +25,16 @@ import Testing
     }
 
     @Test func `two nodes have no majority without the leader`() {
-        var dice = Dice(seed: 1)
-        #expect(StaleSides(count: 2, leader: 0, &dice) == nil)
+        var random = Dice(seed: 1)
+        #expect(StaleSides(count: 2, leader: 0, &random) == nil)
     }
 
     @Test(arguments: [3, 5, 7])
     func `only the witness belongs to both majorities`(count: Int) throws {
         var led = 0
         for seed in 1...40 as ClosedRange<UInt64> {
-            var dice = Dice(seed: seed)
-            let roles = try #require(CopyRoles(count: count, leader: 2, &dice))
+            var random = Dice(seed: seed)
+            let roles = try #require(CopyRoles(count: count, leader: 2, &random))
             #expect(roles.laggards.count == count / 2 && roles.others.count == count / 2)
             #expect(Set(roles.laggards + roles.others + [roles.witness]) == Set(0..<count))
             #expect(!roles.laggards.contains(2), "a leader that is cut off acknowledges nothing")
@@ -44,8 +44,8 @@ import Testing
     }
 
     @Test func `the last-copy fault has no roles for an even number of nodes`() {
-        var dice = Dice(seed: 1)
-        #expect(CopyRoles(count: 4, leader: 0, &dice) == nil)
+        var random = Dice(seed: 1)
+        #expect(CopyRoles(count: 4, leader: 0, &random) == nil)
     }
 
     @Test func `a term counts as rising only if it increases more than once`() {
@@ -86,18 +86,18 @@ import Testing
         let segment = Self.segment(bodies)
         let entries = LogDamage.records(in: segment).filter(\.isEntries)
         for seed in 1...50 as ClosedRange<UInt64> {
-            var dice = Dice(seed: seed)
-            let place = try #require(LogDamage.place(in: segment, &dice))
-            let hit = try #require(entries.firstIndex { $0.body.contains(place) })
+            var random = Dice(seed: seed)
+            let offset = try #require(LogDamage.place(in: segment, &random))
+            let hit = try #require(entries.firstIndex { $0.body.contains(offset) })
             #expect(entries.count - hit > 4, "what follows proves that it was durable")
             #expect(entries.count - hit <= 24, "older records are known to others")
-            #expect(place - entries[hit].body.lowerBound >= 37, "before that are the fields of the entry")
+            #expect(offset - entries[hit].body.lowerBound >= 37, "before that are the fields of the entry")
         }
     }
 
     @Test func `a log with too few records is not corrupted`() {
-        var dice = Dice(seed: 1)
-        #expect(LogDamage.place(in: Self.segment([(1, 90), (1, 90), (1, 90)]), &dice) == nil)
+        var random = Dice(seed: 1)
+        #expect(LogDamage.place(in: Self.segment([(1, 90), (1, 90), (1, 90)]), &random) == nil)
     }
 
     // MARK: names

@@ -16,10 +16,10 @@ import Testing
         try RunDirectory.make(directory)
         try Data().write(to: URL(fileURLWithPath: directory + "/empty"))
         for seed in seeds {
-            var dice = Dice(seed: seed)
+            var random = Dice(seed: seed)
             let path = directory + "/full"
             try content?.write(to: URL(fileURLWithPath: path))
-            let damage = try CorruptionNemesis.damage(directory, &dice)
+            let damage = try CorruptionNemesis.damage(directory, &random)
             check(FileManager.default.contents(atPath: path), damage?["file"]?.stringValue)
         }
         try RunDirectory.remove(directory)

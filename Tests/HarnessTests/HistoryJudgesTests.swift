@@ -6,12 +6,12 @@ import Testing
 
 /// Tests checking histories from files. Our own must be complete, whereas foreign ones need not be.
 @Suite struct HistoryJudgesTests {
-    private let judges = HistoryJudges(workload: RegisterWorkload())
+    private let suite = HistoryJudges(workload: RegisterWorkload())
 
     @Test func `an unpaired completion is invalid in our history and unknown in a foreign one`() {
         let events = [Event(process: 0, nanoseconds: 1, kind: .ok, function: "read", key: "a", value: 1)]
-        #expect(judges.judge(events).judgements.overallResult == .invalid)
-        #expect(judges.judgeForeign(RunHistory(events: events)).overallResult == .unknown)
+        #expect(suite.judge(events).judgements.overallResult == .invalid)
+        #expect(suite.judgeForeign(RunHistory(events: events)).overallResult == .unknown)
     }
 
     @Test func `the initial register value of a foreign history can be specified`() throws {
@@ -23,8 +23,8 @@ import Testing
 
             """
         let history = try HistoryImport.read(Array(text.utf8))
-        #expect(judges.judgeForeign(history).overallResult == .unknown)
-        #expect(judges.judgeForeign(history, initialValue: 0).overallResult == .valid)
-        #expect(judges.judgeForeign(history, initialValue: JSONValue.null).overallResult == .invalid)
+        #expect(suite.judgeForeign(history).overallResult == .unknown)
+        #expect(suite.judgeForeign(history, initialValue: 0).overallResult == .valid)
+        #expect(suite.judgeForeign(history, initialValue: JSONValue.null).overallResult == .invalid)
     }
 }

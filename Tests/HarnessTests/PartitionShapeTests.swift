@@ -5,8 +5,8 @@ import Testing
 /// Tests the links that each partition shape cuts, without a network.
 @Suite struct PartitionShapeTests {
     private func links(_ shape: PartitionShape, count: Int = 5, seed: UInt64 = 1) -> Set<Link> {
-        var dice = Dice(seed: seed)
-        return shape.links(count, first: 2, &dice)
+        var random = Dice(seed: seed)
+        return shape.links(count, first: 2, &random)
     }
     /// Returns the nodes that a node can reach in both directions, including itself.
     private func reach(_ node: Int, _ cut: Set<Link>, count: Int = 5) -> Set<Int> {

@@ -18,9 +18,9 @@ import Testing
     // MARK: final reads
 
     private func doubts(_ calls: [Call]) -> Int {
-        var judgement = Judgement("harness")
-        HarnessJudge.judgeLastQuestions(calls, &judgement)
-        return judgement.doubts.count
+        var result = Judgement("harness")
+        HarnessJudge.judgeLastQuestions(calls, &result)
+        return result.doubts.count
     }
 
     @Test func `a final read that fails on every node makes the result unknown`() {
@@ -37,11 +37,11 @@ import Testing
 
     @Test func `the final reads sample memories from the whole run`() {
         let all = (0..<1_000).map { JSONValue.integer(Int64($0)) }
-        let places = MemoryWorkload.lastOnes(all).compactMap(\.integerValue)
-        #expect(places.count <= 60)
-        #expect(places.first == 0)
-        #expect(Array(places.suffix(20)) == Array(980..<1_000))
-        #expect(zip(places, places.dropFirst()).allSatisfy { (1...25).contains($1 - $0) })
+        let sampled = MemoryWorkload.lastOnes(all).compactMap(\.integerValue)
+        #expect(sampled.count <= 60)
+        #expect(sampled.first == 0)
+        #expect(Array(sampled.suffix(20)) == Array(980..<1_000))
+        #expect(zip(sampled, sampled.dropFirst()).allSatisfy { (1...25).contains($1 - $0) })
         for count in [0, 7, 33] {
             #expect(MemoryWorkload.lastOnes(Array(all.prefix(count))) == Array(all.prefix(count)))
         }
@@ -122,8 +122,8 @@ import Testing
             call(2, 0, "approve", ["pending": "p", "agent": "bob"], .null, .unknown),
             call(3, 1, "final", .null, entries),
         ]
-        return GovernanceWorkload().judge(calls, limits: LinearizabilityLimits()).flatMap { judgement in
-            judgement.violations.map(\.text)
+        return GovernanceWorkload().judge(calls, limits: LinearizabilityLimits()).flatMap { result in
+            result.violations.map(\.text)
         }
     }
 

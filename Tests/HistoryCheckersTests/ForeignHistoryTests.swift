@@ -5,9 +5,9 @@ import Testing
 
 /// Tests the results for complete and incomplete histories from other harnesses.
 @Suite struct ForeignHistoryTests {
-    private func judge(_ text: String, by judging: ([Call]) -> Judgement) throws -> Judgement {
-        let judgements = try HistoryImport.read(Array(text.utf8)).judgeForeign { [judging($0)] }
-        return try #require(judgements.first)
+    private func judge(_ text: String, by checker: ([Call]) -> Judgement) throws -> Judgement {
+        let results = try HistoryImport.read(Array(text.utf8)).judgeForeign { [checker($0)] }
+        return try #require(results.first)
     }
     private func lists(_ text: String) throws -> Judgement { try judge(text) { ListAppendJudge.judge($0) } }
     /// - Parameter value: the initial value of the registers; nil if it is not specified.
@@ -62,9 +62,9 @@ import Testing
 
             """
         for text in [text, text.replacing(":read 1", with: ":read 5")] {
-            let judgement = try registers(text)
-            #expect(judgement.result == .unknown, "\(text)")
-            #expect(judgement.doubts.first?.text.contains("never began") == true)
+            let result = try registers(text)
+            #expect(result.result == .unknown, "\(text)")
+            #expect(result.doubts.first?.text.contains("never began") == true)
         }
     }
 
@@ -77,9 +77,9 @@ import Testing
             """
         let unnamed = (0...2).reduce(circle) { $0.replacing(":process \($1), ", with: "") }
         for text in [circle, unnamed] {
-            let judgement = try lists(text)
-            #expect(judgement.result == .invalid)
-            #expect(judgement.violations.first?.text.hasPrefix("G1c") == true)
+            let result = try lists(text)
+            #expect(result.result == .invalid)
+            #expect(result.violations.first?.text.hasPrefix("G1c") == true)
         }
         let line = circle.replacing("[7]", with: "[]")
         #expect(try lists(line).result == .unknown)
@@ -100,9 +100,9 @@ import Testing
             1 :ok :read 0
 
             """
-        let judgement = try registers(text)
-        #expect(judgement.result == .unknown)
-        #expect(judgement.doubts.first?.text.contains("--initial 0") == true)
+        let result = try registers(text)
+        #expect(result.result == .unknown)
+        #expect(result.doubts.first?.text.contains("--initial 0") == true)
         #expect(try registers(text, from: 0).result == .valid)
         #expect(try registers(text, from: JSONValue.null).result == .invalid)
         // An earlier read returned nil, so 9 cannot be the initial value.
@@ -132,9 +132,9 @@ import Testing
             0 :ok :read [2 5]
 
             """
-        let judgement = try registers(text)
-        #expect(judgement.result == .unknown)
-        #expect(judgement.doubts.map { $0.text.hasPrefix("key 1 fits") } == [true])
+        let result = try registers(text)
+        #expect(result.result == .unknown)
+        #expect(result.doubts.map { $0.text.hasPrefix("key 1 fits") } == [true])
         let broken = try registers(text.replacing(":ok :read [2 5]", with: ":ok :read [2 nil]"))
         #expect(broken.violations.map { $0.text.hasPrefix("key 2") } == [true])
     }

@@ -13,8 +13,8 @@ import Testing
             run.valueCount = [0, 3][Int(seed % 2)]
             run.run.workerCount = 2 + Int(seed % 6)
             run.run.unknownPerThousand = [0, 100, 300][Int(seed % 3)]
-            let judgement = IndexOrderJudge.judge(try Call.pair(run.events()))
-            #expect(judgement.result == .valid, "seed \(seed): \(judgement.json.text)")
+            let result = IndexOrderJudge.judge(try Call.pair(run.events()))
+            #expect(result.result == .valid, "seed \(seed): \(result.json.text)")
         }
     }
 
@@ -33,8 +33,8 @@ import Testing
                 calls[number].index = calls[number].outcome == .ok ? index : nil
             }
             provenCount += 1
-            let judgement = IndexOrderJudge.judge(calls)
-            #expect(judgement.violationCount == 0, "seed \(seed): \(judgement.json.text)\n\(calls)")
+            let result = IndexOrderJudge.judge(calls)
+            #expect(result.violationCount == 0, "seed \(seed): \(result.json.text)\n\(calls)")
         }
         #expect(provenCount > 2_000)
     }
@@ -53,8 +53,8 @@ import Testing
                 if seed % 3 == 2, calls[number].function == "read" { calls[number].output = 1 }
             }
             let expected = IndexOrderTests.isInOrder(calls)
-            let judgement = IndexOrderJudge.judge(calls)
-            #expect((judgement.violationCount == 0) == expected, "seed \(seed): \(judgement.json.text)\n\(calls)")
+            let result = IndexOrderJudge.judge(calls)
+            #expect((result.violationCount == 0) == expected, "seed \(seed): \(result.json.text)\n\(calls)")
             if expected { counts.right += 1 } else { counts.wrong += 1 }
         }
         #expect(counts.right > 1_000 && counts.wrong > 1_000, "\(counts)")
@@ -85,12 +85,12 @@ import Testing
     @Test("an unexplained value needs its own indeterminate write and an unused index")
     func explanations() {
         func call(
-            _ function: String, _ value: JSONValue, _ places: Range<Int>, index: UInt64?, _ outcome: Call.Outcome = .ok
+            _ function: String, _ value: JSONValue, _ span: Range<Int>, index: UInt64?, _ outcome: Call.Outcome = .ok
         ) -> Call {
             Call(
-                process: places.lowerBound, function: function, input: function == "read" ? .null : value,
-                output: function == "read" ? value : .null, outcome: outcome, invoked: places.lowerBound,
-                completed: places.upperBound, index: index)
+                process: span.lowerBound, function: function, input: function == "read" ? .null : value,
+                output: function == "read" ? value : .null, outcome: outcome, invoked: span.lowerBound,
+                completed: span.upperBound, index: index)
         }
         let open = call("write", 7, 0..<1, index: nil, .unknown)
         let written = call("write", 1, 1..<2, index: 1)

@@ -125,9 +125,9 @@ private struct QueueModel: SequentialModel {
             LinearizabilityLimits(stepsPerKeyMax: 10), LinearizabilityLimits(stepsPerKeyMax: 1_000, stepsMax: 20),
             LinearizabilityLimits(stepsPerKeyMax: 1_000, cacheBytesMax: 100),
         ] {
-            let judgement = RegisterJudge.judge(calls, limits: limits)
-            #expect(judgement.result == .unknown)
-            #expect(judgement.doubts.contains { $0.text.contains("the run is inconclusive") })
+            let result = RegisterJudge.judge(calls, limits: limits)
+            #expect(result.result == .unknown)
+            #expect(result.doubts.contains { $0.text.contains("the run is inconclusive") })
         }
         let writes = calls.filter { $0.function == "write" }
         #expect(RegisterJudge.judge(writes).result == .unknown, "nothing was read")

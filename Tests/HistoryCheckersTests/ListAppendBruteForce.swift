@@ -18,24 +18,24 @@ struct ListAppendBruteForce {
     private mutating func place(_ lists: [JSONValue: [JSONValue]]) -> Bool {
         if candidates.allSatisfy({ calls[$0].outcome == .unknown }) { return true }
         let deadline = candidates.map { calls[$0].completed }.min() ?? .max
-        for (place, number) in candidates.enumerated() where calls[number].invoked < deadline {
+        for (index, number) in candidates.enumerated() where calls[number].invoked < deadline {
             var next = lists
             guard ListAppendBruteForce.apply(calls[number], to: &next) else { continue }
-            candidates.remove(at: place)
+            candidates.remove(at: index)
             if self.place(next) { return true }
-            candidates.insert(number, at: place)
+            candidates.insert(number, at: index)
         }
         return false
     }
 
     /// Executes a transaction on `lists`. Returns false if one of its reads returned a different list.
     private static func apply(_ call: Call, to lists: inout [JSONValue: [JSONValue]]) -> Bool {
-        for (place, operation) in (call.input.arrayValue ?? []).enumerated() {
+        for (index, operation) in (call.input.arrayValue ?? []).enumerated() {
             guard let parts = operation.arrayValue else { return false }
             if parts[0] == "append" {
                 lists[parts[1], default: []].append(parts[2])
             } else if call.outcome == .ok {
-                guard call.output.arrayValue?[place].arrayValue?[2] == .array(lists[parts[1]] ?? []) else {
+                guard call.output.arrayValue?[index].arrayValue?[2] == .array(lists[parts[1]] ?? []) else {
                     return false
                 }
             }

@@ -13,30 +13,30 @@ import Testing
             run.run.workerCount = 2 + Int(seed % 5)
             run.run.unknownPerThousand = [0, 60, 200][Int(seed % 3)]
             run.run.failPerThousand = [0, 100][Int(seed % 2)]
-            let judgement = ListAppendJudge.judge(try Call.pair(run.events()))
-            #expect(judgement.result == .valid, "seed \(seed): \(judgement.json.text)")
+            let result = ListAppendJudge.judge(try Call.pair(run.events()))
+            #expect(result.result == .valid, "seed \(seed): \(result.json.text)")
         }
     }
 
     @Test("each injected anomaly is detected and named", arguments: ListAppendLie.allCases)
-    func lies(lie: ListAppendLie) throws {
-        var toldCount = 0
+    func anomalies(anomaly: ListAppendLie) throws {
+        var injectedCount = 0
         for seed in 0..<40 as Range<UInt64> {
             var run = ListAppendRun(seed: seed, operationCount: 50)
             run.run.workerCount = 3
             run.run.unknownPerThousand = [0, 60][Int(seed % 2)]
             run.run.failPerThousand = 100
             let events = run.events()
-            guard let spoiled = try lie.applied(to: events, &run.run.random) else { continue }
-            toldCount += 1
-            let judgement = ListAppendJudge.judge(try Call.pair(spoiled))
-            let isNamed = judgement.violations.contains { violation in
-                lie.names.contains { violation.text.hasPrefix($0) }
+            guard let corrupted = try anomaly.applied(to: events, &run.run.random) else { continue }
+            injectedCount += 1
+            let result = ListAppendJudge.judge(try Call.pair(corrupted))
+            let isNamed = result.violations.contains { violation in
+                anomaly.names.contains { violation.text.hasPrefix($0) }
             }
-            #expect(judgement.result == .invalid && isNamed, "seed \(seed) \(lie): \(judgement.json.text)")
-            #expect(judgement.violations.allSatisfy { !$0.events.isEmpty })
+            #expect(result.result == .invalid && isNamed, "seed \(seed) \(anomaly): \(result.json.text)")
+            #expect(result.violations.allSatisfy { !$0.events.isEmpty })
         }
-        #expect(toldCount >= 25, "\(lie) was told \(toldCount) times")
+        #expect(injectedCount >= 25, "\(anomaly) was told \(injectedCount) times")
     }
 
     @Test("the checker agrees with brute force on ten thousand small histories")
@@ -45,8 +45,8 @@ import Testing
         for seed in 0..<10_000 as Range<UInt64> {
             let calls = try ListAppendJudgeTests.smallHistory(seed: seed)
             let expected = ListAppendBruteForce.isStrictlySerializable(calls)
-            let judgement = ListAppendJudge.judge(calls)
-            #expect((judgement.violationCount == 0) == expected, "seed \(seed): \(judgement.json.text)\n\(calls)")
+            let result = ListAppendJudge.judge(calls)
+            #expect((result.violationCount == 0) == expected, "seed \(seed): \(result.json.text)\n\(calls)")
             if expected { counts.right += 1 } else { counts.wrong += 1 }
             if calls.contains(where: { $0.outcome == .unknown }) { counts.withUnknown += 1 }
         }
@@ -64,12 +64,12 @@ import Testing
         var calls = try Call.pair(run.events())
         for number in calls.indices where calls[number].outcome == .ok {
             guard var operations = calls[number].output.arrayValue else { continue }
-            for (place, operation) in operations.enumerated() where run.run.random.below(3) == 0 {
+            for (index, operation) in operations.enumerated() where run.run.random.below(3) == 0 {
                 guard let parts = operation.arrayValue, parts[0] == "r", var list = parts[2].arrayValue else {
                     continue
                 }
                 if run.run.random.below(4) == 0 { list.reverse() } else { _ = list.popLast() }
-                operations[place] = ["r", parts[1], .array(list)]
+                operations[index] = ["r", parts[1], .array(list)]
             }
             calls[number].output = .array(operations)
         }

@@ -29,14 +29,14 @@ struct ListAppendRun {
             return SyntheticRun.Request(function: "txn", key: nil, value: .array(operations))
         } apply: { request in
             var isChange = false
-            let answer = (request.value.arrayValue ?? []).map { operation -> JSONValue in
+            let output = (request.value.arrayValue ?? []).map { operation -> JSONValue in
                 guard let parts = operation.arrayValue, let key = parts[1].integerValue else { return .null }
                 if parts[0] == "r" { return ["r", parts[1], .array(lists[key] ?? [])] }
                 isChange = true
                 lists[key, default: []].append(parts[2])
                 return operation
             }
-            return SyntheticRun.Answer(value: .array(answer), isChange: isChange)
+            return SyntheticRun.Answer(value: .array(output), isChange: isChange)
         }
     }
 }
@@ -69,25 +69,25 @@ enum ListAppendLie: CaseIterable {
         func list(_ call: Call) -> [JSONValue] { call.output.arrayValue?[0].arrayValue?[2].arrayValue ?? [] }
         func key(_ call: Call) -> JSONValue { call.input.arrayValue?[0].arrayValue?[1] ?? .null }
         let end = events.last?.nanoseconds ?? 0
-        func adding(_ transactions: [(asked: JSONValue, answered: JSONValue)]) -> [Event] {
+        func adding(_ transactions: [(input: JSONValue, output: JSONValue)]) -> [Event] {
             // All added transactions are invoked before any of them completes.
             let begun = transactions.enumerated().map { number, transaction in
                 Event(
-                    process: 1_000 + number, nanoseconds: end, kind: .invoke, function: "txn", value: transaction.asked)
+                    process: 1_000 + number, nanoseconds: end, kind: .invoke, function: "txn", value: transaction.input)
             }
             let ended = transactions.enumerated().map { number, transaction in
                 Event(
-                    process: 1_000 + number, nanoseconds: end, kind: .ok, function: "txn", value: transaction.answered)
+                    process: 1_000 + number, nanoseconds: end, kind: .ok, function: "txn", value: transaction.output)
             }
             return events + begun + ended
         }
         var events = events
         guard let read = reads.filter({ list($0).count >= 2 }).randomElement(using: &random) else { return nil }
-        var spoiled = list(read)
+        var corrupted = list(read)
         switch self {
-        case .phantomValue: spoiled.append(9_999)
-        case .reorderedElements: spoiled.swapAt(spoiled.count - 1, spoiled.count - 2)
-        case .duplicateElement: spoiled.append(spoiled[0])
+        case .phantomValue: corrupted.append(9_999)
+        case .reorderedElements: corrupted.swapAt(corrupted.count - 1, corrupted.count - 2)
+        case .duplicateElement: corrupted.append(corrupted[0])
         case .staleRead:
             // Return an empty list although an earlier, completed read returned elements.
             guard
@@ -100,15 +100,15 @@ enum ListAppendLie: CaseIterable {
         case .lostAppend:
             let append: JSONValue = [["append", key(read), 7_777]]
             let last = reads.last { key($0) == key(read) } ?? read
-            let (question, answer): (JSONValue, JSONValue) = ([["r", key(read), .null]], last.output)
+            let (input, output): (JSONValue, JSONValue) = ([["r", key(read), .null]], last.output)
             return adding([(append, append)])
-                + [(Event.Kind.invoke, question), (.ok, answer)].map { kind, value in
+                + [(Event.Kind.invoke, input), (.ok, output)].map { kind, value in
                     Event(process: 2_000, nanoseconds: end, kind: kind, function: "txn", value: value)
                 }
         case .splitBrain:
             // The other side of a partition continued with a different list.
             let append: JSONValue = ["append", key(read), 7_777]
-            let other = Array(spoiled.dropLast()) + [7_777]
+            let other = Array(corrupted.dropLast()) + [7_777]
             return adding([([append, ["r", key(read), .null]], [append, ["r", key(read), .array(other)]])])
         case .abortedRead:
             let refused = calls.filter { $0.outcome == .fail }.flatMap { $0.input.arrayValue ?? [] }
@@ -125,7 +125,7 @@ enum ListAppendLie: CaseIterable {
                 ([right, ["r", 101, .null]], [right, ["r", 101, []]]),
             ])
         }
-        events[read.completed].value = [["r", key(read), .array(spoiled)]]
+        events[read.completed].value = [["r", key(read), .array(corrupted)]]
         return events
     }
 }

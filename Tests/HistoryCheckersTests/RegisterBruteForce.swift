@@ -25,13 +25,13 @@ struct RegisterBruteForce {
     private mutating func place(_ value: JSONValue) -> Bool {
         if candidates.allSatisfy({ calls[$0].outcome == .unknown }) { return true }
         let deadline = candidates.map { calls[$0].completed }.min() ?? .max
-        for (place, number) in candidates.enumerated() where calls[number].invoked < deadline {
+        for (index, number) in candidates.enumerated() where calls[number].invoked < deadline {
             guard let next = RegisterBruteForce.next(value, calls[number]) else { continue }
-            candidates.remove(at: place)
+            candidates.remove(at: index)
             order.append(number)
             if self.place(next) { return true }
             order.removeLast()
-            candidates.insert(number, at: place)
+            candidates.insert(number, at: index)
         }
         return false
     }

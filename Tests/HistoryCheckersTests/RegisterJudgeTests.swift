@@ -14,14 +14,14 @@ import Testing
             run.run.workerCount = 2 + Int(seed % 6)
             run.run.unknownPerThousand = [0, 60, 200][Int(seed % 3)]
             run.run.failPerThousand = [0, 100][Int(seed % 2)]
-            let judgement = RegisterJudge.judge(try Call.pair(run.events()))
-            #expect(judgement.result == .valid, "seed \(seed): \(judgement.json.text)")
+            let result = RegisterJudge.judge(try Call.pair(run.events()))
+            #expect(result.result == .valid, "seed \(seed): \(result.json.text)")
         }
     }
 
     @Test("each injected anomaly is detected in every history that admits it", arguments: RegisterLie.allCases)
-    func lies(lie: RegisterLie) throws {
-        var toldCount = 0
+    func anomalies(anomaly: RegisterLie) throws {
+        var injectedCount = 0
         for seed in 0..<60 as Range<UInt64> {
             var run = RegisterRun(seed: seed, operationCount: 50)
             run.run.workerCount = 3
@@ -29,14 +29,14 @@ import Testing
             run.run.failPerThousand = 150
             let events = run.events()
             #expect(RegisterJudge.judge(try Call.pair(events)).result == .valid, "seed \(seed)")
-            guard let spoiled = try lie.applied(to: events, &run.run.random) else { continue }
-            toldCount += 1
-            let judgement = RegisterJudge.judge(try Call.pair(spoiled))
-            #expect(judgement.result == .invalid, "seed \(seed) \(lie): \(judgement.json.text)")
-            #expect(judgement.violations.first?.text.contains("has no place") == true)
-            #expect(judgement.violations.first?.events.isEmpty == false)
+            guard let corrupted = try anomaly.applied(to: events, &run.run.random) else { continue }
+            injectedCount += 1
+            let result = RegisterJudge.judge(try Call.pair(corrupted))
+            #expect(result.result == .invalid, "seed \(seed) \(anomaly): \(result.json.text)")
+            #expect(result.violations.first?.text.contains("has no place") == true)
+            #expect(result.violations.first?.events.isEmpty == false)
         }
-        #expect(toldCount >= 40, "\(lie) was told \(toldCount) times")
+        #expect(injectedCount >= 40, "\(anomaly) was told \(injectedCount) times")
     }
 
     @Test("the search agrees with brute force on ten thousand small histories")

@@ -116,12 +116,12 @@ enum RegisterLie: CaseIterable {
     }
 
     private func inserting(
-        into events: [Event], at place: Int, key: String?, _ function: String, _ value: JSONValue
+        into events: [Event], at position: Int, key: String?, _ function: String, _ value: JSONValue
     ) -> [Event] {
-        let time = events[place - 1].nanoseconds
+        let time = events[position - 1].nanoseconds
         let added = [Event.Kind.invoke, .ok].map {
             Event(process: 1_000, nanoseconds: time, kind: $0, function: function, key: key, value: value)
         }
-        return Array(events[..<place]) + added + Array(events[place...])
+        return Array(events[..<position]) + added + Array(events[position...])
     }
 }

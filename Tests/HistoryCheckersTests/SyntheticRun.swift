@@ -58,16 +58,16 @@ struct SyntheticRun {
         var late: [Request] = []
         var begun = 0
         var index: UInt64 = 0
-        func note(_ kind: Event.Kind, _ worker: Int, _ request: Request, _ value: JSONValue, index: UInt64? = nil) {
+        func record(_ kind: Event.Kind, _ worker: Int, _ request: Request, _ value: JSONValue, index: UInt64? = nil) {
             events.append(
                 Event(
                     process: processes[worker], nanoseconds: Int64(events.count) * 1_000, kind: kind,
                     function: request.function, key: request.key, value: value, index: index))
         }
         func effect(_ request: Request) -> Answer {
-            let answer = apply(request)
-            if answer.isChange, answer.value != nil { index += 1 }
-            return answer
+            let response = apply(request)
+            if response.isChange, response.value != nil { index += 1 }
+            return response
         }
         while true {
             // An abandoned request may still take effect later.
@@ -81,29 +81,29 @@ struct SyntheticRun {
                 }
                 begun += 1
                 let request = next(&random)
-                note(.invoke, worker, request, request.value)
+                record(.invoke, worker, request, request.value)
                 phases[worker] = .begun(request)
             case .begun(let request):
                 if random.happens(perThousand: failPerThousand) {
-                    note(.fail, worker, request, request.value)
+                    record(.fail, worker, request, request.value)
                     phases[worker] = .idle
                 } else if random.happens(perThousand: unknownPerThousand / 2) {
                     late.append(request)
-                    note(.info, worker, request, request.value)
+                    record(.info, worker, request, request.value)
                     phases[worker] = .idle
                     processes[worker] += workerCount
                 } else {
                     phases[worker] = .done(request, effect(request), index: index)
                 }
-            case .done(let request, let answer, let index):
+            case .done(let request, let response, let index):
                 phases[worker] = .idle
                 if random.happens(perThousand: unknownPerThousand / 2) {
-                    note(.info, worker, request, request.value)
+                    record(.info, worker, request, request.value)
                     processes[worker] += workerCount
-                } else if let value = answer.value {
-                    note(.ok, worker, request, value, index: index)
+                } else if let value = response.value {
+                    record(.ok, worker, request, value, index: index)
                 } else {
-                    note(.fail, worker, request, request.value)
+                    record(.fail, worker, request, request.value)
                 }
             }
         }

@@ -17,8 +17,8 @@ import Testing
 
     @Test func `the latest run is listed first`() throws {
         let page = IndexPage(rows: ["2026-01", "2026-03", "2026-02"].map { Self.row($0) }, title: "Runs").html()
-        let places = try ["2026-03", "2026-02", "2026-01"].map { try #require(page.firstRange(of: $0)).lowerBound }
-        #expect(places == places.sorted())
+        let positions = try ["2026-03", "2026-02", "2026-01"].map { try #require(page.firstRange(of: $0)).lowerBound }
+        #expect(positions == positions.sorted())
         #expect(page.contains("12,345"))
         #expect(page.contains("1,500 ms"))
         #expect(page.contains("0.50 %"))

@@ -59,10 +59,10 @@ import Testing
         let table = try #require(page.firstRange(of: "id=\"promises\"")).upperBound
         let body = page[table...]
         // The worst result is listed first.
-        let places = try ["registers", "plain", "counter"].map { name in
+        let positions = try ["registers", "plain", "counter"].map { name in
             try #require(body.firstRange(of: "<th scope=\"row\">\(name)")).lowerBound
         }
-        #expect(places == places.sorted())
+        #expect(positions == positions.sorted())
         for word in ["✗</span> invalid", "?</span> unknown", "✓</span> valid"] { #expect(body.contains(word)) }
         #expect(body.contains("a read missed a write"))
         #expect(body.contains("nobody looked"))
@@ -81,15 +81,15 @@ import Testing
 
     @Test func `the summary sentence says whether the checks passed`() {
         let run = RunAnalysis(SampleRun.history("kill"))
-        let story = { (judgements: [Judgement]) in Story(header: JSONObject(), run: run, judgements: judgements) }
+        let summary = { (results: [Judgement]) in Story(header: JSONObject(), run: run, judgements: results) }
         var inconclusive = Judgement("set")
         inconclusive.doubt("nothing was read")
         var broken = Judgement("bank")
         broken.violated("money is gone")
-        #expect(story([Judgement("a"), Judgement("b")]).result == "All 2 promises held.")
-        #expect(story([Judgement("a"), inconclusive]).result.hasPrefix("No promise was seen broken, but 1 of 2"))
-        #expect(story([Judgement("a"), inconclusive, broken]).result == "1 of 3 promises was broken.")
-        #expect(story([broken]).events.hasSuffix("for 3 operations, while nodes were killed once."))
+        #expect(summary([Judgement("a"), Judgement("b")]).result == "All 2 promises held.")
+        #expect(summary([Judgement("a"), inconclusive]).result.hasPrefix("No promise was seen broken, but 1 of 2"))
+        #expect(summary([Judgement("a"), inconclusive, broken]).result == "1 of 3 promises was broken.")
+        #expect(summary([broken]).events.hasSuffix("for 3 operations, while nodes were killed once."))
         #expect([Judgement("a"), inconclusive].overallResult == .unknown)
         #expect([inconclusive, broken].overallResult == .invalid)
         #expect([Judgement]().overallResult == .unknown)

@@ -34,8 +34,8 @@ import Testing
     private enum Spoil: CaseIterable { case lostElement, swapped, phantom, doubled, shortened }
 
     @Test("lost, swapped, phantom, duplicate and stale elements are detected", arguments: 0..<5)
-    func spoiled(kind: Int) throws {
-        var spoiledCount = 0
+    func anomalies(kind: Int) throws {
+        var injectedCount = 0
         for seed in 0..<60 as Range<UInt64> {
             var synthetic = SyntheticHistory(seed: seed)
             synthetic.content = .lists
@@ -57,11 +57,11 @@ import Testing
             case .doubled: changed.list.append(changed.list[0])
             case .shortened: changed.list.removeLast(4)
             }
-            spoiledCount += 1
+            injectedCount += 1
             let verdict = ListChecker.check(history.replacing([read: changed]))
             #expect(!verdict.violations.isEmpty, "seed \(seed) \(Spoil.allCases[kind])")
         }
-        #expect(spoiledCount >= 40)
+        #expect(injectedCount >= 40)
     }
 
     @Test("reading a failed append is a violation, but reading an indeterminate one is not")
@@ -82,18 +82,18 @@ import Testing
     func staleReads() {
         func history(stale: [UInt32], appendLater: Bool) -> Verdict {
             var history = History()
-            func append(_ value: UInt32, place: UInt32) {
+            func append(_ value: UInt32, position: UInt32) {
                 let number = history.invoke(
                     Operation(client: 0, action: .append, key: 0, value: value), atNanoseconds: 1)
-                history.succeed(number, atNanoseconds: 2, result: place)
+                history.succeed(number, atNanoseconds: 2, result: position)
             }
-            append(1, place: 1)
-            append(2, place: 2)
-            if !appendLater { append(3, place: 3) }
+            append(1, position: 1)
+            append(2, position: 2)
+            if !appendLater { append(3, position: 3) }
             let read = history.invoke(
                 Operation(client: 1, action: .read, key: 0, consistency: .stale), atNanoseconds: 3)
             history.succeed(read, atNanoseconds: 4, list: stale)
-            if appendLater { append(3, place: 3) }
+            if appendLater { append(3, position: 3) }
             return ListChecker.check(history)
         }
         #expect(history(stale: [1], appendLater: false).isValid)

@@ -31,12 +31,12 @@ import Testing
             history.succeed(number, atNanoseconds: time + 1, index: index, result: value, ageNanoseconds: age)
         }
         static var plain: Story {
-            var story = Story()
-            story.logged(1, 1, .open, Outcome(status: .done, index: 1))
-            story.logged(2, 2, .write, Outcome(status: .done, index: 2), value: 5)
-            story.acknowledged(1, .open, index: 1)
-            story.acknowledged(2, .write, index: 2, value: 5)
-            return story
+            var scenario = Story()
+            scenario.logged(1, 1, .open, Outcome(status: .done, index: 1))
+            scenario.logged(2, 2, .write, Outcome(status: .done, index: 2), value: 5)
+            scenario.acknowledged(1, .open, index: 1)
+            scenario.acknowledged(2, .write, index: 2, value: 5)
+            return scenario
         }
         func check() -> Verdict {
             LogChecker.check(
@@ -46,19 +46,19 @@ import Testing
 
     @Test("a read must return the state of the log at its index")
     func plain() {
-        var story = Story.plain
-        story.read(2, 5, index: 2)
-        story.read(3, 0, index: 1, .stale)
-        #expect(story.check().isValid, "\(story.check())")
-        story.read(3, 5, index: 1, .stale)
-        #expect(story.check().description.contains("the log up to there makes it 0"))
+        var scenario = Story.plain
+        scenario.read(2, 5, index: 2)
+        scenario.read(3, 0, index: 1, .stale)
+        #expect(scenario.check().isValid, "\(scenario.check())")
+        scenario.read(3, 5, index: 1, .stale)
+        #expect(scenario.check().description.contains("the log up to there makes it 0"))
     }
 
     @Test("an acknowledged write that is missing from the log or replaced is reported as lost")
     func lost() {
-        var story = Story.plain
-        story.acknowledged(3, .write, index: 3, value: 6)
-        #expect(story.check().description.contains("acknowledged write lost"))
+        var scenario = Story.plain
+        scenario.acknowledged(3, .write, index: 3, value: 6)
+        #expect(scenario.check().description.contains("acknowledged write lost"))
         var other = Story.plain
         other.acknowledged(3, .write, index: 2, value: 6)
         #expect(other.check().description.contains("acknowledged write lost"))
@@ -94,9 +94,9 @@ import Testing
 
     @Test("indexes that contradict real time or a session guarantee are detected")
     func realTime() {
-        var story = Story.plain
-        story.read(2, 0, index: 1)
-        #expect(story.check().description.contains("real time: client 2"))
+        var scenario = Story.plain
+        scenario.read(2, 0, index: 1)
+        #expect(scenario.check().description.contains("real time: client 2"))
         #expect(!SessionChecker.check(Story.plain.history).description.contains("reads"))
         var session = Story.plain
         session.read(1, 0, index: 1)
@@ -111,19 +111,19 @@ import Testing
     func staleness() {
         // The write was acknowledged at 20.
         for (time, age, isValid) in [(100, 85, true), (100, 70, false), (25, 10, true)] as [(UInt64, UInt64, Bool)] {
-            var story = Story.plain
-            story.read(2, 0, index: 1, .stale, at: time, age: age)
-            #expect(story.check().isValid)
-            let verdict = StalenessChecker.check(story.history, slackNanoseconds: 0)
+            var scenario = Story.plain
+            scenario.read(2, 0, index: 1, .stale, at: time, age: age)
+            #expect(scenario.check().isValid)
+            let verdict = StalenessChecker.check(scenario.history, slackNanoseconds: 0)
             #expect(verdict.isValid == isValid, "at \(time), age \(age): \(verdict)")
         }
     }
 
     @Test("the exported history has each event once and marks pending operations as info")
     func export() {
-        var story = Story.plain
-        _ = story.history.invoke(Operation(client: 3, action: .write, key: 1, value: 2), atNanoseconds: 50)
-        let lines = story.history.jsonLines()
+        var scenario = Story.plain
+        _ = scenario.history.invoke(Operation(client: 3, action: .write, key: 1, value: 2), atNanoseconds: 50)
+        let lines = scenario.history.jsonLines()
         #expect(lines.count == 6)
         #expect(lines.filter { $0.contains("\"type\":\"invoke\"") }.count == 3)
         #expect(lines.filter { $0.contains("\"type\":\"ok\"") }.count == 2)

@@ -19,7 +19,7 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
     let workloadNodes = [NodeID(1), NodeID(2), NodeID(3)]
     private(set) var nowNanoseconds: UInt64 = 1
     let canonical = CanonicalLog()
-    private let lie: Lie
+    private let bug: Lie
     private var random: SplitMix64
     private var events: [Event] = []
     private var eventCount = 0
@@ -28,12 +28,12 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
     private var storages: [NodeID: RegisterMachine.Storage] = [:]
     private var waiting: [NodeID: [(index: UInt64, done: @Sendable (RegisterMachine, [UInt8]) -> Void)]] = [:]
     private let limits: RegisterLimits
-    private(set) var lies = 0
+    private(set) var injectedCount = 0
     /// The nodes that apply log entries after the current event.
     private var due: [NodeID] = []
 
-    init(seed: UInt64, limits: RegisterLimits, lie: Lie) {
-        self.lie = lie
+    init(seed: UInt64, limits: RegisterLimits, bug: Lie) {
+        self.bug = bug
         self.limits = limits
         random = SplitMix64(seed: seed)
         for node in workloadNodes {
@@ -84,10 +84,10 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
         done: @escaping @Sendable (ProposalResult) -> Void
     ) {
         let fate = random.next(below: 20)
-        let isLie = random.next(below: 20) == 0
+        let isTriggered = random.next(below: 20) == 0
         if fate == 0 {
-            if isLie || random.next(below: 2) == 0, lie == .appliesRefused {
-                lies += 1
+            if isTriggered || random.next(below: 2) == 0, bug == .appliesRefused {
+                injectedCount += 1
                 append(command)
             }
             return done(.refused(.notLeader))
@@ -97,16 +97,16 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
         // Occasionally the request arrives after the client has timed out.
         let delay = random.between(1, fate == 4 ? 3 * timeoutNanoseconds : 3_000_000)
         schedule(afterNanoseconds: delay) { [self] in
-            if lie == .losesAcknowledged, isLie {
-                lies += 1
+            if bug == .losesAcknowledged, isTriggered {
+                injectedCount += 1
                 let next = UInt64(log.count) + 1
                 return done(
                     .applied(
                         index: LogIndex(next), outcome: RegisterCommand.encode(Outcome(status: .done, index: next))))
             }
             append(command)
-            if lie == .appendsTwice, isLie {
-                lies += 1
+            if bug == .appendsTwice, isTriggered {
+                injectedCount += 1
                 append(command)
             }
             let index = UInt64(log.count)
@@ -115,8 +115,8 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
             if fate == 3 { return }
             wait(node, index) { [self] _, outcome in
                 var outcome = outcome
-                if lie == .answersAnother, isLie, let first = RegisterCommand.decodeOutcome(outcome) {
-                    lies += 1
+                if bug == .answersAnother, isTriggered, let first = RegisterCommand.decodeOutcome(outcome) {
+                    injectedCount += 1
                     outcome = RegisterCommand.encode(
                         Outcome(status: first.status, index: first.index, value: first.value &+ 1))
                 }
@@ -153,9 +153,9 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
     ) {
         if random.next(below: 20) == 0 { return done(random.next(below: 2) == 0 ? .refused : .timedOut) }
         guard let machine = machines[node] else { return done(.refused) }
-        let isAtOnce = consistency == .stale || lie == .readsWithoutWaiting
+        let isAtOnce = consistency == .stale || bug == .readsWithoutWaiting
         if isAtOnce || machine.position.index.rawValue >= UInt64(log.count) {
-            if consistency != .stale, machine.position.index.rawValue < UInt64(log.count) { lies += 1 }
+            if consistency != .stale, machine.position.index.rawValue < UInt64(log.count) { injectedCount += 1 }
             return done(.ready(machine.read(key: key), ageNanoseconds: 60_000_000_000))
         }
         wait(node, UInt64(log.count)) { machine, _ in
@@ -170,8 +170,8 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
         let next = Int(machine.position.index.rawValue)
         guard next < log.count else { return false }
         var command = log[next]
-        if lie == .reordersOnOneNode, node == workloadNodes[2], next + 1 < log.count, random.next(below: 30) == 0 {
-            lies += 1
+        if bug == .reordersOnOneNode, node == workloadNodes[2], next + 1 < log.count, random.next(below: 30) == 0 {
+            injectedCount += 1
             command.command = log[next + 1].command
         }
         let outcomes = try machine.apply([command])
@@ -186,8 +186,8 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
     private func restart(_ node: NodeID) throws {
         guard let machine = machines[node], let storage = storages[node] else { return }
         if random.next(below: 4) > 0 { _ = try machine.checkpoint() }
-        if lie == .forgetsOnRestart, !log.isEmpty {
-            lies += 1
+        if bug == .forgetsOnRestart, !log.isEmpty {
+            injectedCount += 1
             let empty = RegisterMachine(storage: RegisterMachine.Storage(), limits: limits, node: node, log: nil)
             // Build a state machine with the correct log position but none of the data.
             let noops = log.prefix(Int(machine.position.index.rawValue)).map {

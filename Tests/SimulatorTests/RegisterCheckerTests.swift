@@ -19,7 +19,7 @@ import Testing
 
     @Test("a read of a value that was never written is detected in every history")
     func impossibleReads() {
-        var spoiledCount = 0
+        var injectedCount = 0
         for seed in 0..<200 as Range<UInt64> {
             var synthetic = SyntheticHistory(seed: seed)
             synthetic.content = .registers
@@ -31,12 +31,12 @@ import Testing
             guard let read = reads.randomElement(using: &synthetic.random) else { continue }
             var changed = history.operations[read]
             changed.result = 99
-            spoiledCount += 1
+            injectedCount += 1
             let verdict = RegisterChecker.check(history.replacing([read: changed]))
             #expect(verdict.violations.count == 1, "seed \(seed): \(verdict)")
             #expect(verdict.violations.first?.contains("key \(changed.key)") == true, "seed \(seed): \(verdict)")
         }
-        #expect(spoiledCount >= 190)
+        #expect(injectedCount >= 190)
     }
 
     @Test("the search agrees with brute force on ten thousand small histories")

@@ -117,7 +117,7 @@ struct SyntheticHistory {
         openPerThousand = [0, 150, 400][random.next(below: 3)]
         let base = valid()
         // Keep the same intervals, but replace some responses.
-        var spoiled: [Int: Operation] = [:]
+        var corrupted: [Int: Operation] = [:]
         for (number, operation) in base.operations.enumerated() where operation.end == .ok {
             guard random.next(below: 5) == 0 else { continue }
             var changed = operation
@@ -132,16 +132,16 @@ struct SyntheticHistory {
                 changed.result = isMismatch ? (changed.expected + 1) % 4 : changed.expected
             case .write, .open: break
             }
-            spoiled[number] = changed
+            corrupted[number] = changed
         }
-        return base.replacing(spoiled)
+        return base.replacing(corrupted)
     }
 }
 
 extension History {
     /// Returns the history with some responses replaced. The invocations, the completions and their order are
     /// unchanged.
-    func replacing(_ answers: [Int: Operation]) -> History {
+    func replacing(_ responses: [Int: Operation]) -> History {
         var events: [(order: UInt32, number: Int, isEnd: Bool)] = []
         for (number, operation) in operations.enumerated() {
             events.append((operation.invokedOrder, number, false))
@@ -149,7 +149,7 @@ extension History {
         }
         var history = History()
         for event in events.sorted(by: { $0.order < $1.order }) {
-            let operation = answers[event.number] ?? operations[event.number]
+            let operation = responses[event.number] ?? operations[event.number]
             if !event.isEnd {
                 let number = history.invoke(operation.invocation, atNanoseconds: operation.invokedAtNanoseconds)
                 precondition(number == event.number, "invocations keep their numbers")

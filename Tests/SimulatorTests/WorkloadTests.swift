@@ -10,22 +10,22 @@ import Testing
         var verdict: Verdict
         var statistics: Workload.Statistics
         var history: History
-        var lies: Int
+        var injectedCount: Int
     }
 
     private func run(
-        _ seed: UInt64, _ lie: PretendCluster.Lie, _ adjust: (inout WorkloadOptions) -> Void = { _ in }
+        _ seed: UInt64, _ bug: PretendCluster.Lie, _ adjust: (inout WorkloadOptions) -> Void = { _ in }
     )
         throws -> Run
     {
         var options = WorkloadOptions.drawn(seed: seed)
         adjust(&options)
-        let cluster = PretendCluster(seed: seed, limits: options.limits, lie: lie)
+        let cluster = PretendCluster(seed: seed, limits: options.limits, bug: bug)
         let workload = Workload(seed: seed, options: options, cluster: cluster)
         let isFinished = try cluster.run(workload)
         return Run(
             isFinished: isFinished, verdict: workload.judge(cluster.canonical), statistics: workload.statistics,
-            history: workload.history, lies: cluster.lies)
+            history: workload.history, injectedCount: cluster.injectedCount)
     }
 
     @Test("a correct cluster has no violations, and the workload finishes")
@@ -65,25 +65,26 @@ import Testing
             (.appendsTwice, "one proposal, two entries"), (.reordersOnOneNode, "invariant 17"),
             (.answersAnother, "answer differs from the log"), (.forgetsOnRestart, "invariant 17"),
         ])
-    func lies(lie: PretendCluster.Lie, property: String) throws {
-        var (told, caught, named) = (0, 0, 0)
+    func injectedBugs(bug: PretendCluster.Lie, property: String) throws {
+        var (injected, caught, named) = (0, 0, 0)
         for seed in 0..<20 as Range<UInt64> {
-            let run = try run(seed, lie) {
+            let run = try run(seed, bug) {
                 $0.requests = 200
                 $0.clients = 4
                 $0.readsPerThousand = 400
                 $0.staleReadsPerThousand = 0
                 $0.limits.sessionsMax = 64
             }
-            guard run.lies > 0 else { continue }
-            told += 1
+            guard run.injectedCount > 0 else { continue }
+            injected += 1
             if !run.verdict.violations.isEmpty { caught += 1 }
             if run.verdict.violations.contains(where: { $0.contains(property) }) { named += 1 }
         }
-        #expect(told >= 10, "\(lie) was told in \(told) runs")
+        #expect(injected >= 10, "\(bug) was told in \(injected) runs")
         // A read that did not wait may still have returned the latest value.
-        let least = lie == .readsWithoutWaiting ? told * 7 / 10 : told
-        #expect(caught >= least && named >= caught * 9 / 10, "\(lie): told \(told), caught \(caught), named \(named)")
+        let least = bug == .readsWithoutWaiting ? injected * 7 / 10 : injected
+        #expect(
+            caught >= least && named >= caught * 9 / 10, "\(bug): told \(injected), caught \(caught), named \(named)")
     }
 
     @Test("the register and list checkers each detect stale linearizable reads without using indexes")

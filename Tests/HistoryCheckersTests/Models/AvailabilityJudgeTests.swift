@@ -32,9 +32,9 @@ struct AvailabilityJudgeTests {
     @Test(arguments: [100, 500, 1_500, 4_000] as [Int64])
     func `recovery times match the length of an outage`(length: Int64) throws {
         let outages = [5_000..<(5_000 + length), 15_000..<(15_000 + 2 * length)]
-        let (judgement, recoveries) = AvailabilityJudge.judge(
+        let (result, recoveries) = AvailabilityJudge.judge(
             events(until: 30_000, outages: outages, faults: [(4_999, "kill"), (14_999, "kill"), (9_999, "restart")]))
-        #expect(judgement.result == .valid)
+        #expect(result.result == .valid)
         #expect(recoveries.map(\.kind) == ["kill", "restart"])
         let kill = recoveries[0]
         #expect(kill.injections == 2)
@@ -51,26 +51,26 @@ struct AvailabilityJudgeTests {
 
     @Test func `only faults that have a gap limit are checked`() {
         let history = events(outages: [5_000..<7_000], faults: [(4_999, "kill"), (9_999, "pause")])
-        func judged(_ limits: [String: Int64]) -> Judgement {
-            AvailabilityJudge.judge(history, gapLimitsNanoseconds: limits.mapValues { $0 * Self.millisecond }).judgement
+        func check(_ limits: [String: Int64]) -> Judgement {
+            AvailabilityJudge.judge(history, gapLimitsNanoseconds: limits.mapValues { $0 * Self.millisecond }).result
         }
-        #expect(judged([:]).result == .valid)
-        #expect(judged(["kill": 2_100, "pause": 100]).result == .valid)
-        #expect(judged(["kill": 1_900]).says("no call succeeded for 2002 ms after kill"))
-        #expect(judged(["partition": 100]).result == .unknown, "that never happened")
+        #expect(check([:]).result == .valid)
+        #expect(check(["kill": 2_100, "pause": 100]).result == .valid)
+        #expect(check(["kill": 1_900]).says("no call succeeded for 2002 ms after kill"))
+        #expect(check(["partition": 100]).result == .unknown, "that never happened")
     }
 
     /// An idle generator and the end of the run are not outages, but a client that waits without success is.
     @Test func `only time with pending requests counts as an outage`() {
         let limits = ["kill": 500 * Self.millisecond]
         let resting = events(idle: 5_000..<9_000, faults: [(4_999, "kill"), (25_000, "kill")])
-        #expect(AvailabilityJudge.judge(resting, gapLimitsNanoseconds: limits).judgement.result == .valid)
+        #expect(AvailabilityJudge.judge(resting, gapLimitsNanoseconds: limits).result.result == .valid)
 
         var waiting = events(until: 5_000, faults: [(4_999, "kill")])
         waiting.append(Event(process: 1, nanoseconds: 5_000 * Self.millisecond, kind: .invoke, function: "write"))
         waiting.append(Event(process: 1, nanoseconds: 9_000 * Self.millisecond, kind: .info, function: "write"))
-        let (judgement, recoveries) = AvailabilityJudge.judge(waiting, gapLimitsNanoseconds: limits)
-        #expect(judgement.result == .invalid)
+        let (result, recoveries) = AvailabilityJudge.judge(waiting, gapLimitsNanoseconds: limits)
+        #expect(result.result == .invalid)
         #expect(recoveries[0].firstSuccess.count == 0, "there was none")
     }
 
@@ -82,24 +82,24 @@ struct AvailabilityJudgeTests {
             let arrival = Event(process: -2, nanoseconds: 6_000 * Self.millisecond, kind: kind, function: "event")
             history.insert(arrival, at: middle)
         }
-        let (judgement, recoveries) = AvailabilityJudge.judge(history, ignoredKinds: ["status"])
+        let (result, recoveries) = AvailabilityJudge.judge(history, ignoredKinds: ["status"])
         #expect(recoveries.map(\.kind) == ["kill"])
         #expect(recoveries[0].firstSuccess.maximum == 2_003 * Self.millisecond)
         #expect(recoveries[0].longestGap.maximum == 2_002 * Self.millisecond)
-        #expect(judgement.facts.contains { $0.name == "operations" && $0.value["event"] == nil })
+        #expect(result.facts.contains { $0.name == "operations" && $0.value["event"] == nil })
     }
 
     @Test func `the statistics include operation counts and latencies`() {
-        let (judgement, _) = AvailabilityJudge.judge(events(until: 1_000, outages: [0..<100], faults: []))
-        let facts = JSONObject(judgement.facts.map { ($0.name, $0.value) })
+        let (result, _) = AvailabilityJudge.judge(events(until: 1_000, outages: [0..<100], faults: []))
+        let facts = JSONObject(result.facts.map { ($0.name, $0.value) })
         #expect(facts["operations"]?["write"] == ["ok": 90, "fail": 10, "unknown": 0])
         #expect(facts["latency_ms"] == ["p50": 2.0, "p99": 2.0, "max": 2.0])
     }
 
     @Test func `a history without a successful call is unknown`() {
-        #expect(AvailabilityJudge.judge([]).judgement.result == .unknown)
-        #expect(AvailabilityJudge.judge(events(outages: [0..<20_000], faults: [])).judgement.result == .unknown)
+        #expect(AvailabilityJudge.judge([]).result.result == .unknown)
+        #expect(AvailabilityJudge.judge(events(outages: [0..<20_000], faults: [])).result.result == .unknown)
         let broken = [Event(process: 1, nanoseconds: 0, kind: .ok, function: "write")]
-        #expect(AvailabilityJudge.judge(broken).judgement.result == .unknown)
+        #expect(AvailabilityJudge.judge(broken).result.result == .unknown)
     }
 }

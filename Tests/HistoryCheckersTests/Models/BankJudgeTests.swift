@@ -10,11 +10,11 @@ struct BankJudgeTests {
         .object(JSONObject(balances.map { ($0.key, .integer(Int64($0.value))) }))
     }
 
-    private static func transfer(_ dice: inout RandomClients.Dice) -> JSONValue {
-        let from = dice.below(8)
+    private static func transfer(_ random: inout RandomClients.Dice) -> JSONValue {
+        let from = random.below(8)
         return [
-            "from": .string("a\(from)"), "to": .string("a\((from + 1 + dice.below(7)) % 8)"),
-            "amount": .integer(Int64(1 + dice.below(5))),
+            "from": .string("a\(from)"), "to": .string("a\((from + 1 + random.below(7)) % 8)"),
+            "amount": .integer(Int64(1 + random.below(5))),
         ]
     }
 
@@ -29,9 +29,9 @@ struct BankJudgeTests {
         clients.operations = operations
         clients.unknownPercent = unknownPercent
         var balances = Self.initial
-        return try clients.calls(last: [.init(function: "read"), .init(function: "read")]) { dice, _ in
-            dice.happens(percent: 30)
-                ? .init(function: "read") : .init(function: "transfer", value: Self.transfer(&dice))
+        return try clients.calls(last: [.init(function: "read"), .init(function: "read")]) { random, _ in
+            random.happens(percent: 30)
+                ? .init(function: "read") : .init(function: "transfer", value: Self.transfer(&random))
         } apply: { request, _ in
             if request.function == "read" { return .init(value: Self.json(balances)) }
             var after = balances
@@ -44,8 +44,8 @@ struct BankJudgeTests {
 
     @Test(arguments: 0..<20)
     func `histories of a correct bank are valid`(seed: Int) throws {
-        let judgement = BankJudge.judge(try history(seed: seed), initial: Self.initial)
-        #expect(judgement.result == .valid, "\(judgement.json.text)")
+        let result = BankJudge.judge(try history(seed: seed), initial: Self.initial)
+        #expect(result.result == .valid, "\(result.json.text)")
     }
 
     /// Returns the history with `transfer` applied `times` more times to the balances of the last read.
@@ -63,30 +63,30 @@ struct BankJudgeTests {
         let calls = try history(seed: seed, unknownPercent: 0)
         let transfer = try #require(calls.last { $0.function == "transfer" && $0.outcome == .ok }).input
         for times in [-1, 1] {
-            let judgement = BankJudge.judge(
+            let result = BankJudge.judge(
                 repeated(calls, transfer, times: times), initial: Self.initial, allowsNegativeBalances: true)
-            #expect(judgement.says("every acknowledged transfer once"), "\(times): \(judgement.json.text)")
+            #expect(result.says("every acknowledged transfer once"), "\(times): \(result.json.text)")
         }
     }
 
     @Test func `wrong totals, negative balances and wrong accounts are detected`() throws {
         var calls = try history(seed: 1)
         let read = try #require(calls.indices.last)
-        func judged(_ balances: [String: Int]) -> Judgement {
+        func check(_ balances: [String: Int]) -> Judgement {
             calls[read].output = Self.json(balances)
             return BankJudge.judge(calls, initial: Self.initial)
         }
         var balances = Self.initial
         balances["a0"] = 11
-        #expect(judged(balances).says("the balances make 81, not 80"))
+        #expect(check(balances).says("the balances make 81, not 80"))
         balances["a0"] = -1
         balances["a1"] = 21
-        #expect(judged(balances).says("account a0 has -1"))
+        #expect(check(balances).says("account a0 has -1"))
         balances["a1"] = nil
-        #expect(judged(balances).says("no usable balance of account a1"))
+        #expect(check(balances).says("no usable balance of account a1"))
         balances = Self.initial
         balances["b"] = 0
-        #expect(judged(balances).says("accounts that do not exist"))
+        #expect(check(balances).says("accounts that do not exist"))
     }
 
     @Test func `a history without a read after the last transfer is unknown`() throws {
@@ -95,19 +95,20 @@ struct BankJudgeTests {
         let lastEnd = try #require(
             calls.filter { $0.function == "transfer" && $0.outcome == .ok }.map(\.completed).max())
         calls.removeAll { $0.function == "read" && $0.invoked > lastEnd }
-        let judgement = BankJudge.judge(calls, initial: Self.initial)
-        #expect(judgement.result == .unknown, "nobody looked at the end")
+        let result = BankJudge.judge(calls, initial: Self.initial)
+        #expect(result.result == .unknown, "nobody looked at the end")
     }
 
-    private func unknownTransfers(_ count: Int, _ dice: inout RandomClients.Dice) -> [Call] {
+    private func unknownTransfers(_ count: Int, _ random: inout RandomClients.Dice) -> [Call] {
         (0..<count).map { number in
             Call(
-                process: number, function: "transfer", input: Self.transfer(&dice), outcome: .unknown, invoked: number,
+                process: number, function: "transfer", input: Self.transfer(&random), outcome: .unknown,
+                invoked: number,
                 completed: .max)
         }
     }
 
-    private func judged(_ unknown: [Call], _ balances: [String: Int]) -> Judgement {
+    private func check(_ unknown: [Call], _ balances: [String: Int]) -> Judgement {
         let nothing: JSONValue = ["from": "a0", "to": "a0", "amount": 1]
         return BankJudge.judge(
             unknown + [
@@ -119,13 +120,13 @@ struct BankJudgeTests {
     }
 
     @Test func `the subset search agrees with trying every subset of indeterminate transfers`() {
-        var dice = RandomClients.Dice(state: 5)
+        var random = RandomClients.Dice(state: 5)
         var counts = (right: 0, wrong: 0)
         for _ in 0..<300 {
-            let unknown = unknownTransfers(1 + dice.below(7), &dice)
+            let unknown = unknownTransfers(1 + random.below(7), &random)
             var balances = Self.initial
-            for call in unknown where dice.happens(percent: 50) { Self.move(call.input, &balances) }
-            if dice.happens(percent: 60) { Self.move(unknown[0].input, &balances, times: dice.below(3) - 1) }
+            for call in unknown where random.happens(percent: 50) { Self.move(call.input, &balances) }
+            if random.happens(percent: 60) { Self.move(unknown[0].input, &balances, times: random.below(3) - 1) }
             let isPossible = (0..<(1 << unknown.count)).contains { subset in
                 var expected = Self.initial
                 for (number, call) in unknown.enumerated() where subset >> number & 1 == 1 {
@@ -133,7 +134,7 @@ struct BankJudgeTests {
                 }
                 return expected == balances
             }
-            #expect(judged(unknown, balances).result == (isPossible ? .valid : .invalid))
+            #expect(check(unknown, balances).result == (isPossible ? .valid : .invalid))
             if isPossible { counts.right += 1 } else { counts.wrong += 1 }
         }
         #expect(counts.right > 50 && counts.wrong > 50, "\(counts)")
@@ -150,24 +151,24 @@ struct BankJudgeTests {
         var balances = Self.initial
         balances["a0", default: 0] -= 100_001
         balances["a1", default: 0] += 100_001
-        let judgement = judged(unknown, balances)
-        #expect(judgement.result == .unknown)
-        #expect(judgement.doubts.contains { $0.text.contains("was not decided") })
+        let result = check(unknown, balances)
+        #expect(result.result == .unknown)
+        #expect(result.doubts.contains { $0.text.contains("was not decided") })
     }
 
     @Test(arguments: [12, 24, 36, 48, 96, 400])
     func `histories with many indeterminate transfers are decided`(count: Int) {
-        var dice = RandomClients.Dice(state: UInt64(count))
+        var random = RandomClients.Dice(state: UInt64(count))
         for _ in 0..<4 {
-            let unknown = unknownTransfers(count, &dice)
+            let unknown = unknownTransfers(count, &random)
             var balances = Self.initial
-            for call in unknown where dice.happens(percent: 50) { Self.move(call.input, &balances) }
-            let judgement = judged(unknown, balances)
-            #expect(judgement.violationCount == 0)
-            #expect(judgement.result == .valid, "not left open")
+            for call in unknown where random.happens(percent: 50) { Self.move(call.input, &balances) }
+            let result = check(unknown, balances)
+            #expect(result.violationCount == 0)
+            #expect(result.result == .valid, "not left open")
             balances["a0", default: 0] += 5 * count
             balances["a1", default: 0] -= 5 * count
-            #expect(judged(unknown, balances).result == .invalid, "more than all of them together")
+            #expect(check(unknown, balances).result == .invalid, "more than all of them together")
         }
     }
 }

@@ -9,9 +9,9 @@ struct CounterJudgeTests {
         clients.operations = operations
         clients.unknownPercent = unknownPercent
         var sum: Int64 = 0
-        return try clients.calls(last: [.init(function: "read"), .init(function: "read")]) { dice, _ in
-            dice.happens(percent: 50)
-                ? .init(function: "read") : .init(function: "add", value: .integer(Int64(1 + dice.below(5))))
+        return try clients.calls(last: [.init(function: "read"), .init(function: "read")]) { random, _ in
+            random.happens(percent: 50)
+                ? .init(function: "read") : .init(function: "add", value: .integer(Int64(1 + random.below(5))))
         } apply: { request, _ in
             if request.function == "read" { return .init(value: .integer(sum)) }
             sum += Int64(request.value.integerValue ?? 0)
@@ -21,8 +21,8 @@ struct CounterJudgeTests {
 
     @Test(arguments: 0..<20)
     func `histories of a correct counter are valid`(seed: Int) throws {
-        let judgement = CounterJudge.judge(try history(seed: seed))
-        #expect(judgement.result == .valid, "\(judgement.json.text)")
+        let result = CounterJudge.judge(try history(seed: seed))
+        #expect(result.result == .valid, "\(result.json.text)")
     }
 
     private func change(_ call: inout Call, by difference: Int) {
@@ -43,11 +43,11 @@ struct CounterJudgeTests {
 
     /// Indeterminate adds widen the range between the bounds, and an earlier read narrows it again.
     @Test func `a read below the bound set by an earlier read is detected`() {
-        func call(_ function: String, _ value: JSONValue, _ place: Int, _ outcome: Call.Outcome = .ok) -> Call {
+        func call(_ function: String, _ value: JSONValue, _ position: Int, _ outcome: Call.Outcome = .ok) -> Call {
             let isRead = function == "read"
             return Call(
-                process: place, function: function, input: isRead ? .null : value, output: isRead ? value : .null,
-                outcome: outcome, invoked: place, completed: place + 1)
+                process: position, function: function, input: isRead ? .null : value, output: isRead ? value : .null,
+                outcome: outcome, invoked: position, completed: position + 1)
         }
         let begin = [call("add", 2, 0), call("add", 9, 2, .unknown), call("read", 11, 4)]
         #expect(CounterJudge.judge(begin + [call("read", 11, 6)]).result == .valid)
@@ -69,9 +69,9 @@ struct CounterJudgeTests {
         var counts = (right: 0, found: 0, missed: 0)
         for seed in 0..<2_000 {
             var calls = try history(seed: seed, operations: 4 + seed % 4, unknownPercent: 20)
-            var dice = RandomClients.Dice(state: UInt64(seed))
+            var random = RandomClients.Dice(state: UInt64(seed))
             for number in calls.indices where calls[number].function == "read" && calls[number].outcome == .ok {
-                if dice.happens(percent: 30) { change(&calls[number], by: dice.below(5) - 2) }
+                if random.happens(percent: 30) { change(&calls[number], by: random.below(5) - 2) }
             }
             let isRight = OrderSearch.exists(calls, from: 0) { sum, call in
                 if call.function == "add" { return sum + (call.input.integerValue ?? 0) }

@@ -65,28 +65,28 @@ struct GovernanceJudgeTests {
         var store = Council()
         var proposed = 0
         let ends = [RandomClients.Request](repeating: .init(function: "final"), count: 3)
-        var calls = try clients.calls(last: ends) { dice, _ in
-            if proposed == 0 || dice.happens(percent: 12) {
+        var calls = try clients.calls(last: ends) { random, _ in
+            if proposed == 0 || random.happens(percent: 12) {
                 proposed += 1
                 return .init(function: "propose", value: ["title": .string("t\(proposed)")])
             }
             let vote: JSONValue = [
-                "pending": .string("p\(dice.below(proposed))"), "agent": .string("agent\(dice.below(5))"),
+                "pending": .string("p\(random.below(proposed))"), "agent": .string("agent\(random.below(5))"),
             ]
-            return .init(function: dice.happens(percent: 6) ? "reject" : "approve", value: vote)
+            return .init(function: random.happens(percent: 6) ? "reject" : "approve", value: vote)
         } apply: { request, _ in
             store.apply(request)
         }
-        for (number, place) in calls.indices.suffix(3).enumerated() { calls[place].node = "n\(number)" }
+        for (number, position) in calls.indices.suffix(3).enumerated() { calls[position].node = "n\(number)" }
         return calls
     }
 
-    private func judged(_ calls: [Call]) -> Judgement { GovernanceJudge.judge(calls, quorum: Self.quorum, nodes: 3) }
+    private func check(_ calls: [Call]) -> Judgement { GovernanceJudge.judge(calls, quorum: Self.quorum, nodes: 3) }
 
     @Test(arguments: 0..<15)
     func `histories of a correct proposal store are valid`(seed: Int) throws {
-        let judgement = judged(try history(seed: seed))
-        #expect(judgement.result == .valid, "\(judgement.json.text)")
+        let result = check(try history(seed: seed))
+        #expect(result.result == .valid, "\(result.json.text)")
     }
 
     /// Returns a history in which three agents approve one proposal, followed by three final reads.
@@ -111,11 +111,11 @@ struct GovernanceJudgeTests {
         var entry = calls[6].output["p"]?.objectValue ?? JSONObject()
         entry[field] = value
         calls[6].output = ["p": .object(entry)]
-        return judged(calls)
+        return check(calls)
     }
 
     @Test func `a wrong final state is detected`() {
-        #expect(judged(decided()).result == .valid)
+        #expect(check(decided()).result == .valid)
         #expect(withEnd("executed", 2).says("was executed 2 times"))
         #expect(withEnd("executed", 0).says("had no effect"))
         #expect(withEnd("approvals", ["a", "b"]).says("with 2 approvals instead of 3"))
@@ -129,62 +129,62 @@ struct GovernanceJudgeTests {
 
         var calls = decided()
         calls[5].output = [:]
-        #expect(judged(calls).says("was acknowledged and is gone"))
+        #expect(check(calls).says("was acknowledged and is gone"))
         calls[5].output = ["p": calls[4].output["p"] ?? .null, "q": calls[4].output["p"] ?? .null]
-        #expect(judged(calls).says("nobody had acknowledged"))
+        #expect(check(calls).says("nobody had acknowledged"))
     }
 
     @Test func `contradictory responses to votes are detected`() {
         var calls = decided()
         calls[2].input = ["pending": "p", "agent": "a"]
-        #expect(judged(calls).says("approved after 2 different agents had voted, not 3"))
+        #expect(check(calls).says("approved after 2 different agents had voted, not 3"))
 
         calls = decided()
         calls[2].function = "reject"
-        #expect(judged(calls).says("both approved and rejected"))
+        #expect(check(calls).says("both approved and rejected"))
 
         calls = decided()
         calls[1].output = ["status": "executed", "memory": "other"]
-        #expect(judged(calls).says("executed twice"))
-        #expect(judged(calls).says("open again after it was decided"))
+        #expect(check(calls).says("executed twice"))
+        #expect(check(calls).says("open again after it was decided"))
 
         // An approval that is repeated after the decision must be refused. Executing it again is a violation, even if
         // the second memory was merged into the first.
         calls = decided()
         var again = calls[3]
         again.input = ["pending": "p", "agent": "a"]
-        for place in 4...6 {
-            calls[place].invoked += 2
-            calls[place].completed += 2
+        for position in 4...6 {
+            calls[position].invoked += 2
+            calls[position].completed += 2
         }
         again.invoked = 8
         again.completed = 9
         calls.insert(again, at: 4)
-        #expect(judged(calls).says("two votes were answered with it"))
+        #expect(check(calls).says("two votes were answered with it"))
         calls[4].outcome = .fail
         calls[4].output = .null
-        #expect(judged(calls).result == .valid)
+        #expect(check(calls).result == .valid)
 
         calls = decided()
         calls[1] = calls[0]
         calls[1].invoked = 2
         calls[1].completed = 3
-        #expect(judged(calls).says("two proposals got the id p"))
+        #expect(check(calls).says("two proposals got the id p"))
     }
 
     /// - Parameter position: 5 is after the second approval, and 7 is after the third, deciding one.
     private func withRefusal(
-        _ function: String, _ error: String, at place: Int, beside others: [Call] = []
+        _ function: String, _ error: String, at position: Int, beside others: [Call] = []
     ) -> Judgement {
         let vote = Call(
-            process: 2, function: function, input: ["pending": "p", "agent": "d"], outcome: .fail, invoked: place,
-            completed: place + 1, error: error)
-        return judged((decided() + others + [vote]).sorted { $0.invoked < $1.invoked })
+            process: 2, function: function, input: ["pending": "p", "agent": "d"], outcome: .fail, invoked: position,
+            completed: position + 1, error: error)
+        return check((decided() + others + [vote]).sorted { $0.invoked < $1.invoked })
     }
 
     @Test func `a vote that is refused although its proposal is open is detected`() {
-        for place in [5, 7] {
-            #expect(withRefusal("approve", Self.missing, at: place).says("is missing, though it was acknowledged"))
+        for position in [5, 7] {
+            #expect(withRefusal("approve", Self.missing, at: position).says("is missing, though it was acknowledged"))
         }
         #expect(withRefusal("approve", Self.missing, at: 0).result == .valid, "nobody had proposed it")
         #expect(withRefusal("approve", "503 no leader", at: 5).result == .valid)
@@ -203,10 +203,10 @@ struct GovernanceJudgeTests {
     @Test func `a read need not reflect operations that were not acknowledged before it`() {
         var calls = decided()
         // Make all calls concurrent: every one is invoked before any completes.
-        for place in 0...6 { calls[place].invoked = place - 10 }
+        for position in 0...6 { calls[position].invoked = position - 10 }
         calls[4].output = [:]
         calls[5].output = ["p": ["status": "pending", "approvals": ["b"], "executed": 0]]
-        #expect(judged(calls).violationCount == 0)
+        #expect(check(calls).violationCount == 0)
 
         calls = decided()
         let lost = Call(process: 9, function: "propose", outcome: .unknown, invoked: 1, completed: .max)
@@ -216,9 +216,9 @@ struct GovernanceJudgeTests {
         let entries = calls[6].output.objectValue?.members.map { ($0.key, $0.value) } ?? []
         let unexpected: JSONValue = ["status": "pending", "approvals": ["a"], "executed": 0]
         calls[6].output = .object(JSONObject(entries + [("q", unexpected)]))
-        #expect(judged([lost, vote] + calls).violationCount == 0)
-        #expect(judged([lost] + calls).says("an approval of a, who gave none"))
-        #expect(judged([vote] + calls).says("nobody had acknowledged"))
+        #expect(check([lost, vote] + calls).violationCount == 0)
+        #expect(check([lost] + calls).says("an approval of a, who gave none"))
+        #expect(check([vote] + calls).says("nobody had acknowledged"))
     }
 
     /// Reverts one acknowledged decision of a long history to pending in the final reads.
@@ -227,20 +227,20 @@ struct GovernanceJudgeTests {
         var calls = try history(seed: seed)
         let decision = try #require(calls.first { $0.output["status"] == "executed" })
         let name = try #require(decision.input["pending"]?.stringValue)
-        for place in calls.indices.suffix(3) {
-            var summary = try #require(calls[place].output.objectValue)
+        for position in calls.indices.suffix(3) {
+            var summary = try #require(calls[position].output.objectValue)
             var entry = try #require(summary[name]?.objectValue)
             entry["status"] = "pending"
             entry["executed"] = 0
             summary[name] = .object(entry)
-            calls[place].output = .object(summary)
+            calls[position].output = .object(summary)
         }
-        #expect(judged(calls).says("proposal \(name) was executed, but is pending"))
+        #expect(check(calls).says("proposal \(name) was executed, but is pending"))
     }
 
     @Test func `a history without a final read from every node is unknown`() {
-        #expect(judged([]).result == .unknown)
-        #expect(judged(decided().dropLast(3)).result == .unknown)
-        #expect(judged(decided().dropLast()).result == .unknown, "one node was not read")
+        #expect(check([]).result == .unknown)
+        #expect(check(decided().dropLast(3)).result == .unknown)
+        #expect(check(decided().dropLast()).result == .unknown, "one node was not read")
     }
 }

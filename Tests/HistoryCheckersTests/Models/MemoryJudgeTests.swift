@@ -36,9 +36,9 @@ struct MemoryJudgeTests {
         var store = Store()
         var words = 0
         let ends = (1...10).map { RandomClients.Request(function: "search", value: ["query": .string("w\($0)")]) }
-        return try clients.calls(last: ends) { dice, _ in
-            let (word, id) = (dice.below(words + 1), JSONValue.string("m\(1 + dice.below(words + 1))"))
-            switch dice.below(10) {
+        return try clients.calls(last: ends) { random, _ in
+            let (word, id) = (random.below(words + 1), JSONValue.string("m\(1 + random.below(words + 1))"))
+            switch random.below(10) {
             case 0..<3:
                 words += 1
                 return .init(function: "store", value: ["title": .string("t\(words)"), "word": .string("w\(words)")])
@@ -56,21 +56,22 @@ struct MemoryJudgeTests {
 
     @Test(arguments: 0..<15)
     func `histories of a correct store are valid`(seed: Int) throws {
-        let judgement = MemoryJudge.judge(try history(seed: seed))
-        #expect(judgement.result == .valid, "\(judgement.json.text)")
+        let result = MemoryJudge.judge(try history(seed: seed))
+        #expect(result.result == .valid, "\(result.json.text)")
     }
 
     private func call(
-        _ place: Int, _ function: String, _ input: JSONValue, _ output: JSONValue = .null,
+        _ position: Int, _ function: String, _ input: JSONValue, _ output: JSONValue = .null,
         _ outcome: Call.Outcome = .ok, error: String? = nil
     ) -> Call {
         Call(
-            process: place, function: function, input: input, output: output, outcome: outcome, invoked: 2 * place,
-            completed: 2 * place + 1, error: error)
+            process: position, function: function, input: input, output: output, outcome: outcome,
+            invoked: 2 * position,
+            completed: 2 * position + 1, error: error)
     }
     private var stored: Call { call(0, "store", ["title": "t", "word": "w"], ["id": "m", "version": 1]) }
-    private func search(_ place: Int, _ found: JSONValue, _ query: JSONValue = ["query": "w"]) -> Call {
-        call(place, "search", query, found)
+    private func search(_ position: Int, _ found: JSONValue, _ query: JSONValue = ["query": "w"]) -> Call {
+        call(position, "search", query, found)
     }
 
     @Test func `a memory that is missing from a search is detected`() {

@@ -13,21 +13,21 @@ struct MeshJudgeTests {
 
         mutating func change(
             _ store: String, _ how: String, _ fact: String, to value: String?, _ outcome: Call.Outcome = .ok,
-            isTold: Bool = true, error: String? = nil
+            isReplicated: Bool = true, error: String? = nil
         ) {
-            let place = calls.count * 2
+            let position = calls.count * 2
             calls.append(
                 Call(
                     process: 1, function: MeshJudge.changeFunction, key: fact,
                     input: [.string(how), value.map { .string($0) } ?? .null],
-                    output: outcome == .ok ? .bool(isTold) : .null, outcome: outcome, invoked: place,
-                    completed: place + 1, node: store, error: error))
+                    output: outcome == .ok ? .bool(isReplicated) : .null, outcome: outcome, invoked: position,
+                    completed: position + 1, node: store, error: error))
         }
 
         /// Sets a fact to the same value in every store.
         mutating func hold(_ fact: String, _ value: String?) { for name in stores.keys { stores[name]?[fact] = value } }
 
-        var judgement: Judgement { MeshJudge.judge(calls, finally: stores) }
+        var result: Judgement { MeshJudge.judge(calls, finally: stores) }
     }
 
     private static let all = ["cluster", "single", "old-1", "old-2"]
@@ -39,17 +39,17 @@ struct MeshJudgeTests {
         run.hold("memory t1", "b = 1 [1]")
         run.change(home, "store", "memory t2", to: "a = 1 [1]")
         run.change(home, "delete", "memory t2", to: nil)
-        #expect(run.judgement.result == .valid, "\(run.judgement.json.text)")
+        #expect(run.result.result == .valid, "\(run.result.json.text)")
     }
 
     @Test(arguments: all, all) func `a store with a stale memory text is detected`(home: String, late: String) {
         var run = Run()
         run.change(home, "store", "memory t1", to: "a = 1 [1]")
         // A missed push is no excuse here, because the text can be fetched again.
-        run.change(home, "update", "memory t1", to: "a = 2 [2]", isTold: false)
+        run.change(home, "update", "memory t1", to: "a = 2 [2]", isReplicated: false)
         run.hold("memory t1", "a = 2 [2]")
         run.stores[late]?["memory t1"] = "a = 1 [1]"
-        #expect(run.judgement.says("memory t1 is a = 1 [1] at \(late)"))
+        #expect(run.result.says("memory t1 is a = 1 [1] at \(late)"))
     }
 
     /// Omits each kind of change that Mneme replicates from one store.
@@ -65,11 +65,11 @@ struct MeshJudgeTests {
             for late in Self.all where late != home {
                 var run = Run()
                 if old != nil { run.change(home, "before", fact, to: old) }
-                run.change(home, how, fact, to: value, isTold: false)
+                run.change(home, how, fact, to: value, isReplicated: false)
                 run.hold(fact, value)
-                #expect(run.judgement.result == .valid)
+                #expect(run.result.result == .valid)
                 run.stores[late]?[fact] = old
-                #expect(run.judgement.says("\(fact) is \(old ?? "nothing") at \(late)"))
+                #expect(run.result.says("\(fact) is \(old ?? "nothing") at \(late)"))
             }
         }
     }
@@ -89,37 +89,37 @@ struct MeshJudgeTests {
             run.stores[store]?["link t1"] = "related_to"
             run.stores[store]?["link t2"] = "related_to"
         }
-        #expect(run.judgement.result == .valid, "\(run.judgement.json.text)")
+        #expect(run.result.result == .valid, "\(run.result.json.text)")
         var late = run
         late.stores["single"]?["link t1"] = "related_to"
-        #expect(late.judgement.says("link t1 is related_to at single"))
+        #expect(late.result.says("link t1 is related_to at single"))
         late = run
         late.stores["cluster"]?["link t2"] = "related_to"
-        #expect(late.judgement.says("link t2 is related_to until 2031 at single") || late.judgement.result == .invalid)
+        #expect(late.result.says("link t2 is related_to until 2031 at single") || late.result.result == .invalid)
         late = run
         late.stores["single"]?["names t3"] = nil
-        #expect(late.judgement.says("names t3 is nothing at single"))
+        #expect(late.result.says("names t3 is nothing at single"))
     }
 
     @Test func `a change from v0_6_3 may be missing only if its push was not acknowledged`() {
-        for isTold in [true, false] {
+        for isReplicated in [true, false] {
             var run = Run()
             run.change("old-1", "store", "memory t1", to: "a = 1 [1]")
-            run.change("old-1", "archive", "memory t1", to: "archived", isTold: isTold)
+            run.change("old-1", "archive", "memory t1", to: "archived", isReplicated: isReplicated)
             run.hold("memory t1", "archived")
             run.stores["single"]?["memory t1"] = "a = 1 [1]"
-            #expect(run.judgement.result == (isTold ? .invalid : .valid))
+            #expect(run.result.result == (isReplicated ? .invalid : .valid))
         }
     }
 
     @Test func `Mneme stores must agree on a deletion that one of them received`() {
         var run = Run()
         run.change("old-1", "store", "memory t1", to: "a = 1 [1]")
-        run.change("old-1", "delete", "memory t1", to: nil, isTold: false)
+        run.change("old-1", "delete", "memory t1", to: nil, isReplicated: false)
         run.hold("memory t1", "a = 1 [1]")
-        #expect(run.judgement.result == .valid)
+        #expect(run.result.result == .valid)
         run.stores["cluster"]?["memory t1"] = nil
-        #expect(run.judgement.result == .invalid)
+        #expect(run.result.result == .invalid)
     }
 
     @Test func `all stores must hold the same acknowledged or indeterminate value`() {
@@ -128,12 +128,12 @@ struct MeshJudgeTests {
         run.change("cluster", "update", "memory t1", to: "a = 2 [2]", .unknown)
         for value in ["a = 1 [1]", "a = 2 [2]"] {
             run.hold("memory t1", value)
-            #expect(run.judgement.result == .valid)
+            #expect(run.result.result == .valid)
         }
         run.stores["single"]?["memory t1"] = "a = 1 [1]"
-        #expect(run.judgement.result == .invalid, "all hold the same one")
+        #expect(run.result.result == .invalid, "all hold the same one")
         run.hold("memory t1", nil)
-        #expect(run.judgement.says("memory t1 is nothing at cluster"))
+        #expect(run.result.says("memory t1 is nothing at cluster"))
     }
 
     @Test func `a memory may be both live and archived only on a v0_6_3 node`() {
@@ -141,9 +141,9 @@ struct MeshJudgeTests {
         run.change("cluster", "store", "memory t1", to: "a = 1 [1]")
         run.hold("memory t1", "a = 1 [1]")
         run.stores["old-2"]?["memory t1"] = "a = 1 [1] and archived"
-        #expect(run.judgement.result == .valid)
+        #expect(run.result.result == .valid)
         run.stores["single"]?["memory t1"] = "a = 1 [1] and archived"
-        #expect(run.judgement.result == .invalid)
+        #expect(run.result.result == .invalid)
     }
 
     @Test func `a v0_6_3 node may keep the archived copy of a restored and deleted memory`() {
@@ -154,9 +154,9 @@ struct MeshJudgeTests {
                 run.change("cluster", how, "memory t1", to: value)
             }
             run.stores["old-1"]?["memory t1"] = "archived"
-            #expect(run.judgement.result == (hows.contains("archive") ? .valid : .invalid))
+            #expect(run.result.result == (hows.contains("archive") ? .valid : .invalid))
             run.stores["single"]?["memory t1"] = "archived"
-            #expect(run.judgement.says("memory t1 is archived at single"))
+            #expect(run.result.says("memory t1 is archived at single"))
         }
     }
 
@@ -168,20 +168,20 @@ struct MeshJudgeTests {
             run.change(home, "archive", "memory t1", to: "archived")
             run.hold("memory t1", "archived")
             run.stores["old-1"]?["memory t1"] = "a = 1 [1] and archived"
-            #expect(run.judgement.result == (home == "old-1" ? .valid : .invalid))
+            #expect(run.result.result == (home == "old-1" ? .valid : .invalid))
         }
     }
 
     @Test func `a memory written through all stores must converge on the last write`() {
         var run = Run()
-        run.change("old-1", "write", "memory s1", to: "shared = 1 [1]", isTold: false)
+        run.change("old-1", "write", "memory s1", to: "shared = 1 [1]", isReplicated: false)
         run.change("cluster", "write", "memory s1", to: "shared = 2 [2]")
         run.hold("memory s1", "shared = 2 [2]")
-        #expect(run.judgement.result == .valid)
+        #expect(run.result.result == .valid)
         run.stores["old-2"]?["memory s1"] = "shared = 1 [1]"
-        #expect(run.judgement.says("memory s1 is not the same everywhere"))
+        #expect(run.result.says("memory s1 is not the same everywhere"))
         run.hold("memory s1", "shared = 1 [1]")
-        #expect(run.judgement.says("not what was written last"))
+        #expect(run.result.says("not what was written last"))
     }
 
     @Test func `refused changes, phantom facts and differing columns are detected`() {
@@ -190,22 +190,22 @@ struct MeshJudgeTests {
         run.hold("memory t1", "a = 1 [1]")
         var other = run
         other.change("cluster", "update", "memory t1", to: "a = 2 [2]", .fail, error: "refused: 404")
-        #expect(other.judgement.says("cluster refuses to update memory t1"))
+        #expect(other.result.says("cluster refuses to update memory t1"))
         other = run
         other.stores["old-1"]?["memory t9"] = "x"
-        #expect(other.judgement.says("old-1 has memory t9 = x, which nobody made"))
+        #expect(other.result.says("old-1 has memory t9 = x, which nobody made"))
         other = run
         other.stores["cluster"]?["row memory t1"] = "priority 5"
         other.stores["single"]?["row memory t1"] = "priority 9"
-        #expect(other.judgement.says("row memory t1 differs"))
+        #expect(other.result.says("row memory t1 differs"))
     }
 
     @Test func `a run without changes or with an unread store is unknown`() {
-        #expect(Run().judgement.result == .unknown)
+        #expect(Run().result.result == .unknown)
         var run = Run()
         run.change("cluster", "store", "memory t1", to: "a = 1 [1]")
         run.hold("memory t1", "a = 1 [1]")
         run.stores["old-1"] = nil
-        #expect(run.judgement.result == .unknown)
+        #expect(run.result.result == .unknown)
     }
 }

@@ -33,11 +33,11 @@ struct RandomClients {
     private struct Pending {
         var process: Int
         var request: Request
-        var answer: Answer?
+        var response: Answer?
         var hasHappened = false
     }
 
-    var dice: Dice
+    var random: Dice
     var clients = 5
     var operations = 80
     var unknownPercent = 8
@@ -46,24 +46,24 @@ struct RandomClients {
     private var now: Int64 = 0
     private var nextProcess = 0
 
-    init(seed: Int) { dice = Dice(state: UInt64(seed) &* 7_919 &+ 17) }
+    init(seed: Int) { random = Dice(state: UInt64(seed) &* 7_919 &+ 17) }
 
     private mutating func note(
         _ kind: Event.Kind, _ process: Int, _ request: Request, _ value: JSONValue = .null, index: UInt64? = nil,
         error: String? = nil
     ) {
-        now += Int64(100_000 + dice.below(5_000_000))
+        now += Int64(100_000 + random.below(5_000_000))
         events.append(
             Event(
                 process: process, nanoseconds: now, kind: kind, function: request.function, key: request.key,
-                value: value, node: "n\(1 + dice.below(3))", error: error, index: index))
+                value: value, node: "n\(1 + random.below(3))", error: error, index: index))
     }
 
-    private mutating func noteEnd(_ process: Int, _ request: Request, _ answer: Answer?) {
-        if let answer, answer.refusal == nil {
-            note(.ok, process, request, answer.value, index: answer.index)
+    private mutating func noteEnd(_ process: Int, _ request: Request, _ response: Answer?) {
+        if let response, response.refusal == nil {
+            note(.ok, process, request, response.value, index: response.index)
         } else {
-            note(.fail, process, request, error: answer?.refusal)
+            note(.fail, process, request, error: response?.refusal)
         }
     }
 
@@ -82,15 +82,15 @@ struct RandomClients {
         var processes = Array(0..<clients)
         nextProcess = clients
         while begun < operations || pending.contains(where: { $0 != nil }) {
-            if !late.isEmpty, dice.happens(percent: 5) {
-                let lost = late.remove(at: dice.below(late.count))
-                if dice.happens(percent: 60) { _ = apply(lost.request, lost.process) }
+            if !late.isEmpty, random.happens(percent: 5) {
+                let lost = late.remove(at: random.below(late.count))
+                if random.happens(percent: 60) { _ = apply(lost.request, lost.process) }
             }
-            let client = dice.below(clients)
+            let client = random.below(clients)
             guard let current = pending[client] else {
                 if begun == operations { continue }
                 begun += 1
-                let request = ask(&dice, processes[client])
+                let request = ask(&random, processes[client])
                 pending[client] = Pending(process: processes[client], request: request)
                 note(.invoke, processes[client], request, request.value)
                 continue
@@ -113,20 +113,20 @@ struct RandomClients {
     private mutating func advance(
         _ current: Pending, _ slot: inout Pending?, _ apply: (Request, Int) -> Answer?
     ) -> Pending? {
-        if dice.happens(percent: unknownPercent / 2) {
+        if random.happens(percent: unknownPercent / 2) {
             note(.info, current.process, current.request)
             slot = nil
             return current
         }
         if current.hasHappened {
-            noteEnd(current.process, current.request, current.answer)
+            noteEnd(current.process, current.request, current.response)
             slot = nil
-        } else if dice.happens(percent: refusedPercent) {
+        } else if random.happens(percent: refusedPercent) {
             note(.fail, current.process, current.request)
             slot = nil
         } else {
             slot = current
-            slot?.answer = apply(current.request, current.process)
+            slot?.response = apply(current.request, current.process)
             slot?.hasHappened = true
         }
         return nil

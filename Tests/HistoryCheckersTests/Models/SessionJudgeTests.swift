@@ -13,14 +13,14 @@ struct SessionJudgeTests {
 
         mutating func apply(_ request: RandomClients.Request, _ process: Int) -> RandomClients.Answer {
             let key = request.key ?? ""
-            var dice = RandomClients.Dice(state: latest &* 31 &+ UInt64(process))
+            var random = RandomClients.Dice(state: latest &* 31 &+ UInt64(process))
             defer { known[process] = max(known[process] ?? 0, latest) }
             guard request.function == "read" else {
                 latest += 1
                 written[key, default: []].append((latest, request.value))
                 return .init(index: latest)
             }
-            let index = UInt64.random(in: (known[process] ?? 0)...latest, using: &dice)
+            let index = UInt64.random(in: (known[process] ?? 0)...latest, using: &random)
             known[process] = index
             return .init(value: written[key]?.last { $0.index <= index }?.value ?? .null, index: index)
         }
@@ -32,9 +32,9 @@ struct SessionJudgeTests {
         clients.unknownPercent = 4
         var registers = Registers()
         var next: Int64 = 0
-        return try clients.calls { dice, _ in
-            let key = "k\(dice.below(3))"
-            if dice.happens(percent: 50) { return .init(function: "read", key: key) }
+        return try clients.calls { random, _ in
+            let key = "k\(random.below(3))"
+            if random.happens(percent: 50) { return .init(function: "read", key: key) }
             next += 1
             return .init(function: "write", key: key, value: .integer(next))
         } apply: {
@@ -44,37 +44,37 @@ struct SessionJudgeTests {
 
     @Test(arguments: 0..<15)
     func `lagging nodes that keep the session guarantees are valid`(seed: Int) throws {
-        let judgement = SessionJudge.judge(try history(seed: seed))
-        #expect(judgement.result == .valid, "\(judgement.json.text)")
+        let result = SessionJudge.judge(try history(seed: seed))
+        #expect(result.result == .valid, "\(result.json.text)")
     }
 
     private func call(
-        _ place: Int, _ function: String, _ value: JSONValue, _ index: UInt64?, process: Int = 1,
+        _ position: Int, _ function: String, _ value: JSONValue, _ index: UInt64?, process: Int = 1,
         _ outcome: Call.Outcome = .ok
     ) -> Call {
         let isRead = function == "read"
         return Call(
             process: process, function: function, key: "k", input: isRead ? .null : value,
             output: isRead ? value : .null,
-            outcome: outcome, invoked: 2 * place, completed: 2 * place + 1, index: index)
+            outcome: outcome, invoked: 2 * position, completed: 2 * position + 1, index: index)
     }
 
     @Test func `each broken guarantee is detected by index and named`() {
         // The two calls use different registers, so only the check by index applies.
-        func judged(_ first: (String, UInt64), _ second: (String, UInt64)) -> Judgement {
+        func check(_ first: (String, UInt64), _ second: (String, UInt64)) -> Judgement {
             var calls = [call(0, first.0, 1, first.1), call(1, second.0, 2, second.1)]
             calls[1].key = "other"
             return SessionJudge.judge(calls)
         }
-        #expect(judged(("read", 7), ("read", 6)).says("monotonic reads"))
-        #expect(judged(("write", 7), ("read", 6)).says("read your writes"))
-        #expect(judged(("write", 7), ("write", 7)).says("monotonic writes"))
-        #expect(judged(("read", 7), ("write", 7)).says("writes follow reads"))
+        #expect(check(("read", 7), ("read", 6)).says("monotonic reads"))
+        #expect(check(("write", 7), ("read", 6)).says("read your writes"))
+        #expect(check(("write", 7), ("write", 7)).says("monotonic writes"))
+        #expect(check(("read", 7), ("write", 7)).says("writes follow reads"))
         for (first, second) in [("read", "read"), ("write", "read")] {
-            #expect(judged((first, 7), (second, 7)).violationCount == 0)
+            #expect(check((first, 7), (second, 7)).violationCount == 0)
         }
         for (first, second) in [("write", "write"), ("read", "write")] {
-            #expect(judged((first, 7), (second, 8)).violationCount == 0)
+            #expect(check((first, 7), (second, 8)).violationCount == 0)
         }
     }
 

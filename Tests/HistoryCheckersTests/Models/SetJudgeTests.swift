@@ -10,8 +10,8 @@ struct SetJudgeTests {
         var added = 0
         var elements: [JSONValue] = []
         let ends = [RandomClients.Request](repeating: .init(function: "read"), count: 3)
-        return try clients.calls(last: ends) { dice, _ in
-            if dice.happens(percent: 50) { return .init(function: "read") }
+        return try clients.calls(last: ends) { random, _ in
+            if random.happens(percent: 50) { return .init(function: "read") }
             added += 1
             return .init(function: "add", value: .integer(Int64(added)))
         } apply: { request, _ in
@@ -23,8 +23,8 @@ struct SetJudgeTests {
 
     @Test(arguments: 0..<20)
     func `histories of a correct set are valid`(seed: Int) throws {
-        let judgement = SetJudge.judge(try history(seed: seed))
-        #expect(judgement.result == .valid, "\(judgement.json.text)")
+        let result = SetJudge.judge(try history(seed: seed))
+        #expect(result.result == .valid, "\(result.json.text)")
     }
 
     /// Returns an acknowledged element and the reads invoked after its acknowledgement.
@@ -45,17 +45,17 @@ struct SetJudgeTests {
         var calls = try history(seed: seed)
         let known = try knownElement(calls)
         for read in known.reads.suffix(2) { remove(known.value, from: &calls[read]) }
-        let judgement = SetJudge.judge(calls)
-        #expect(judgement.says("element \(known.value.text) is lost"))
+        let result = SetJudge.judge(calls)
+        #expect(result.says("element \(known.value.text) is lost"))
         let last = calls[try #require(known.reads.last)]
-        #expect(judgement.violations[0].events.contains(last.invoked), "the read that lacks it is the evidence")
+        #expect(result.violations[0].events.contains(last.invoked), "the read that lacks it is the evidence")
     }
 
     /// An indeterminate add need not take effect, but once a read contains its element, the element must stay.
     @Test func `an element that disappears after it was read is detected`() {
         let element: JSONValue = 7
         let add = Call(process: 0, function: "add", input: element, outcome: .unknown, invoked: 0, completed: .max)
-        func judged(_ reads: [JSONValue]) -> Judgement {
+        func check(_ reads: [JSONValue]) -> Judgement {
             let calls = reads.enumerated().map { number, found in
                 Call(
                     process: 1, function: "read", output: found, outcome: .ok, invoked: 2 * number + 1,
@@ -63,10 +63,10 @@ struct SetJudgeTests {
             }
             return SetJudge.judge([add] + calls)
         }
-        #expect(judged([[], [element], [element]]).violationCount == 0)
-        #expect(judged([[], []]).violationCount == 0)
-        #expect(judged([[], [element], []]).says("it was known, and the last reads lack it"))
-        #expect(judged([[element], [], [element]]).says("a later read has it again"))
+        #expect(check([[], [element], [element]]).violationCount == 0)
+        #expect(check([[], []]).violationCount == 0)
+        #expect(check([[], [element], []]).says("it was known, and the last reads lack it"))
+        #expect(check([[element], [], [element]]).says("a later read has it again"))
     }
 
     @Test(arguments: 0..<5)
@@ -74,9 +74,9 @@ struct SetJudgeTests {
         var calls = try history(seed: seed)
         let known = try knownElement(calls)
         remove(known.value, from: &calls[known.reads[known.reads.count / 2]])
-        let judgement = SetJudge.judge(calls)
-        #expect(judgement.says("a later read has it again"))
-        #expect(judgement.violationCount == 1)
+        let result = SetJudge.judge(calls)
+        #expect(result.says("a later read has it again"))
+        #expect(result.violationCount == 1)
     }
 
     @Test(arguments: 0..<5)
@@ -99,14 +99,14 @@ struct SetJudgeTests {
     }
 
     @Test func `reads that fit no single order of the adds are detected`() {
-        func add(_ value: JSONValue, _ process: Int, _ places: (Int, Int)) -> Call {
+        func add(_ value: JSONValue, _ process: Int, _ span: (Int, Int)) -> Call {
             Call(
-                process: process, function: "add", input: value, outcome: .ok, invoked: places.0, completed: places.1)
+                process: process, function: "add", input: value, outcome: .ok, invoked: span.0, completed: span.1)
         }
-        func read(_ values: [JSONValue], _ process: Int, _ places: (Int, Int)) -> Call {
+        func read(_ values: [JSONValue], _ process: Int, _ span: (Int, Int)) -> Call {
             Call(
-                process: process, function: "read", output: .array(values), outcome: .ok, invoked: places.0,
-                completed: places.1)
+                process: process, function: "read", output: .array(values), outcome: .ok, invoked: span.0,
+                completed: span.1)
         }
         let fork = SetJudge.judge([
             add(1, 0, (0, 10)), add(2, 1, (1, 11)), read([1], 2, (2, 12)), read([2], 3, (3, 13)),
@@ -145,20 +145,20 @@ struct SetJudgeTests {
         for seed in 0..<2_000 {
             var calls = try history(seed: seed, operations: 4 + seed % 4)
             calls.removeLast(2)
-            var dice = RandomClients.Dice(state: UInt64(seed))
+            var random = RandomClients.Dice(state: UInt64(seed))
             let added = calls.filter { $0.function == "add" && $0.outcome != .fail }.map(\.input)
             for number in calls.indices where calls[number].function == "read" && calls[number].outcome == .ok {
-                guard dice.happens(percent: 35) else { continue }
+                guard random.happens(percent: 35) else { continue }
                 // The order of the elements within a read must not matter.
                 calls[number].output = .array(
-                    added.filter { _ in dice.happens(percent: 60) }.shuffled(using: &dice))
+                    added.filter { _ in random.happens(percent: 60) }.shuffled(using: &random))
             }
             let isRight = OrderSearch.exists(calls, from: Set<JSONValue>()) { state, call in
                 if call.function == "add" { return state.union([call.input]) }
                 return call.outcome == .unknown || Set(call.output.arrayValue ?? []) == state ? state : nil
             }
-            let judgement = SetJudge.judge(calls)
-            #expect((judgement.violationCount == 0) == isRight, "seed \(seed): \(calls)")
+            let result = SetJudge.judge(calls)
+            #expect((result.violationCount == 0) == isRight, "seed \(seed): \(calls)")
             if isRight { counts.right += 1 } else { counts.wrong += 1 }
         }
         #expect(counts.right > 200 && counts.wrong > 200, "\(counts)")

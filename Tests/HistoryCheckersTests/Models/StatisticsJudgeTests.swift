@@ -6,22 +6,22 @@ import Testing
 struct StatisticsJudgeTests {
     private func history(seed: Int) throws -> [Call] {
         var clients = RandomClients(seed: seed)
-        return try clients.calls { dice, _ in
-            .init(function: dice.happens(percent: 50) ? "read" : "write", key: "k\(dice.below(4))", value: 1)
+        return try clients.calls { random, _ in
+            .init(function: random.happens(percent: 50) ? "read" : "write", key: "k\(random.below(4))", value: 1)
         } apply: { _, _ in
             .init()
         }
     }
 
     private func doubts(_ calls: [Call], _ words: String) -> Bool {
-        let judgement = StatisticsJudge.judge(calls)
-        return judgement.result == .unknown && judgement.doubts.contains { $0.text.contains(words) }
+        let result = StatisticsJudge.judge(calls)
+        return result.result == .unknown && result.doubts.contains { $0.text.contains(words) }
     }
 
     @Test(arguments: 0..<10)
     func `a history with varied successful operations is valid`(seed: Int) throws {
-        let judgement = StatisticsJudge.judge(try history(seed: seed))
-        #expect(judgement.result == .valid, "\(judgement.json.text)")
+        let result = StatisticsJudge.judge(try history(seed: seed))
+        #expect(result.result == .valid, "\(result.json.text)")
     }
 
     @Test func `a history without reads, without writes or with one key is unknown`() throws {

@@ -9,15 +9,15 @@ struct WatchJudgeTests {
         var clients = RandomClients(seed: seed)
         var log: [RandomClients.Request] = []
         var next: Int64 = 0
-        var calls = try clients.calls { dice, _ in
+        var calls = try clients.calls { random, _ in
             next += 1
-            return .init(function: "write", key: "k\(dice.below(3))", value: .integer(next))
+            return .init(function: "write", key: "k\(random.below(3))", value: .integer(next))
         } apply: { request, _ in
             log.append(request)
             return .init(index: UInt64(log.count))
         }
         for watcher in 0..<3 {
-            for index in (1 + clients.dice.below(10))...(log.count - clients.dice.below(10)) {
+            for index in (1 + clients.random.below(10))...(log.count - clients.random.below(10)) {
                 calls.append(event(calls, watcher, index, log[index - 1]))
             }
         }
@@ -25,68 +25,68 @@ struct WatchJudgeTests {
     }
 
     private func event(_ calls: [Call], _ watcher: Int, _ index: Int, _ write: RandomClients.Request) -> Call {
-        let place = 10_000 + 2 * calls.count
+        let position = 10_000 + 2 * calls.count
         let value: JSONValue = [
             "watcher": .string("w\(watcher)"), "index": .integer(Int64(index)), "key": .string(write.key ?? ""),
             "value": write.value, "delivery": .string("w\(watcher)-\(index)"),
         ]
         return Call(
-            process: 1_000 + watcher, function: "event", input: value, outcome: .ok, invoked: place,
-            completed: place + 1)
+            process: 1_000 + watcher, function: "event", input: value, outcome: .ok, invoked: position,
+            completed: position + 1)
     }
 
     @Test(arguments: 0..<15)
     func `watchers that receive contiguous ranges of one log are valid`(seed: Int) throws {
-        let judgement = WatchJudge.judge(try history(seed: seed))
-        #expect(judgement.result == .valid, "\(judgement.json.text)")
+        let result = WatchJudge.judge(try history(seed: seed))
+        #expect(result.result == .valid, "\(result.json.text)")
     }
 
     /// Returns the index in `calls` of an event for an acknowledged write, from the middle of the first watcher's
     /// stream.
     private func middle(_ calls: [Call]) throws -> Int {
         let acknowledged = Set(calls.filter { $0.function == "write" && $0.outcome == .ok }.compactMap(\.index))
-        let events = calls.indices.filter { place in
-            calls[place].input["watcher"] == "w0"
-                && acknowledged.contains(UInt64(calls[place].input["index"]?.integerValue ?? 0))
+        let events = calls.indices.filter { position in
+            calls[position].input["watcher"] == "w0"
+                && acknowledged.contains(UInt64(calls[position].input["index"]?.integerValue ?? 0))
         }
         return events[events.count / 2]
     }
 
-    private func moved(_ call: Call, to place: Int) -> Call {
+    private func moved(_ call: Call, to position: Int) -> Call {
         var call = call
-        call.invoked = place
-        call.completed = place + 1
+        call.invoked = position
+        call.completed = position + 1
         return call
     }
 
     @Test(arguments: 0..<5)
     func `gaps, duplicates and reordered events are detected`(seed: Int) throws {
         let calls = try history(seed: seed)
-        let place = try middle(calls)
+        let position = try middle(calls)
         var changed = calls
-        changed.remove(at: place)
+        changed.remove(at: position)
         #expect(WatchJudge.judge(changed).says("was told of earlier and later writes"))
         #expect(WatchJudge.judge(changed).violationCount == 1)
 
         changed = calls
-        changed.insert(moved(calls[place], to: calls[place].completed + 1), at: place + 1)
+        changed.insert(moved(calls[position], to: calls[position].completed + 1), at: position + 1)
         #expect(WatchJudge.judge(changed).says("twice"))
         let repeated = WatchJudge.judge(changed, allowsRepeats: true)
         #expect(repeated.result == .valid)
         #expect(repeated.facts.contains { $0.name == "repeated_events" && $0.value == 1 })
 
-        var content = try #require(changed[place + 1].input.objectValue)
+        var content = try #require(changed[position + 1].input.objectValue)
         content["delivery"] = "another"
-        changed[place + 1].input = .object(content)
+        changed[position + 1].input = .object(content)
         #expect(WatchJudge.judge(changed, allowsRepeats: true).says("not as the same delivery"))
 
         // Two events without a delivery id do not count as the same delivery.
         content["delivery"] = JSONValue.null
-        for number in [place, place + 1] { changed[number].input = .object(content) }
+        for number in [position, position + 1] { changed[number].input = .object(content) }
         #expect(WatchJudge.judge(changed, allowsRepeats: true).says("not as the same delivery"))
 
         changed = calls
-        changed.swapAt(place, place + 1)
+        changed.swapAt(position, position + 1)
         #expect(WatchJudge.judge(changed, allowsRepeats: true).says("was told of index"))
     }
 

@@ -15,47 +15,47 @@ public enum IndexOrderJudge {
     ///   - calls: `read`, `write` and `cas` operations; see `RegisterHistory`.
     ///   - initialValue: the value of a register that was never written.
     public static func judge(_ calls: [Call], initialValue: JSONValue = .null) -> Judgement {
-        var judgement = Judgement("index-order")
+        var result = Judgement("index-order")
         let history = RegisterHistory(calls, initialValue: initialValue)
         for number in history.unreadable {
-            judgement.doubt("\(calls[number]) is no operation on a register", events: calls[number].places)
+            result.doubt("\(calls[number]) is no operation on a register", events: calls[number].places)
         }
         let steps = history.keys.flatMap(\.steps)
         let indexed = steps.filter { !$0.isUnknown && calls[$0.call].index != nil }
         let completedCount = steps.count { !$0.isUnknown }
         if indexed.isEmpty {
-            judgement.doubt("no answer came with an index")
+            result.doubt("no answer came with an index")
         } else if indexed.count < completedCount {
-            judgement.doubt("\(completedCount - indexed.count) of \(completedCount) answers came without an index")
+            result.doubt("\(completedCount - indexed.count) of \(completedCount) answers came without an index")
         }
-        let earliest = compareWithTime(steps, calls, &judgement)
-        let taken = takenIndexes(indexed, calls, &judgement)
+        let earliest = compareWithTime(steps, calls, &result)
+        let taken = takenIndexes(indexed, calls, &result)
         var explainedCount = 0
         for key in history.keys {
             var replay = IndexReplay(
                 history: history, calls: calls, title: key.title, taken: taken,
                 unknown: UnknownChanges(key.steps, calls, earliest))
-            replay.run(key.steps, &judgement)
+            replay.run(key.steps, &result)
             explainedCount += replay.explainedCount
         }
-        judgement.fact("operations", indexed.count)
-        judgement.fact("without_index", completedCount - indexed.count)
-        judgement.fact("explained_by_unknown", explainedCount)
-        return judgement
+        result.fact("operations", indexed.count)
+        result.fact("without_index", completedCount - indexed.count)
+        result.fact("explained_by_unknown", explainedCount)
+        return result
     }
 
     /// Reports indexes that contradict real-time order.
     /// - Returns: for each write without a known index, the highest index of the calls that completed before its
     ///   invocation.
     private static func compareWithTime(
-        _ steps: [RegisterHistory.Step], _ calls: [Call], _ judgement: inout Judgement
+        _ steps: [RegisterHistory.Step], _ calls: [Call], _ result: inout Judgement
     ) -> [Int: UInt64] {
-        var stamps: [(place: Int, isEnd: Bool, step: Int)] = []
+        var stamps: [(position: Int, isEnd: Bool, step: Int)] = []
         for (number, step) in steps.enumerated() {
             stamps.append((calls[step.call].invoked, false, number))
             if calls[step.call].completed != .max { stamps.append((calls[step.call].completed, true, number)) }
         }
-        stamps.sort { ($0.place, $0.isEnd ? 1 : 0) < ($1.place, $1.isEnd ? 1 : 0) }
+        stamps.sort { ($0.position, $0.isEnd ? 1 : 0) < ($1.position, $1.isEnd ? 1 : 0) }
         var earliest: [Int: UInt64] = [:]
         var highest: Int?
         for stamp in stamps {
@@ -72,7 +72,7 @@ public enum IndexOrderJudge {
                 continue
             }
             guard let highest, isChange ? index <= highestIndex : index < highestIndex else { continue }
-            judgement.violated(
+            result.violated(
                 "real time: \(call), yet before it began another had ended at \(highestIndex)\n    \(calls[highest])",
                 events: call.places + calls[highest].places)
         }
@@ -81,12 +81,12 @@ public enum IndexOrderJudge {
 
     /// Returns the indexes of all writes in ascending order, and reports two writes that share an index.
     private static func takenIndexes(
-        _ steps: [RegisterHistory.Step], _ calls: [Call], _ judgement: inout Judgement
+        _ steps: [RegisterHistory.Step], _ calls: [Call], _ result: inout Judgement
     ) -> [UInt64] {
         let changes = steps.filter { $0.operation.kind != .read }.map(\.call)
             .sorted { (calls[$0].index ?? 0) < (calls[$1].index ?? 0) }
         for (first, second) in zip(changes, changes.dropFirst()) where calls[first].index == calls[second].index {
-            judgement.violated(
+            result.violated(
                 "two changes at one index: \(calls[first])\n    \(calls[second])",
                 events: calls[first].places + calls[second].places)
         }

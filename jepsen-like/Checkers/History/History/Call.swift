@@ -53,10 +53,10 @@ public struct Call: Hashable, Sendable {
     }
 
     /// Creates a call from its invocation. The outcome is unknown until a completion is recorded.
-    init(begun event: Event, at place: Int) {
+    init(begun event: Event, at position: Int) {
         self.init(
             process: event.process, function: event.function, key: event.key, input: event.value, outcome: .unknown,
-            invoked: place, completed: .max, invokedNanoseconds: event.nanoseconds, node: event.node)
+            invoked: position, completed: .max, invokedNanoseconds: event.nanoseconds, node: event.node)
     }
 
     /// Pairs client invocations with their completions, and returns the calls in invocation order.
@@ -65,28 +65,29 @@ public struct Call: Hashable, Sendable {
     public static func pair(_ events: [Event]) throws(HistoryError) -> [Call] {
         var calls: [Call] = []
         var open: [Int: Int] = [:]
-        for (place, event) in events.enumerated() where event.process != Event.nemesis {
+        for (position, event) in events.enumerated() where event.process != Event.nemesis {
             if event.kind == .invoke {
                 guard open.updateValue(calls.count, forKey: event.process) == nil else {
                     throw HistoryError(
-                        "event \(place): process \(event.process) begins before its last operation ended")
+                        "event \(position): process \(event.process) begins before its last operation ended")
                 }
-                calls.append(Call(begun: event, at: place))
+                calls.append(Call(begun: event, at: position))
                 continue
             }
             guard let number = open.removeValue(forKey: event.process) else {
-                throw HistoryError("event \(place): process \(event.process) ends an operation that it never began")
+                throw HistoryError("event \(position): process \(event.process) ends an operation that it never began")
             }
             guard calls[number].function == event.function else {
                 throw HistoryError(
-                    "event \(place): process \(event.process) began \(calls[number].function), not \(event.function)")
+                    "event \(position): process \(event.process) began \(calls[number].function), not \(event.function)"
+                )
             }
-            calls[number].end(with: event, at: place)
+            calls[number].end(with: event, at: position)
         }
         return calls
     }
 
-    mutating func end(with event: Event, at place: Int) {
+    mutating func end(with event: Event, at position: Int) {
         endedNanoseconds = event.nanoseconds
         error = event.error
         node = event.node ?? node
@@ -98,7 +99,7 @@ public struct Call: Hashable, Sendable {
             output = event.value
         case .fail: outcome = .fail
         }
-        completed = place
+        completed = position
     }
 }
 

@@ -36,18 +36,18 @@ struct EDNHistory {
         guard let kind = operation["type"].flatMap({ Event.Kind(rawValue: $0.name) }) else {
             throw HistoryError("event \(number): :type must be :invoke, :ok, :fail or :info")
         }
-        let who: EDNValue = operation["process"] ?? .null
+        let processField: EDNValue = operation["process"] ?? .null
         // A process that is not a number is not a client, so it is treated as the nemesis.
         var process = Event.nemesis
-        if case .integer(let named) = who { process = Int(named) }
-        if who == .null { process = strangerCount }
+        if case .integer(let named) = processField { process = Int(named) }
+        if processField == .null { process = strangerCount }
         guard let name = function(of: operation, kind, process) else {
             throw HistoryError("event \(number): has no :f")
         }
-        if who == .null, name != "txn" { process = Event.nemesis }
+        if processField == .null, name != "txn" { process = Event.nemesis }
         if process != Event.nemesis {
             open[process] = kind == .invoke ? name : nil
-            if who == .null, kind != .invoke { strangerCount += 1 }
+            if processField == .null, kind != .invoke { strangerCount += 1 }
         }
         var event = Event(
             process: process, nanoseconds: Int64(number) * EDNHistory.stepNanoseconds, kind: kind, function: name,

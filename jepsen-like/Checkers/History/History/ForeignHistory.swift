@@ -7,13 +7,13 @@ extension RunHistory {
     /// Runs checkers on a history that may be incomplete.
     /// - Parameter checkers: runs the checkers on the paired calls.
     /// - Returns: their results, with each violation that missing data could explain downgraded to unknown.
-    public func judgeForeign(by judges: ([Call]) -> [Judgement]) -> [Judgement] {
-        let judgements = ForeignCalls(events).judge(by: judges)
-        guard lastAnswerMayBeCut, judgements.overallResult == .invalid,
-            ForeignCalls(Array(events.dropLast())).judge(by: judges).overallResult != .invalid
-        else { return judgements }
-        return judgements.map { judgement in
-            judgement.doubted(
+    public func judgeForeign(by checkers: ([Call]) -> [Judgement]) -> [Judgement] {
+        let results = ForeignCalls(events).judge(by: checkers)
+        guard lastAnswerMayBeCut, results.overallResult == .invalid,
+            ForeignCalls(Array(events.dropLast())).judge(by: checkers).overallResult != .invalid
+        else { return results }
+        return results.map { result in
+            result.doubted(
                 "only the last answer contradicts the others, and its line has no end, so it may have been longer: add "
                     + "a new line to the file if it is whole")
         }
@@ -31,17 +31,17 @@ struct ForeignCalls {
         var open: [Int: Int] = [:]
         var begun: [Call] = []
         var orphans: [Call] = []
-        for (place, event) in events.enumerated() where event.process != Event.nemesis {
+        for (position, event) in events.enumerated() where event.process != Event.nemesis {
             if event.kind == .invoke {
                 // If the process has a pending operation, that operation never completes and stays unknown.
                 open[event.process] = begun.count
-                begun.append(Call(begun: event, at: place))
+                begun.append(Call(begun: event, at: position))
             } else if let number = open.removeValue(forKey: event.process), begun[number].function == event.function {
-                begun[number].end(with: event, at: place)
+                begun[number].end(with: event, at: position)
             } else {
                 // The operation may have been pending since the start. Its input is taken from the completion.
                 var call = Call(begun: event, at: 0)
-                call.end(with: event, at: place)
+                call.end(with: event, at: position)
                 orphans.append(call)
             }
         }
@@ -49,21 +49,21 @@ struct ForeignCalls {
         orphanCount = orphans.count
     }
 
-    func judge(by judges: ([Call]) -> [Judgement]) -> [Judgement] {
-        let judgements = judges(calls)
-        if orphanCount == 0 { return judgements }
+    func judge(by checkers: ([Call]) -> [Judgement]) -> [Judgement] {
+        let results = checkers(calls)
+        if orphanCount == 0 { return results }
         if orphanCount < calls.count {
-            return judgements.map { judgement in
-                judgement.doubted(
+            return results.map { result in
+                result.doubted(
                     "a part of the history is missing, which may explain what does not fit: operations that end but "
                         + "never began: \(orphanCount)")
             }
         }
-        return judgements.map { judgement in
-            judgement.doubted("no operation has a beginning here, so nobody can tell which answers were too old") {
+        return results.map { result in
+            result.doubted("no operation has a beginning here, so nobody can tell which answers were too old") {
                 // List reads reveal the version order without real time. Only a phantom value can be explained by
                 // missing events.
-                judgement.name == "list-append" && !$0.text.hasPrefix("phantom")
+                result.name == "list-append" && !$0.text.hasPrefix("phantom")
             }
         }
     }

@@ -11,9 +11,9 @@ public enum HistoryImport {
     ///     pairs are assumed when all operations are register or set operations whose values can only be such pairs.
     /// - Throws: an error with the location and cause of the parse failure.
     public static func read(_ bytes: [UInt8], hasKeys: Bool? = nil) throws(HistoryError) -> RunHistory {
-        let blanks = " \t\r\n,".utf8
-        let first = bytes.firstIndex { !blanks.contains($0) }
-        let second = first.flatMap { first in bytes[(first + 1)...].first { !blanks.contains($0) } }
+        let whitespace = " \t\r\n,".utf8
+        let first = bytes.firstIndex { !whitespace.contains($0) }
+        let second = first.flatMap { first in bytes[(first + 1)...].first { !whitespace.contains($0) } }
         var history: RunHistory
         switch (first.map { bytes[$0] }, second) {
         case (UInt8(ascii: "{"), UInt8(ascii: "\"")): history = try jsonLines(bytes)

@@ -12,7 +12,7 @@ extension RegisterJudge {
         _ calls: [Call], limits: LinearizabilityLimits = LinearizabilityLimits()
     ) -> Judgement {
         var writes: [Call] = []
-        var doubts: [String] = []
+        var reasons: [String] = []
         let registers = Dictionary(grouping: calls, by: \.key)
         for key in registers.keys.sorted(by: { ($0 ?? "") < ($1 ?? "") }) {
             let own = registers[key] ?? []
@@ -24,15 +24,15 @@ extension RegisterJudge {
                 Call(
                     process: Event.nemesis, function: "write", key: key, input: otherFirstValue,
                     output: otherFirstValue, outcome: .ok, invoked: -1, completed: -1))
-            doubts.append(
+            reasons.append(
                 """
                 \(key.map { "key \($0)" } ?? "the register") fits if it held 0 at first, and not if it held nothing: \
                 if 
                 """
                     + "it did, say so with --initial 0")
         }
-        var judgement = judge(writes + calls, limits: limits)
-        for doubt in doubts { judgement.doubt(doubt) }
-        return judgement
+        var result = judge(writes + calls, limits: limits)
+        for reason in reasons { result.doubt(reason) }
+        return result
     }
 }

@@ -31,27 +31,27 @@ enum RegisterLog {
     }
 
     private static func event(_ bytes: [UInt8], _ start: Int, _ end: Int, number: Int) -> Event? {
-        var place = start
+        var offset = start
         func word() -> Substring {
-            while place < end, bytes[place] <= 0x20 { place += 1 }
-            let first = place
-            while place < end, bytes[place] > 0x20 { place += 1 }
-            return Substring(decoding: bytes[first..<place], as: UTF8.self)
+            while offset < end, bytes[offset] <= 0x20 { offset += 1 }
+            let first = offset
+            while offset < end, bytes[offset] > 0x20 { offset += 1 }
+            return Substring(decoding: bytes[first..<offset], as: UTF8.self)
         }
-        var who = word()
+        var processWord = word()
         var type = word()
         while !type.isEmpty {
             if type.hasPrefix(":"), let kind = Event.Kind(rawValue: String(type.dropFirst())),
-                let process = process(who)
+                let process = process(processWord)
             {
                 let function = word()
                 guard function.hasPrefix(":") else { return nil }
                 var event = Event(
                     process: process, nanoseconds: Int64(number) * EDNHistory.stepNanoseconds, kind: kind,
                     function: String(function.dropFirst()))
-                return readValue(bytes, place, end, into: &event) ? event : nil
+                return readValue(bytes, offset, end, into: &event) ? event : nil
             }
-            (who, type) = (type, word())
+            (processWord, type) = (type, word())
         }
         return nil
     }

@@ -21,7 +21,7 @@ struct IndexReplay {
         self.unknown = unknown
     }
 
-    mutating func run(_ steps: [RegisterHistory.Step], _ judgement: inout Judgement) {
+    mutating func run(_ steps: [RegisterHistory.Step], _ result: inout Judgement) {
         let ordered = steps.filter { !$0.isUnknown && calls[$0.call].index != nil }
             .map { (index: calls[$0.call].index ?? 0, step: $0) }
             .sorted { left, right in
@@ -39,7 +39,7 @@ struct IndexReplay {
                 if canBecome(found, from: value, after: since, upTo: index) {
                     explainedCount += 1
                 } else {
-                    refute(step, value, source, &judgement)
+                    refute(step, value, source, &result)
                 }
             }
             value = operation.value
@@ -65,9 +65,9 @@ struct IndexReplay {
         return low
     }
 
-    private func refute(_ step: RegisterHistory.Step, _ value: Int32, _ source: Int?, _ judgement: inout Judgement) {
+    private func refute(_ step: RegisterHistory.Step, _ value: Int32, _ source: Int?, _ result: inout Judgement) {
         var text = "\(title): \(calls[step.call]), but the log up to there makes it \(history.values[Int(value)].text)"
         if let source { text += "\n    \(calls[source])" }
-        judgement.violated(text, events: calls[step.call].places + (source.map { calls[$0].places } ?? []))
+        result.violated(text, events: calls[step.call].places + (source.map { calls[$0].places } ?? []))
     }
 }

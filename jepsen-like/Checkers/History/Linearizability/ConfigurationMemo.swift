@@ -56,7 +56,7 @@ struct ConfigurationMemo {
     private func holds(_ entry: Int, _ key: [UInt32]) -> Bool {
         guard Int(words[entry + 2]) == key.count else { return false }
         let start = entry + ConfigurationMemo.headerLength
-        for place in key.indices where words[start + place] != key[place] { return false }
+        for offset in key.indices where words[start + offset] != key[offset] { return false }
         return true
     }
 
@@ -66,10 +66,10 @@ struct ConfigurationMemo {
         let start = entry + ConfigurationMemo.headerLength + Int(words[entry + 2])
         var isBetter = count <= spent.count
         var isWorse = spent.count <= count
-        for place in 0..<min(count, spent.count) where isBetter || isWorse {
-            let there = words[start + place]
-            if there > spent[place] { isBetter = false }
-            if there < spent[place] { isWorse = false }
+        for offset in 0..<min(count, spent.count) where isBetter || isWorse {
+            let there = words[start + offset]
+            if there > spent[offset] { isBetter = false }
+            if there < spent[offset] { isWorse = false }
         }
         return isBetter ? .better : isWorse ? .worse : .different
     }

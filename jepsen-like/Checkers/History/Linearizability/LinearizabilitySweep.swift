@@ -95,7 +95,7 @@ struct LinearizabilitySweep<Model: SequentialModel> {
         occupied |= 1 << UInt64(slot)
         guard model.isRead(operation) else { return }
         reads |= 1 << UInt64(slot)
-        for place in current.indices { current[place] = settled(current[place]) }
+        for index in current.indices { current[index] = settled(current[index]) }
     }
 
     // MARK: one completion

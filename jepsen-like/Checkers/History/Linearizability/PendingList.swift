@@ -31,13 +31,13 @@ struct PendingList {
         var entries = Array(repeating: (invocation: Int32(0), end: Int32(0)), count: spans.count)
         var invokedCounts: [Int32] = [0]
         var invoked: Int32 = 0
-        for (place, stamp) in stamps.enumerated() {
+        for (index, stamp) in stamps.enumerated() {
             invokedCounts.append(invoked)
             if stamp.owner >= 0 {
-                entries[Int(stamp.owner)].invocation = Int32(place + 1)
+                entries[Int(stamp.owner)].invocation = Int32(index + 1)
                 invoked += 1
             } else {
-                entries[Int(~stamp.owner)].end = Int32(place + 1)
+                entries[Int(~stamp.owner)].end = Int32(index + 1)
             }
         }
         self.entries = entries

@@ -44,7 +44,7 @@ struct RegisterHistory {
     init(_ calls: [Call], initialValue: JSONValue) {
         values = [initialValue]
         valueNumbers = [initialValue: 0]
-        var places: [String?: Int] = [:]
+        var keyIndexes: [String?: Int] = [:]
         for (number, call) in calls.enumerated() where call.outcome != .fail {
             guard let operation = operation(call) else {
                 unreadable.append(number)
@@ -57,12 +57,12 @@ struct RegisterHistory {
             } else if call.outcome == .ok {
                 completedChangeCount += 1
             }
-            let place = places[call.key] ?? keys.count
-            if place == keys.count {
-                places[call.key] = place
+            let index = keyIndexes[call.key] ?? keys.count
+            if index == keys.count {
+                keyIndexes[call.key] = index
                 keys.append(Key(name: call.key))
             }
-            keys[place].steps.append(
+            keys[index].steps.append(
                 Step(call: number, operation: operation, isUnknown: call.outcome == .unknown))
         }
         keys.sort { ($0.name ?? "") < ($1.name ?? "") }

@@ -16,14 +16,14 @@ public enum RegisterJudge {
     public static func judge(
         _ calls: [Call], limits: LinearizabilityLimits = LinearizabilityLimits(), initialValue: JSONValue = .null
     ) -> Judgement {
-        var judgement = Judgement("registers")
+        var result = Judgement("registers")
         let history = RegisterHistory(calls, initialValue: initialValue)
         for number in history.unreadable {
-            judgement.doubt("\(calls[number]) is no operation on a register", events: calls[number].places)
+            result.doubt("\(calls[number]) is no operation on a register", events: calls[number].places)
         }
-        if history.completedReadCount == 0 { judgement.doubt("no read was answered, so nothing was seen") }
+        if history.completedReadCount == 0 { result.doubt("no read was answered, so nothing was seen") }
         if history.completedChangeCount == 0 {
-            judgement.doubt("no write was acknowledged, so there was nothing to see")
+            result.doubt("no write was acknowledged, so there was nothing to see")
         }
         var undecidedCount = 0
         var stepsLeft = limits.stepsMax
@@ -39,19 +39,19 @@ public enum RegisterJudge {
             stepsLeft -= stepCount
             switch outcome {
             case .linearizable: break
-            case .stuck(let failure): explain(failure, key, steps, history, calls, &judgement)
+            case .stuck(let failure): explain(failure, key, steps, history, calls, &result)
             case .tooHard:
                 undecidedCount += 1
-                judgement.doubt("\(key.title): \(steps.count) operations were too many to search")
+                result.doubt("\(key.title): \(steps.count) operations were too many to search")
             }
         }
         if undecidedCount * keysPerUndecidedMin > history.keys.count {
-            judgement.doubt("\(undecidedCount) of \(history.keys.count) keys are undecided: the run is inconclusive")
+            result.doubt("\(undecidedCount) of \(history.keys.count) keys are undecided: the run is inconclusive")
         }
-        judgement.fact("keys", history.keys.count)
-        judgement.fact("calls", calls.count)
-        judgement.fact("undecided_keys", undecidedCount)
-        return judgement
+        result.fact("keys", history.keys.count)
+        result.fact("calls", calls.count)
+        result.fact("undecided_keys", undecidedCount)
+        return result
     }
 
     /// Drops the indeterminate writes whose value no read returned and no compare-and-set expected.
@@ -76,7 +76,7 @@ public enum RegisterJudge {
 
     private static func explain(
         _ failure: LinearizabilityFailure<Int32>, _ key: RegisterHistory.Key, _ steps: [RegisterHistory.Step],
-        _ history: RegisterHistory, _ calls: [Call], _ judgement: inout Judgement
+        _ history: RegisterHistory, _ calls: [Call], _ result: inout Judgement
     ) {
         let blocked = calls[steps[failure.blocked].call]
         let values = failure.states.map { history.values[Int($0)].text }.sorted().joined(separator: " or ")
@@ -97,6 +97,6 @@ public enum RegisterJudge {
             text += "\n    \(calls[steps[number].call])"
             shown.append(steps[number].call)
         }
-        judgement.violated(text, events: shown.flatMap { calls[$0].places })
+        result.violated(text, events: shown.flatMap { calls[$0].places })
     }
 }

@@ -12,15 +12,15 @@ struct UnknownKind<Operation: Hashable> {
 
     static func all(_ order: [Int], _ history: [TimedOperation<Operation>]) -> [UnknownKind] {
         var kinds: [UnknownKind] = []
-        var places: [Operation: Int] = [:]
+        var kindIndexes: [Operation: Int] = [:]
         for number in order {
-            let place = places[history[number].operation] ?? kinds.count
-            if place == kinds.count {
-                places[history[number].operation] = place
+            let index = kindIndexes[history[number].operation] ?? kinds.count
+            if index == kinds.count {
+                kindIndexes[history[number].operation] = index
                 kinds.append(UnknownKind(operation: history[number].operation))
             }
-            kinds[place].invoked.append(history[number].invoked)
-            kinds[place].numbers.append(number)
+            kinds[index].invoked.append(history[number].invoked)
+            kinds[index].numbers.append(number)
         }
         return kinds
     }

@@ -39,12 +39,12 @@ public enum AvailabilityJudge {
     /// - Returns: the result, and the recoveries sorted by kind.
     public static func judge(
         _ events: [Event], gapLimitsNanoseconds: [String: Int64] = [:], ignoredKinds: Set<String> = []
-    ) -> (judgement: Judgement, recoveries: [FaultRecovery]) {
-        var judgement = Judgement("availability")
+    ) -> (result: Judgement, recoveries: [FaultRecovery]) {
+        var result = Judgement("availability")
         let calls: [Call]
         do throws(HistoryError) { calls = try Call.pair(events) } catch {
-            judgement.doubt(error.description)
-            return (judgement, [])
+            result.doubt(error.description)
+            return (result, [])
         }
         let requests = calls.filter { $0.function != WatchJudge.eventFunction }
         let timeline = SuccessTimeline(events, requests)
@@ -52,27 +52,27 @@ public enum AvailabilityJudge {
             events[$0].process == Event.nemesis && !ignoredKinds.contains(events[$0].function)
         }
         var samples: [String: [Sample]] = [:]
-        for (number, place) in faults.enumerated() {
-            let (fault, next) = (events[place], number + 1 < faults.count ? events[faults[number + 1]] : nil)
+        for (number, position) in faults.enumerated() {
+            let (fault, next) = (events[position], number + 1 < faults.count ? events[faults[number + 1]] : nil)
             let sample = Sample(
-                firstSuccess: timeline.firstSuccess(after: place, fault.nanoseconds),
+                firstSuccess: timeline.firstSuccess(after: position, fault.nanoseconds),
                 fullRate: timeline.fullRate(after: fault.nanoseconds),
                 longestGap: timeline.longestGap(from: fault.nanoseconds, until: next?.nanoseconds ?? .max))
             samples[fault.function, default: []].append(sample)
             guard let limit = gapLimitsNanoseconds[fault.function], let gap = sample.longestGap,
                 gap.nanoseconds > limit
             else { continue }
-            judgement.violated(
+            result.violated(
                 "no call succeeded for \(gap.nanoseconds / 1_000_000) ms after \(fault.function), which clients may "
-                    + "notice for \(limit / 1_000_000) ms at most", events: [place, gap.endPlace])
+                    + "notice for \(limit / 1_000_000) ms at most", events: [position, gap.endPlace])
         }
         for kind in gapLimitsNanoseconds.keys.sorted() where samples[kind] == nil {
-            judgement.doubt("\(kind) has a limit, but never happened")
+            result.doubt("\(kind) has a limit, but never happened")
         }
         let recoveries = samples.keys.sorted().map { recovery($0, samples[$0] ?? []) }
-        judgement.need(requests.count { $0.outcome == .ok }, "successful call")
-        addFacts(requests, recoveries, &judgement)
-        return (judgement, recoveries)
+        result.need(requests.count { $0.outcome == .ok }, "successful call")
+        addFacts(requests, recoveries, &result)
+        return (result, recoveries)
     }
 
     private struct Sample {
@@ -89,16 +89,16 @@ public enum AvailabilityJudge {
             longestGap: DurationQuantiles(samples.compactMap { $0.longestGap?.nanoseconds }))
     }
 
-    private static func addFacts(_ calls: [Call], _ recoveries: [FaultRecovery], _ judgement: inout Judgement) {
+    private static func addFacts(_ calls: [Call], _ recoveries: [FaultRecovery], _ result: inout Judgement) {
         let functions = Dictionary(grouping: calls, by: \.function).mapValues { calls -> JSONValue in
             let count = { (outcome: Call.Outcome) in JSONValue.integer(Int64(calls.count { $0.outcome == outcome })) }
             return ["ok": count(.ok), "fail": count(.fail), "unknown": count(.unknown)]
         }
-        judgement.facts.append(("operations", .object(JSONObject(functions.map { ($0.key, $0.value) }))))
+        result.facts.append(("operations", .object(JSONObject(functions.map { ($0.key, $0.value) }))))
         let latencies = calls.filter { $0.outcome == .ok }.compactMap { call in
             call.endedNanoseconds.map { $0 - call.invokedNanoseconds }
         }
-        judgement.facts.append(("latency_ms", DurationQuantiles(latencies).json))
-        judgement.facts.append(("faults", .object(JSONObject(recoveries.map { ($0.kind, $0.json) }))))
+        result.facts.append(("latency_ms", DurationQuantiles(latencies).json))
+        result.facts.append(("faults", .object(JSONObject(recoveries.map { ($0.kind, $0.json) }))))
     }
 }

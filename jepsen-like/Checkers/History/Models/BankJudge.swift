@@ -25,31 +25,31 @@ public enum BankJudge {
     public static func judge(
         _ calls: [Call], initial: [String: Int], allowsNegativeBalances: Bool = false
     ) -> Judgement {
-        var judgement = Judgement("bank")
+        var result = Judgement("bank")
         var bank = Bank(initial: initial, allowsNegativeBalances: allowsNegativeBalances)
         let transfers = calls.filter { $0.function == "transfer" }
         let reads = calls.filter { $0.function == "read" && $0.outcome == .ok }
         let lastEnd = transfers.filter { $0.outcome == .ok }.map(\.completed).max() ?? -1
         var last: [(call: Call, balances: [Int])] = []
         for read in reads {
-            guard let balances = bank.balances(read, &judgement) else { continue }
+            guard let balances = bank.balances(read, &result) else { continue }
             if read.invoked > lastEnd { last.append((read, balances)) }
         }
-        let isReadable = bank.take(transfers, &judgement)
+        let isReadable = bank.take(transfers, &result)
         if isReadable {
-            for read in last { bank.judgeLast(read.call, read.balances, &judgement) }
+            for read in last { bank.judgeLast(read.call, read.balances, &result) }
         }
-        judgement.need(transfers.count { $0.outcome == .ok }, "acknowledged transfer")
-        judgement.need(reads.count, "successful read")
-        if !reads.isEmpty { judgement.need(last.count, "read after the last transfer") }
-        judgement.fact("accounts", initial.count)
-        judgement.fact("transfers", transfers.count { $0.outcome == .ok })
-        judgement.fact("failed_transfers", transfers.count { $0.outcome == .fail })
-        judgement.fact("unknown_transfers", transfers.count { $0.outcome == .unknown })
-        judgement.fact("reads", reads.count)
-        judgement.fact("last_reads", last.count)
-        judgement.facts.append(("unknown_transfers_decided", .string(bank.isExact ? "exactly" : "by bounds")))
-        return judgement
+        result.need(transfers.count { $0.outcome == .ok }, "acknowledged transfer")
+        result.need(reads.count, "successful read")
+        if !reads.isEmpty { result.need(last.count, "read after the last transfer") }
+        result.fact("accounts", initial.count)
+        result.fact("transfers", transfers.count { $0.outcome == .ok })
+        result.fact("failed_transfers", transfers.count { $0.outcome == .fail })
+        result.fact("unknown_transfers", transfers.count { $0.outcome == .unknown })
+        result.fact("reads", reads.count)
+        result.fact("last_reads", last.count)
+        result.facts.append(("unknown_transfers_decided", .string(bank.isExact ? "exactly" : "by bounds")))
+        return result
     }
 
     private struct Bank {
@@ -77,27 +77,27 @@ public enum BankJudge {
 
         /// Validates one read.
         /// - Returns: the balances in the order of `names`, or nil if the set of accounts or the total is wrong.
-        func balances(_ read: Call, _ judgement: inout Judgement) -> [Int]? {
+        func balances(_ read: Call, _ result: inout Judgement) -> [Int]? {
             let members = read.output.objectValue?.members ?? []
             var balances: [Int] = []
             for name in names {
                 guard let balance = read.output[name]?.integerValue, (-balanceMax...balanceMax).contains(balance)
                 else {
-                    judgement.violated("a read has no usable balance of account \(name)", by: [read])
+                    result.violated("a read has no usable balance of account \(name)", by: [read])
                     return nil
                 }
                 if balance < 0, !allowsNegativeBalances {
-                    judgement.violated("account \(name) has \(balance)", by: [read])
+                    result.violated("account \(name) has \(balance)", by: [read])
                 }
                 balances.append(balance)
             }
             if members.count > names.count {
-                judgement.violated("a read has accounts that do not exist", by: [read])
+                result.violated("a read has accounts that do not exist", by: [read])
                 return nil
             }
             let sum = balances.reduce(0, +)
             if sum != total {
-                judgement.violated("the balances make \(sum), not \(total)", by: [read])
+                result.violated("the balances make \(sum), not \(total)", by: [read])
                 return nil
             }
             return balances
@@ -105,13 +105,13 @@ public enum BankJudge {
 
         /// Applies the acknowledged transfers and collects the indeterminate ones.
         /// - Returns: false if a transfer is malformed, so that the final balances cannot be predicted.
-        mutating func take(_ transfers: [Call], _ judgement: inout Judgement) -> Bool {
+        mutating func take(_ transfers: [Call], _ result: inout Judgement) -> Bool {
             for call in transfers where call.outcome != .fail {
                 guard let from = call.input["from"]?.stringValue.flatMap({ numbers[$0] }),
                     let to = call.input["to"]?.stringValue.flatMap({ numbers[$0] }),
                     let amount = call.input["amount"]?.integerValue, (1...amountMax).contains(amount)
                 else {
-                    judgement.doubt("a transfer cannot be understood: the last balances are not judged", about: [call])
+                    result.doubt("a transfer cannot be understood: the last balances are not judged", about: [call])
                     return false
                 }
                 if call.outcome == .ok {
@@ -124,23 +124,23 @@ public enum BankJudge {
             return true
         }
 
-        mutating func judgeLast(_ read: Call, _ balances: [Int], _ judgement: inout Judgement) {
+        mutating func judgeLast(_ read: Call, _ balances: [Int], _ result: inout Judgement) {
             let candidates = open.prefix { $0.invoked < read.completed }.map(\.transfer)
             let changes = zip(balances, expected).map { $0 - $1 }
-            let answer = decided[changes + [candidates.count]] ?? TransferSubset.decide(changes, from: candidates)
-            decided[changes + [candidates.count]] = answer
-            switch answer {
+            let decision = decided[changes + [candidates.count]] ?? TransferSubset.decide(changes, from: candidates)
+            decided[changes + [candidates.count]] = decision
+            switch decision {
             case .possible: break
             case .impossible:
                 let wrong = changes.indices.filter { changes[$0] != 0 }
                     .map { "\(names[$0]) has \(balances[$0]) instead of \(expected[$0])" }
-                judgement.violated(
+                result.violated(
                     "the last balances are not those of every acknowledged transfer once: "
                         + wrong.joined(separator: ", ")
                         + "; no choice among \(candidates.count) unknown transfers explains that", by: [read])
             case .undecided:
                 isExact = false
-                judgement.doubt(
+                result.doubt(
                     "the last balances are within the bounds of \(candidates.count) unknown transfers; whether some of "
                         + "them explain the difference exactly was not decided", about: [read])
             }

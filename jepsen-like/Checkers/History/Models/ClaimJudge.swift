@@ -14,37 +14,37 @@ public enum ClaimJudge {
 
     /// Checks calls, given in invocation order, for overlapping and stolen claims.
     public static func judge(_ calls: [Call]) -> Judgement {
-        var judgement = Judgement("claims")
+        var result = Judgement("claims")
         var holds: [String: [Hold]] = [:]
         for call in calls where call.function == "cas" {
             guard let key = call.key, let pair = call.input.arrayValue, pair.count == 2 else { continue }
             if pair[1] == "free" {
                 // The owner stops relying on the claim here, whatever the outcome of the release.
-                guard let place = holds[key]?.lastIndex(where: { $0.claim.input.arrayValue?[1] == pair[0] }) else {
+                guard let index = holds[key]?.lastIndex(where: { $0.claim.input.arrayValue?[1] == pair[0] }) else {
                     continue
                 }
-                holds[key]?[place].until = call.invoked
+                holds[key]?[index].until = call.invoked
                 if call.outcome == .fail, call.error == "mismatch" {
-                    judgement.violated("task \(key) was taken from its owner", by: [call])
+                    result.violated("task \(key) was taken from its owner", by: [call])
                 }
             } else if call.outcome == .ok {
                 holds[key, default: []].append(Hold(claim: call, until: .max))
             }
         }
-        for key in holds.keys.sorted() { judge(key, holds[key] ?? [], &judgement) }
+        for key in holds.keys.sorted() { judge(key, holds[key] ?? [], &result) }
         let count = holds.values.reduce(0) { $0 + $1.count }
-        judgement.need(count, "acknowledged claim")
-        judgement.fact("tasks", holds.count)
-        judgement.fact("claims", count)
-        return judgement
+        result.need(count, "acknowledged claim")
+        result.fact("tasks", holds.count)
+        result.fact("claims", count)
+        return result
     }
 
-    private static func judge(_ key: String, _ holds: [Hold], _ judgement: inout Judgement) {
+    private static func judge(_ key: String, _ holds: [Hold], _ result: inout Judgement) {
         let ordered = holds.sorted { $0.claim.completed < $1.claim.completed }
         var latest: Hold?
         for hold in ordered {
             if let latest, hold.claim.completed < latest.until, hold.until > hold.claim.completed {
-                judgement.violated("task \(key) had two owners at once", by: [latest.claim, hold.claim])
+                result.violated("task \(key) had two owners at once", by: [latest.claim, hold.claim])
             }
             if hold.until > latest?.until ?? -1 { latest = hold }
         }

@@ -14,14 +14,14 @@ public enum CounterJudge {
 
     /// Checks every read among the calls, given in invocation order, against its bounds.
     public static func judge(_ calls: [Call]) -> Judgement {
-        var judgement = Judgement("counter")
+        var result = Judgement("counter")
         var (adds, unknownAdds, reads) = (0, 0, 0)
         let counters = Dictionary(grouping: calls, by: \.key)
         for key in counters.keys.sorted(by: { ($0 ?? "") < ($1 ?? "") }) {
             var usable: [Call] = []
             for call in counters[key] ?? [] {
                 if call.function == "add", !(1...amountMax).contains(call.input.integerValue ?? 0) {
-                    judgement.doubt(
+                    result.doubt(
                         "an add is not of a whole number above zero: its counter is not judged", about: [call])
                     usable = []
                     break
@@ -30,15 +30,15 @@ public enum CounterJudge {
             }
             adds += usable.count { $0.function == "add" && $0.outcome == .ok }
             unknownAdds += usable.count { $0.function == "add" && $0.outcome == .unknown }
-            reads += judgeReads(usable, &judgement)
+            reads += judgeReads(usable, &result)
         }
-        judgement.need(adds, "acknowledged add")
-        judgement.need(reads, "successful read")
-        judgement.fact("counters", counters.count)
-        judgement.fact("acknowledged_adds", adds)
-        judgement.fact("unknown_adds", unknownAdds)
-        judgement.fact("reads", reads)
-        return judgement
+        result.need(adds, "acknowledged add")
+        result.need(reads, "successful read")
+        result.fact("counters", counters.count)
+        result.fact("acknowledged_adds", adds)
+        result.fact("unknown_adds", unknownAdds)
+        result.fact("reads", reads)
+        return result
     }
 
     /// A read whose value is within its own bounds.
@@ -54,7 +54,7 @@ public enum CounterJudge {
     }
 
     /// - Returns: the number of successful reads.
-    private static func judgeReads(_ calls: [Call], _ judgement: inout Judgement) -> Int {
+    private static func judgeReads(_ calls: [Call], _ result: inout Judgement) -> Int {
         var (byEnd, byStart, possibleByStart) = ([RunningSum.Add](), [RunningSum.Add](), [RunningSum.Add]())
         for call in calls where call.function == "add" && call.outcome != .fail {
             let amount = call.input.integerValue ?? 0
@@ -71,14 +71,14 @@ public enum CounterJudge {
         for (number, call) in calls.enumerated() where call.function == "read" && call.outcome == .ok {
             reads += 1
             guard let value = call.output.integerValue else {
-                judgement.violated("a read of a counter answered no whole number", by: [call])
+                result.violated("a read of a counter answered no whole number", by: [call])
                 continue
             }
             let (least, most) = (acknowledgedByEnd.before(call.invoked), possible.before(call.completed))
             if value < least {
-                judgement.violated("a read answered \(value), but \(least) had been acknowledged before it", by: [call])
+                result.violated("a read answered \(value), but \(least) had been acknowledged before it", by: [call])
             } else if value > most {
-                judgement.violated("a read answered \(value), but at most \(most) can have been added", by: [call])
+                result.violated("a read answered \(value), but at most \(most) can have been added", by: [call])
             } else {
                 samples.append(
                     Sample(
@@ -86,13 +86,13 @@ public enum CounterJudge {
                         surplus: value - acknowledgedByStart.before(call.completed)))
             }
         }
-        judgeGrowth(samples, calls, acknowledgedByEnd, &judgement)
+        judgeGrowth(samples, calls, acknowledgedByEnd, &result)
         return reads
     }
 
     /// Compares each read with the reads that completed before its invocation.
     private static func judgeGrowth(
-        _ samples: [Sample], _ calls: [Call], _ acknowledgedByEnd: RunningSum, _ judgement: inout Judgement
+        _ samples: [Sample], _ calls: [Call], _ acknowledgedByEnd: RunningSum, _ result: inout Judgement
     ) {
         let ended = samples.sorted { $0.completed < $1.completed }
         var next = 0
@@ -105,13 +105,13 @@ public enum CounterJudge {
                 next += 1
             }
             if let highest, sample.value < highest.value {
-                judgement.violated(
+                result.violated(
                     "the counter went back from \(highest.value) to \(sample.value)",
                     by: [calls[highest.number], calls[sample.number]])
             } else if let richest {
                 let least = richest.surplus + acknowledgedByEnd.before(sample.invoked)
                 if sample.value < least {
-                    judgement.violated(
+                    result.violated(
                         "a read answered \(sample.value), but an earlier one answered \(richest.value), which with the "
                             + "adds acknowledged since makes \(least)",
                         by: [calls[richest.number], calls[sample.number]])
@@ -123,23 +123,23 @@ public enum CounterJudge {
 
 /// Prefix sums of the added amounts, by position in the history.
 private struct RunningSum {
-    typealias Add = (place: Int, amount: Int)
-    private var places: [Int] = []
+    typealias Add = (position: Int, amount: Int)
+    private var positions: [Int] = []
     /// `sums[n]` is the sum of the first n adds.
     private var sums = [0]
 
     init(_ adds: [Add]) {
-        for add in adds.sorted(by: { $0.place < $1.place }) {
-            places.append(add.place)
+        for add in adds.sorted(by: { $0.position < $1.position }) {
+            positions.append(add.position)
             sums.append((sums.last ?? 0) + add.amount)
         }
     }
 
-    func before(_ place: Int) -> Int {
-        var (low, high) = (0, places.count)
+    func before(_ position: Int) -> Int {
+        var (low, high) = (0, positions.count)
         while low < high {
             let middle = (low + high) / 2
-            if places[middle] < place { low = middle + 1 } else { high = middle }
+            if positions[middle] < position { low = middle + 1 } else { high = middle }
         }
         return sums[low]
     }

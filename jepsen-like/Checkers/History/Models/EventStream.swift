@@ -16,21 +16,21 @@ struct EventStream {
 
     /// Records an event, and reports it if it is out of order or a forbidden duplicate.
     /// - Returns: false for a duplicate, whether or not it is allowed.
-    mutating func take(_ event: WatchedEvent, _ allowsRepeats: Bool, _ judgement: inout Judgement) -> Bool {
+    mutating func take(_ event: WatchedEvent, _ allowsRepeats: Bool, _ result: inout Judgement) -> Bool {
         let name = "watcher \(event.watcher)"
         guard places.insert(event.place).inserted else {
             let isRepeat = event.delivery != nil && deliveries[event.place] == event.delivery
             if !allowsRepeats {
-                judgement.violated("\(name) was told of index \(event.place.index) twice", by: [event.call])
+                result.violated("\(name) was told of index \(event.place.index) twice", by: [event.call])
             } else if !isRepeat {
-                judgement.violated(
+                result.violated(
                     "\(name) was told of index \(event.place.index) again, but not as the same delivery",
                     by: [event.call])
             }
             return false
         }
         if let last = events.last, event.place.index < highest {
-            judgement.violated(
+            result.violated(
                 "\(name) was told of index \(event.place.index) after \(highest)", by: [last.call, event.call])
         }
         deliveries[event.place] = event.delivery
@@ -68,11 +68,11 @@ struct WatchedWrites {
     }
 
     /// Checks that an event comes from a write that may have taken effect at the event's index.
-    func judgeOrigin(_ event: WatchedEvent, _ judgement: inout Judgement) {
+    func judgeOrigin(_ event: WatchedEvent, _ result: inout Judgement) {
         let index = event.place.index
         if let write = acknowledged[event.place] {
             if let value = event.value, value != write.input {
-                judgement.violated(
+                result.violated(
                     "the event of index \(index) has another value than was written", by: [write, event.call])
             }
             return
@@ -80,26 +80,26 @@ struct WatchedWrites {
         let writes = written[Content(key: event.place.key, value: event.value)] ?? [:]
         if writes[.unknown] != nil { return }
         if let write = writes[.ok] {
-            judgement.violated(
+            result.violated(
                 "the event of index \(index) is about a write that was acknowledged at another index",
                 by: [write, event.call])
         } else if let write = writes[.fail] {
-            judgement.violated("the event of index \(index) is about a write that failed", by: [write, event.call])
+            result.violated("the event of index \(index) is about a write that failed", by: [write, event.call])
         } else {
-            judgement.violated("the event of index \(index) is about something that nobody wrote", by: [event.call])
+            result.violated("the event of index \(index) is about something that nobody wrote", by: [event.call])
         }
     }
 
     /// Reports the acknowledged writes that are missing from a watcher's stream.
     /// - Returns: the number of writes that the watcher had to receive.
-    func judgeGaps(_ watcher: String, _ stream: EventStream, _ judgement: inout Judgement) -> Int {
+    func judgeGaps(_ watcher: String, _ stream: EventStream, _ result: inout Judgement) -> Int {
         var expected = 0
-        for place in places where stream.spans(place.index) {
+        for id in places where stream.spans(id.index) {
             expected += 1
-            if stream.places.contains(place) { continue }
-            judgement.violated(
-                "watcher \(watcher) was told of earlier and later writes, but not of index \(place.index)",
-                by: [acknowledged[place]].compactMap(\.self))
+            if stream.places.contains(id) { continue }
+            result.violated(
+                "watcher \(watcher) was told of earlier and later writes, but not of index \(id.index)",
+                by: [acknowledged[id]].compactMap(\.self))
         }
         return expected
     }

@@ -18,7 +18,7 @@ public enum ExpiryJudge {
     ///   - toleranceNanoseconds: the margin around each expiry. The default is 1.5 s, because expiry times have whole
     ///     seconds.
     public static func judge(_ calls: [Call], toleranceNanoseconds: Int64 = 1_500_000_000) -> Judgement {
-        var judgement = Judgement("expiry")
+        var result = Judgement("expiry")
         var lives: [JSONValue: Life] = [:]
         for call in calls where call.function == "store" && call.outcome == .ok {
             guard let seconds = call.input["seconds"]?.integerValue, let ended = call.endedNanoseconds else { continue }
@@ -35,20 +35,20 @@ public enum ExpiryJudge {
             if ended < life.end.lowerBound {
                 seenAlive += 1
                 if call.output != true {
-                    judgement.violated("a memory was gone before its time", by: [life.store, call])
+                    result.violated("a memory was gone before its time", by: [life.store, call])
                 }
             } else if call.invokedNanoseconds > life.end.upperBound {
                 seenGone += 1
                 if call.output != false {
-                    judgement.violated("a memory was there after its time", by: [life.store, call])
+                    result.violated("a memory was there after its time", by: [life.store, call])
                 }
             }
         }
-        judgement.need(seenAlive, "look at a memory within its time")
-        judgement.need(seenGone, "look at a memory after its time")
-        judgement.fact("memories", lives.count)
-        judgement.fact("looks_within", seenAlive)
-        judgement.fact("looks_after", seenGone)
-        return judgement
+        result.need(seenAlive, "look at a memory within its time")
+        result.need(seenGone, "look at a memory after its time")
+        result.fact("memories", lives.count)
+        result.fact("looks_within", seenAlive)
+        result.fact("looks_after", seenGone)
+        return result
     }
 }

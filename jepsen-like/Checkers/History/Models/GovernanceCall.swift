@@ -55,11 +55,11 @@ struct GovernanceCall {
             content = refusal
             return
         }
-        let isAnswered = call.outcome == .ok
+        let isOK = call.outcome == .ok
         switch call.function {
         case "propose":
             let id = call.output["pending"]?.stringValue
-            if isAnswered, id == nil { throw HistoryError("a proposal was acknowledged without an id") }
+            if isOK, id == nil { throw HistoryError("a proposal was acknowledged without an id") }
             content = .propose(id)
         case "approve", "reject":
             guard let pending = call.input["pending"]?.stringValue, let agent = call.input["agent"]?.stringValue else {
@@ -70,12 +70,12 @@ struct GovernanceCall {
                 break
             }
             let status = call.output["status"]?.stringValue.flatMap(Status.init)
-            if isAnswered, status == nil || status == .rejected {
+            if isOK, status == nil || status == .rejected {
                 throw HistoryError("an approval was answered without a status that it can lead to")
             }
             content = .approve(pending, agent: agent, status)
         case "final":
-            guard isAnswered else { return nil }
+            guard isOK else { return nil }
             content = .final(try GovernanceCall.entries(call.output))
         default: return nil
         }
@@ -91,8 +91,8 @@ struct GovernanceCall {
         return .refused(pending, mayBeDecided: mayBeDecided)
     }
 
-    private static func entries(_ answer: JSONValue) throws(HistoryError) -> [String: Entry] {
-        guard let members = answer.objectValue?.members else { throw HistoryError("a final read answered no object") }
+    private static func entries(_ output: JSONValue) throws(HistoryError) -> [String: Entry] {
+        guard let members = output.objectValue?.members else { throw HistoryError("a final read answered no object") }
         var entries: [String: Entry] = [:]
         for member in members {
             guard let status = member.value["status"]?.stringValue.flatMap(Status.init),

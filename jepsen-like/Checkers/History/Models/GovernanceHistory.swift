@@ -35,11 +35,11 @@ struct GovernanceHistory {
     private(set) var unknownProposals = 0
     private(set) var finals: [Final] = []
 
-    mutating func take(_ read: GovernanceCall, _ judgement: inout Judgement) {
+    mutating func take(_ read: GovernanceCall, _ result: inout Judgement) {
         switch read.content {
         case .propose(let id?):
             if let other = proposals[id]?.proposal {
-                judgement.violated("two proposals got the id \(id)", by: [other, read.call])
+                result.violated("two proposals got the id \(id)", by: [other, read.call])
             }
             proposals[id, default: Proposal()].proposal = read.call
         case .propose(nil): unknownProposals += 1
@@ -60,44 +60,44 @@ struct GovernanceHistory {
     }
 
     /// Checks that the responses to the votes on a proposal are consistent with each other.
-    func judgeAnswers(_ id: String, quorum: Int, _ judgement: inout Judgement) {
+    func judgeAnswers(_ id: String, quorum: Int, _ result: inout Judgement) {
         guard let proposal = proposals[id] else { return }
         if let decision = proposal.decisions.first, let rejection = proposal.rejections.first {
-            judgement.violated("proposal \(id) was both approved and rejected", by: [decision.call, rejection])
+            result.violated("proposal \(id) was both approved and rejected", by: [decision.call, rejection])
         }
         for decision in proposal.decisions {
             let agents = Set(proposal.approvals.filter { $0.call.invoked < decision.call.completed }.map(\.agent))
             if agents.count < quorum {
-                judgement.violated(
+                result.violated(
                     "proposal \(id) was approved after \(agents.count) different agents had voted, not \(quorum)",
                     by: [decision.call])
             }
         }
         let executions = proposal.decisions.filter { $0.memory != nil }
         if let first = executions.first, let other = executions.first(where: { $0.memory != first.memory }) {
-            judgement.violated(
+            result.violated(
                 "proposal \(id) was executed twice: it made two memories", by: [first.call, other.call])
         } else if let first = executions.first, let other = executions.dropFirst().first {
             // A second memory with the same title may have been merged into the first, leaving only one visible.
-            judgement.violated(
+            result.violated(
                 "proposal \(id) was executed twice: two votes were answered with it", by: [first.call, other.call])
         }
         let ends = proposal.decisions.map(\.call) + proposal.rejections
         guard let end = ends.min(by: { $0.completed < $1.completed }) else { return }
         for vote in proposal.approvals where vote.status == .pending && vote.call.invoked > end.completed {
-            judgement.violated("proposal \(id) was open again after it was decided", by: [end, vote.call])
+            result.violated("proposal \(id) was open again after it was decided", by: [end, vote.call])
         }
     }
 
     /// Reports votes that were refused although the proposal existed and was open. Proposals are never removed.
-    func judgeRefusals(_ id: String, quorum: Int, _ judgement: inout Judgement) {
+    func judgeRefusals(_ id: String, quorum: Int, _ result: inout Judgement) {
         guard let proposal = proposals[id], let origin = proposal.proposal else { return }
         for refusal in proposal.refusals where origin.completed < refusal.call.invoked {
             let end = refusal.call.completed
             let voters = Set(proposal.approvals.filter { $0.call.invoked < end }.map(\.agent))
             let isUndecided = voters.count < quorum && proposal.rejectionAttempts.allSatisfy { $0.invoked > end }
             guard isUndecided || !refusal.mayBeDecided else { continue }
-            judgement.violated(
+            result.violated(
                 refusal.mayBeDecided
                     ? "a vote on proposal \(id) was told that it is missing or decided, and neither can be"
                     : "a vote on proposal \(id) was told that it is missing, though it was acknowledged",
@@ -106,23 +106,23 @@ struct GovernanceHistory {
     }
 
     /// Checks that the final read on every node reflects the acknowledged operations on a proposal.
-    func judgeEnd(_ id: String, quorum: Int, _ judgement: inout Judgement) {
+    func judgeEnd(_ id: String, quorum: Int, _ result: inout Judgement) {
         // A proposal with an unknown outcome may exist although no call names it.
         let proposal = proposals[id] ?? Proposal()
         var terminal: (status: GovernanceCall.Status, call: Call)?
         for final in finals {
             guard let entry = final.entries[id] else {
                 if let call = proposal.proposal, call.completed < final.call.invoked {
-                    judgement.violated("proposal \(id) was acknowledged and is gone", by: [call, final.call])
+                    result.violated("proposal \(id) was acknowledged and is gone", by: [call, final.call])
                 }
                 continue
             }
-            judgeEntry(id, entry, proposal, final.call, quorum: quorum, &judgement)
-            judgeAcknowledged(id, entry, proposal, final.call, &judgement)
+            judgeEntry(id, entry, proposal, final.call, quorum: quorum, &result)
+            judgeAcknowledged(id, entry, proposal, final.call, &result)
             if let terminal, terminal.status.isApproval != entry.status.isApproval,
                 entry.status.isTerminal || terminal.call.completed < final.call.invoked
             {
-                judgement.violated(
+                result.violated(
                     "proposal \(id) is \(terminal.status.rawValue) by one read at the end and \(entry.status.rawValue) "
                         + "by another", by: [terminal.call, final.call])
             }
@@ -133,59 +133,59 @@ struct GovernanceHistory {
     /// Checks that an entry of a final read is self-consistent and backed by actual votes.
     private func judgeEntry(
         _ id: String, _ entry: GovernanceCall.Entry, _ proposal: Proposal, _ final: Call, quorum: Int,
-        _ judgement: inout Judgement
+        _ result: inout Judgement
     ) {
         let status = entry.status
         if entry.executed > 1 {
-            judgement.violated("proposal \(id) was executed \(entry.executed) times", by: [final])
+            result.violated("proposal \(id) was executed \(entry.executed) times", by: [final])
         } else if entry.executed == 1, !status.isApproval {
-            judgement.violated("proposal \(id) was executed, but is \(status.rawValue)", by: [final])
+            result.violated("proposal \(id) was executed, but is \(status.rawValue)", by: [final])
         } else if entry.executed < 1, status == .executed {
-            judgement.violated("proposal \(id) is called executed, but had no effect", by: [final])
+            result.violated("proposal \(id) is called executed, but had no effect", by: [final])
         }
         if status.isApproval || entry.executed > 0, entry.approvals.count < quorum {
-            judgement.violated(
+            result.violated(
                 "proposal \(id) is \(status.rawValue) with \(entry.approvals.count) approvals instead of \(quorum)",
                 by: [final])
         }
         if status == .rejected, !proposal.rejectionAttempts.contains(where: { $0.invoked < final.completed }) {
-            judgement.violated("proposal \(id) is rejected, but nobody rejected it", by: [final])
+            result.violated("proposal \(id) is rejected, but nobody rejected it", by: [final])
         }
         let voters = Set(proposal.approvals.filter { $0.call.invoked < final.completed }.map(\.agent))
         for agent in entry.approvals.subtracting(voters).sorted() {
-            judgement.violated("proposal \(id) has an approval of \(agent), who gave none", by: [final])
+            result.violated("proposal \(id) has an approval of \(agent), who gave none", by: [final])
         }
     }
 
     /// Checks that an entry reflects the votes that were acknowledged before the read was invoked.
     private func judgeAcknowledged(
         _ id: String, _ entry: GovernanceCall.Entry, _ proposal: Proposal, _ final: Call,
-        _ judgement: inout Judgement
+        _ result: inout Judgement
     ) {
         let status = entry.status
         if let rejection = proposal.rejections.first(where: { $0.completed < final.invoked }), status != .rejected {
-            judgement.violated("proposal \(id) was rejected, but is \(status.rawValue)", by: [rejection, final])
+            result.violated("proposal \(id) was rejected, but is \(status.rawValue)", by: [rejection, final])
         }
         for vote in proposal.approvals where vote.call.completed < final.invoked {
             let isKept = vote.status == .executed ? status == .executed : vote.status == .pending || status.isApproval
             if !isKept {
-                judgement.violated(
+                result.violated(
                     "proposal \(id) was \(vote.status?.rawValue ?? ""), but is \(status.rawValue)",
                     by: [vote.call, final])
             } else if !entry.approvals.contains(vote.agent), status != .rejected {
-                judgement.violated("the approval of \(id) by \(vote.agent) is gone", by: [vote.call, final])
+                result.violated("the approval of \(id) by \(vote.agent) is gone", by: [vote.call, final])
             }
         }
     }
 
     /// Checks that the indeterminate `propose` calls can account for all unacknowledged proposals in the final reads.
-    func judgeStrangers(_ judgement: inout Judgement) {
+    func judgeStrangers(_ result: inout Judgement) {
         let known = Set(proposals.filter { $0.value.proposal != nil }.keys)
-        let strangers = finals.reduce(into: Set<String>()) { $0.formUnion($1.entries.keys) }.subtracting(known)
-        if strangers.count > unknownProposals {
-            let examples = strangers.sorted().prefix(5).joined(separator: ", ")
-            judgement.violated(
-                "\(strangers.count) proposals are there that nobody had acknowledged, but only \(unknownProposals) "
+        let unexpected = finals.reduce(into: Set<String>()) { $0.formUnion($1.entries.keys) }.subtracting(known)
+        if unexpected.count > unknownProposals {
+            let examples = unexpected.sorted().prefix(5).joined(separator: ", ")
+            result.violated(
+                "\(unexpected.count) proposals are there that nobody had acknowledged, but only \(unknownProposals) "
                     + "have an unknown outcome: \(examples)", by: finals.map(\.call))
         }
     }

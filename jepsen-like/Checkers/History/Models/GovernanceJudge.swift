@@ -10,37 +10,37 @@ public enum GovernanceJudge {
     ///   - quorum: the number of distinct agents that must approve.
     ///   - nodes: the number of nodes that need a final read. With fewer, the result is unknown.
     public static func judge(_ calls: [Call], quorum: Int, nodes: Int = 1) -> Judgement {
-        var judgement = Judgement("governance")
+        var result = Judgement("governance")
         var history = GovernanceHistory()
         for call in calls {
             do throws(HistoryError) {
-                if let read = try GovernanceCall(call) { history.take(read, &judgement) }
+                if let read = try GovernanceCall(call) { history.take(read, &result) }
             } catch {
-                judgement.violated(error.description, by: [call])
+                result.violated(error.description, by: [call])
             }
         }
         for id in history.ids {
-            history.judgeAnswers(id, quorum: quorum, &judgement)
-            history.judgeRefusals(id, quorum: quorum, &judgement)
-            history.judgeEnd(id, quorum: quorum, &judgement)
+            history.judgeAnswers(id, quorum: quorum, &result)
+            history.judgeRefusals(id, quorum: quorum, &result)
+            history.judgeEnd(id, quorum: quorum, &result)
         }
-        history.judgeStrangers(&judgement)
+        history.judgeStrangers(&result)
 
         let acknowledged = history.proposals.values.filter { $0.proposal != nil }
         let readNodes = Set(history.finals.map { $0.call.node ?? "" }).count
-        judgement.need(acknowledged.count, "acknowledged proposal")
-        judgement.need(history.finals.count, "read at the end")
-        judgement.need(acknowledged.count { $0.decisions.first != nil }, "acknowledged approval that decided")
+        result.need(acknowledged.count, "acknowledged proposal")
+        result.need(history.finals.count, "read at the end")
+        result.need(acknowledged.count { $0.decisions.first != nil }, "acknowledged approval that decided")
         if !history.finals.isEmpty, readNodes < nodes {
-            judgement.doubt("only \(readNodes) of \(nodes) nodes were read at the end")
+            result.doubt("only \(readNodes) of \(nodes) nodes were read at the end")
         }
-        judgement.fact("proposals", acknowledged.count)
-        judgement.fact("unknown_proposals", history.unknownProposals)
-        judgement.fact("approved", acknowledged.count { !$0.decisions.isEmpty })
-        judgement.fact("rejected", acknowledged.count { !$0.rejections.isEmpty })
-        judgement.fact("votes", acknowledged.reduce(0) { $0 + $1.approvals.count })
-        judgement.fact("final_reads", history.finals.count)
-        judgement.fact("nodes_read", readNodes)
-        return judgement
+        result.fact("proposals", acknowledged.count)
+        result.fact("unknown_proposals", history.unknownProposals)
+        result.fact("approved", acknowledged.count { !$0.decisions.isEmpty })
+        result.fact("rejected", acknowledged.count { !$0.rejections.isEmpty })
+        result.fact("votes", acknowledged.reduce(0) { $0 + $1.approvals.count })
+        result.fact("final_reads", history.finals.count)
+        result.fact("nodes_read", readNodes)
+        return result
     }
 }

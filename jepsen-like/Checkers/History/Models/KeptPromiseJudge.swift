@@ -12,22 +12,22 @@ public enum KeptPromiseJudge {
     ///   - calls: the calls in invocation order.
     ///   - promises: the guarantees that must each be tested at least once.
     public static func judge(_ calls: [Call], promises: [String]) -> Judgement {
-        var judgement = Judgement("promises")
+        var result = Judgement("promises")
         var kept = Dictionary(uniqueKeysWithValues: promises.map { ($0, 0) })
         for call in calls where call.outcome == .ok {
             guard let promise = call.input["promise"]?.stringValue else { continue }
             if let problem = problem(call) {
-                judgement.violated("promise '\(promise)' was broken: \(problem)", by: [call])
+                result.violated("promise '\(promise)' was broken: \(problem)", by: [call])
             } else {
                 kept[promise, default: 0] += 1
             }
         }
         for promise in kept.keys.sorted() {
             let count = kept[promise] ?? 0
-            if judgement.violationCount == 0 { judgement.need(count, "test of the promise '\(promise)'") }
-            judgement.fact("kept_\(promise)", count)
+            if result.violationCount == 0 { result.need(count, "test of the promise '\(promise)'") }
+            result.fact("kept_\(promise)", count)
         }
-        return judgement
+        return result
     }
 
     private static func problem(_ call: Call) -> String? {

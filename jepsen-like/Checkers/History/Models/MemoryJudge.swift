@@ -22,68 +22,68 @@ import JSON
 public enum MemoryJudge {
     /// Checks every search and lookup among the calls, given in invocation order.
     public static func judge(_ calls: [Call]) -> Judgement {
-        var judgement = Judgement("memories")
-        var shelf = MemoryShelf(calls)
+        var result = Judgement("memories")
+        var memories = MemoryShelf(calls)
         let searches = calls.filter { ["search", "recall"].contains($0.function) && $0.outcome == .ok }
         var (required, returned, afterDeletion) = (0, 0, 0)
         for search in searches {
             guard let found = search.output.arrayValue else {
-                judgement.violated("a search answered no list", by: [search])
+                result.violated("a search answered no list", by: [search])
                 continue
             }
             returned += found.count
             let ids = Set(found)
             for id in ids {
-                judgeReturned(id, search, shelf, &judgement)
-                guard let change = shelf.contradiction(id, search) else { continue }
-                judgement.violated(
+                judgeReturned(id, search, memories, &result)
+                guard let change = memories.contradiction(id, search) else { continue }
+                result.violated(
                     "memory \(id.text) was found by a word that it does not have", by: [change, search])
             }
             if search.input["only"] == true, !ids.isSubset(of: search.input["expects"]?.arrayValue ?? []) {
-                judgement.violated("a search returned what its filter does not let pass", by: [search])
+                result.violated("a search returned what its filter does not let pass", by: [search])
             }
-            for id in shelf.required(search) {
+            for id in memories.required(search) {
                 required += 1
                 if ids.contains(id) { continue }
-                judgement.violated(
+                result.violated(
                     "memory \(id.text) was not found, though its last change was acknowledged before the search",
-                    by: (shelf.changes[id]?.filter { $0.invoked < search.completed } ?? []) + [search])
+                    by: (memories.changes[id]?.filter { $0.invoked < search.completed } ?? []) + [search])
             }
-            if let first = shelf.firstDeletion, first < search.invoked { afterDeletion += 1 }
+            if let first = memories.firstDeletion, first < search.invoked { afterDeletion += 1 }
         }
-        judgeStrangers(searches, &shelf, &judgement)
-        for call in calls { judgeSingle(call, shelf, &judgement) }
-        judgement.need(shelf.acknowledgedStores, "acknowledged store")
-        judgement.need(searches.count, "successful search")
-        judgement.need(required, "memory that a search had to find")
-        judgement.fact("stores", shelf.acknowledgedStores)
-        judgement.fact("searches", searches.count)
-        judgement.fact("searches_after_a_deletion", afterDeletion)
-        judgement.fact("ids_required", required)
-        judgement.fact("ids_returned", returned)
-        return judgement
+        judgeStrangers(searches, &memories, &result)
+        for call in calls { judgeSingle(call, memories, &result) }
+        result.need(memories.acknowledgedStores, "acknowledged store")
+        result.need(searches.count, "successful search")
+        result.need(required, "memory that a search had to find")
+        result.fact("stores", memories.acknowledgedStores)
+        result.fact("searches", searches.count)
+        result.fact("searches_after_a_deletion", afterDeletion)
+        result.fact("ids_required", required)
+        result.fact("ids_returned", returned)
+        return result
     }
 
     /// Checks the response to an operation that addresses one memory by id.
-    private static func judgeSingle(_ call: Call, _ shelf: MemoryShelf, _ judgement: inout Judgement) {
+    private static func judgeSingle(_ call: Call, _ memories: MemoryShelf, _ result: inout Judgement) {
         guard let id = MemoryShelf.id(of: call) else { return }
         switch (call.function, call.outcome) {
         case ("get", .ok):
-            if !call.output.isNull { judgeReturned(id, call, shelf, &judgement) }
+            if !call.output.isNull { judgeReturned(id, call, memories, &result) }
         case ("update", .fail), ("delete", .fail):
             // A write tests for the memory at its own position in the log, so its 404 is as binding as a read.
-            if call.error?.hasPrefix("404") == true { judgeMissing(id, call, shelf, &judgement) }
+            if call.error?.hasPrefix("404") == true { judgeMissing(id, call, memories, &result) }
         default: break
         }
     }
 
     private static func judgeReturned(
-        _ id: JSONValue, _ search: Call, _ shelf: MemoryShelf, _ judgement: inout Judgement
+        _ id: JSONValue, _ search: Call, _ memories: MemoryShelf, _ result: inout Judgement
     ) {
-        guard let changes = shelf.changes[id] else { return }
+        guard let changes = memories.changes[id] else { return }
         let stores = changes.filter { $0.function == "store" }
         if !stores.isEmpty, stores.allSatisfy({ $0.invoked > search.completed }) {
-            judgement.violated("memory \(id.text) was returned before anybody stored it", by: [search, stores[0]])
+            result.violated("memory \(id.text) was returned before anybody stored it", by: [search, stores[0]])
         }
         let deletion = changes.first {
             $0.function == "delete" && $0.outcome == .ok && $0.completed < search.invoked
@@ -91,36 +91,36 @@ public enum MemoryJudge {
         guard let deletion else { return }
         // The id may have been stored again, after the deletion or concurrently with it.
         if stores.contains(where: { $0.completed > deletion.invoked && $0.invoked < search.completed }) { return }
-        judgement.violated(
+        result.violated(
             "memory \(id.text) was returned after its deletion was acknowledged", by: [deletion, search])
     }
 
     private static func judgeMissing(
-        _ id: JSONValue, _ refused: Call, _ shelf: MemoryShelf, _ judgement: inout Judgement
+        _ id: JSONValue, _ refused: Call, _ memories: MemoryShelf, _ result: inout Judgement
     ) {
-        let changes = shelf.changes[id] ?? []
+        let changes = memories.changes[id] ?? []
         let store = changes.first { $0.function == "store" && $0.completed < refused.invoked }
         let mayBeGone = changes.contains { $0.function == "delete" && $0.invoked < refused.completed }
         guard let store, !mayBeGone else { return }
-        judgement.violated(
+        result.violated(
             "memory \(id.text) was called missing, but it was stored and nobody had deleted it", by: [store, refused])
     }
 
     /// Checks that each returned id without an acknowledged store can be attributed to a separate indeterminate store.
     private static func judgeStrangers(
-        _ searches: [Call], _ shelf: inout MemoryShelf, _ judgement: inout Judgement
+        _ searches: [Call], _ memories: inout MemoryShelf, _ result: inout Judgement
     ) {
-        var strangers: Set<JSONValue> = []
+        var unexpected: Set<JSONValue> = []
         var begun = 0
         for search in searches.sorted(by: { $0.completed < $1.completed }) {
-            while begun < shelf.unknownStores.count, shelf.unknownStores[begun].invoked < search.completed {
+            while begun < memories.unknownStores.count, memories.unknownStores[begun].invoked < search.completed {
                 begun += 1
             }
-            for id in search.output.arrayValue ?? [] where !shelf.stored.contains(id) {
-                guard strangers.insert(id).inserted, strangers.count > begun else { continue }
-                judgement.violated(
+            for id in search.output.arrayValue ?? [] where !memories.stored.contains(id) {
+                guard unexpected.insert(id).inserted, unexpected.count > begun else { continue }
+                result.violated(
                     "memory \(id.text) was returned, but nobody stored it: \(begun) stores of unknown outcome cannot "
-                        + "explain \(strangers.count) unknown ids", by: [search])
+                        + "explain \(unexpected.count) unknown ids", by: [search])
             }
         }
     }

@@ -9,14 +9,14 @@ import JSON
 /// The stores may differ in these ways:
 ///
 /// 1. **Removed or ended links, and the names of an entity**, are sent in lists that v0.6.3 ignores. Its nodes keep the
-/// link as it was created, and store no names.
+///    link as it was created, and store no names.
 /// 2. **v0.6.3 pushes a change at most twice, and repairs only memories.** Here its nodes wait for all stores, so their
-/// response shows whether every store received the change. After a missed push, each other store may hold any earlier
-/// value of that subject's facts. The text of a memory that is live at its origin must still arrive everywhere, because
-/// it can be fetched again. Mneme stores must also agree on the changes that Mneme relays for others (memories and
-/// deletions).
+///    response shows whether every store received the change. After a missed push, each other store may hold any
+///    earlier value of that subject's facts. The text of a memory that is live at its origin must still arrive
+///    everywhere, because it can be fetched again. Mneme stores must also agree on the changes that Mneme relays for
+///    others (memories and deletions).
 /// 3. **v0.6.3 does not check its archive when it receives or deletes a memory.** Its nodes may hold a memory as both
-/// live and archived, and keep the archived copy of one that was restored and then deleted.
+///    live and archived, and keep the archived copy of one that was restored and then deleted.
 /// 4. **The id, author and creation date** of a memory that two stores created concurrently: each store keeps its own.
 ///
 /// Any other difference is a violation, as is a fact that its origin store lost or that no client created. A store is
@@ -51,42 +51,42 @@ public enum MeshJudge {
     /// Checks the changes in a history against the given final states.
     /// - Parameter stores: the facts of each store, keyed by the store's name.
     public static func judge(_ calls: [Call], finally stores: [String: [String: String]]) -> Judgement {
-        var judgement = Judgement("mesh")
+        var result = Judgement("mesh")
         for name in mnemeStores + formerStores where stores[name] == nil {
-            judgement.doubt("nobody knows what \(name) holds")
+            result.doubt("nobody knows what \(name) holds")
         }
         let changes = calls.filter { $0.function == changeFunction }.map(MeshChange.init)
-        let things = Dictionary(grouping: changes, by: \.thing)
-        for (thing, changes) in things.sorted(by: { $0.key < $1.key }) {
+        let subjects = Dictionary(grouping: changes, by: \.thing)
+        for (subject, changes) in subjects.sorted(by: { $0.key < $1.key }) {
             let checker = MeshThing(changes: changes, stores: stores)
-            if thing.hasPrefix("s") { checker.judgeShared(&judgement) } else { checker.judgeOwned(&judgement) }
+            if subject.hasPrefix("s") { checker.judgeShared(&result) } else { checker.judgeOwned(&result) }
         }
-        judgeStrangers(stores, known: Set(changes.map(\.fact)), &judgement)
-        judgeRows(stores, &judgement)
-        judgement.fact("things", things.count)
-        judgement.fact("changes", changes.count { $0.outcome == .ok })
-        for name in stores.keys.sorted() { judgement.fact(name, stores[name]?.count ?? 0) }
-        judgement.need(changes.count { $0.outcome == .ok }, "change")
-        return judgement
+        judgeStrangers(stores, known: Set(changes.map(\.fact)), &result)
+        judgeRows(stores, &result)
+        result.fact("things", subjects.count)
+        result.fact("changes", changes.count { $0.outcome == .ok })
+        for name in stores.keys.sorted() { result.fact(name, stores[name]?.count ?? 0) }
+        result.need(changes.count { $0.outcome == .ok }, "change")
+        return result
     }
 
     /// Reports facts that no change in the history created.
-    private static func judgeStrangers(_ stores: [String: Facts], known: Set<String>, _ judgement: inout Judgement) {
+    private static func judgeStrangers(_ stores: [String: Facts], known: Set<String>, _ result: inout Judgement) {
         for (name, facts) in stores.sorted(by: { $0.key < $1.key }) {
             for (fact, value) in facts.sorted(by: { $0.key < $1.key })
             where !known.contains(fact) && !fact.hasPrefix(rowKind) {
-                judgement.violated("\(name) has \(fact) = \(value), which nobody made")
+                result.violated("\(name) has \(fact) = \(value), which nobody made")
             }
         }
     }
 
     /// Checks that the Mneme stores also agree on the other columns of each memory.
-    private static func judgeRows(_ stores: [String: Facts], _ judgement: inout Judgement) {
+    private static func judgeRows(_ stores: [String: Facts], _ result: inout Judgement) {
         guard let cluster = stores[cluster], let single = stores[single] else { return }
         for (fact, value) in cluster.sorted(by: { $0.key < $1.key }) where fact.hasPrefix(rowKind) {
             // A row that only one store has is covered by the check of its memory.
             guard let other = single[fact], other != value else { continue }
-            judgement.violated("\(fact) differs: the cluster has \(value), the single node \(other)")
+            result.violated("\(fact) differs: the cluster has \(value), the single node \(other)")
         }
     }
 }
@@ -129,20 +129,20 @@ private struct MeshThing {
 
     // MARK: changed through one store
 
-    func judgeOwned(_ judgement: inout Judgement) {
+    func judgeOwned(_ result: inout Judgement) {
         let home = changes[0].store
         for change in changes where change.outcome == .fail && !isFormer(home) {
             guard change.call.error?.hasPrefix("refused") == true else { continue }
-            judgement.violated(
+            result.violated(
                 "\(home) refuses to \(change.how) \(change.fact), which it must have\n\(change.call)",
                 events: [change.call.invoked])
         }
         for (fact, changes) in Dictionary(grouping: changes, by: \.fact).sorted(by: { $0.key < $1.key }) {
-            judge(fact, changes, home, &judgement)
+            judge(fact, changes, home, &result)
         }
     }
 
-    private func judge(_ fact: String, _ changes: [MeshChange], _ home: String, _ judgement: inout Judgement) {
+    private func judge(_ fact: String, _ changes: [MeshChange], _ home: String, _ result: inout Judgement) {
         guard let own = stores[home] else { return }
         let known = changes.last { $0.outcome == .ok }
         // An indeterminate change may have taken effect, or may still do so.
@@ -156,7 +156,7 @@ private struct MeshThing {
         func report(_ store: String, _ expected: [String?]) {
             let values = expected.map { $0 ?? "nothing" }
             let history = changes.map { "  \($0.call)" }.joined(separator: "\n")
-            judgement.violated(
+            result.violated(
                 "\(fact) is \(stores[store]?[fact] ?? "nothing") at \(store) and should be "
                     + "\(values.joined(separator: " or ")) (changed through \(home))\n\(history)",
                 events: changes.map(\.call.invoked))
@@ -218,7 +218,7 @@ private struct MeshThing {
 
     /// Checks last-write-wins: every store must hold the same value, from a write that no acknowledged write followed.
     /// All stores run on one machine, so their clocks agree.
-    func judgeShared(_ judgement: inout Judgement) {
+    func judgeShared(_ result: inout Judgement) {
         let fact = changes[0].fact
         let done = changes.filter { $0.outcome == .ok }
         let last = changes.filter { change in
@@ -232,7 +232,7 @@ private struct MeshThing {
         guard isPossible, Set(found.map(\.value)).count <= 1 else {
             let values = found.map { "\($0.store) has \($0.value ?? "nothing")" }.joined(separator: ", ")
             let history = changes.suffix(8).map { "  \($0.call)" }.joined(separator: "\n")
-            return judgement.violated(
+            return result.violated(
                 "\(fact) is not the same everywhere, or not what was written last: \(values)\n\(history)",
                 events: changes.suffix(8).map(\.call.invoked))
         }

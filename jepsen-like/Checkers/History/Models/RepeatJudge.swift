@@ -14,28 +14,28 @@ public enum RepeatJudge {
 
     /// Compares the response to each retry with the original response.
     public static func judge(_ calls: [Call]) -> Judgement {
-        var judgement = Judgement("repeats")
-        var answered = 0
+        var result = Judgement("repeats")
+        var succeeded = 0
         for call in calls {
             if call.error?.contains(confusion) == true {
-                judgement.violated("a node confused the key of a write with that of another", by: [call])
+                result.violated("a node confused the key of a write with that of another", by: [call])
                 continue
             }
             guard call.function == "again" else { continue }
             switch call.outcome {
             case .ok:
-                answered += 1
+                succeeded += 1
                 if call.output != call.input {
-                    judgement.violated("a write that was sent again under its key got another answer", by: [call])
+                    result.violated("a write that was sent again under its key got another answer", by: [call])
                 }
             // A failed precondition or a 4xx status means that the node treated the retry as a new write.
             case .fail where call.error == "mismatch" || call.error?.hasPrefix("4") == true:
-                judgement.violated("an acknowledged write was refused when it was sent again under its key", by: [call])
+                result.violated("an acknowledged write was refused when it was sent again under its key", by: [call])
             case .fail, .unknown: break
             }
         }
-        judgement.need(answered, "answer to a write that was sent again")
-        judgement.fact("repeated_writes", answered)
-        return judgement
+        result.need(succeeded, "answer to a write that was sent again")
+        result.fact("repeated_writes", succeeded)
+        return result
     }
 }

@@ -41,32 +41,32 @@ public enum SessionJudge {
 
     /// Checks the session of each process in the calls, given in invocation order.
     public static func judge(_ calls: [Call]) -> Judgement {
-        var judgement = Judgement("sessions")
-        let answered = calls.filter { $0.outcome == .ok }
+        var result = Judgement("sessions")
+        let succeeded = calls.filter { $0.outcome == .ok }
         var compared: [Guarantee: Int] = [:]
         var sessions: [Int: Session] = [:]
-        for call in answered {
+        for call in succeeded {
             guard let index = call.index else { continue }
             follow(Step(call: call, position: index), &sessions[call.process, default: Session()]) {
                 (guarantee, before, isRight) in
                 compared[guarantee, default: 0] += 1
                 if isRight { return }
-                judgement.violated(
+                result.violated(
                     "\(guarantee.rawValue): the second operation has an older index", by: [before, call])
             }
         }
-        let placed = judgeValues(calls, &judgement)
+        let placed = judgeValues(calls, &result)
         for guarantee in Guarantee.allCases {
-            judgement.need(compared[guarantee] ?? 0, "pair of operations of one client for \(guarantee.rawValue)")
-            judgement.fact(guarantee.rawValue.split(separator: " ").joined(separator: "_"), compared[guarantee] ?? 0)
+            result.need(compared[guarantee] ?? 0, "pair of operations of one client for \(guarantee.rawValue)")
+            result.fact(guarantee.rawValue.split(separator: " ").joined(separator: "_"), compared[guarantee] ?? 0)
         }
-        let nodes = Dictionary(grouping: answered.filter { $0.node != nil }, by: \.process)
+        let nodes = Dictionary(grouping: succeeded.filter { $0.node != nil }, by: \.process)
             .mapValues { Set($0.compactMap(\.node)).count }
-        judgement.fact("sessions", sessions.count)
-        judgement.fact("sessions_over_several_nodes", nodes.values.count { $0 > 1 })
-        judgement.fact("operations_without_index", answered.count { $0.index == nil })
-        judgement.fact("reads_placed_by_value", placed)
-        return judgement
+        result.fact("sessions", sessions.count)
+        result.fact("sessions_over_several_nodes", nodes.values.count { $0 > 1 })
+        result.fact("operations_without_index", succeeded.count { $0.index == nil })
+        result.fact("reads_placed_by_value", placed)
+        return result
     }
 
     /// Compares a step with the last read and the last write of its session, then records it in the session.
@@ -83,7 +83,7 @@ public enum SessionJudge {
 
     /// Checks the guarantees by value.
     /// - Returns: the number of reads whose value could be mapped to an index.
-    private static func judgeValues(_ calls: [Call], _ judgement: inout Judgement) -> Int {
+    private static func judgeValues(_ calls: [Call], _ result: inout Judgement) -> Int {
         let orders = Dictionary(grouping: calls, by: \.key).compactMapValues(positions)
         var sessions: [Register: Session] = [:]
         var placed = 0
@@ -96,7 +96,7 @@ public enum SessionJudge {
                 (guarantee, before, isRight) in
                 // Two writes have been compared by the same indexes already.
                 if isRight || guarantee == .monotonicWrites { return }
-                judgement.violated(
+                result.violated(
                     "\(guarantee.rawValue): by the values of register \(call.key ?? ""), the second operation saw or "
                         + "made an older state", by: [before, call])
             }

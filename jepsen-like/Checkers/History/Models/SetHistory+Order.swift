@@ -13,10 +13,10 @@ extension SetHistory {
         var call: Call?
         /// Advances the bound to the earliest point at which `next` can take effect.
         /// - Returns: false if `next` had completed by then.
-        mutating func rise(to next: Call, notBefore floor: Floor, _ judgement: inout Judgement) -> Bool {
+        mutating func rise(to next: Call, notBefore floor: Floor, _ result: inout Judgement) -> Bool {
             let (start, cause) = next.invoked > floor.place ? (next.invoked, next) : (floor.place, floor.call)
             guard start < next.completed else {
-                judgement.violated(
+                result.violated(
                     "no order explains the reads: by what they have, the first operation comes after the second, "
                         + "but it ended before that one began", by: [next] + [floor.call].compactMap(\.self))
                 return false
@@ -26,7 +26,7 @@ extension SetHistory {
         }
     }
 
-    func judgeOrder(_ judgement: inout Judgement) {
+    func judgeOrder(_ result: inout Judgement) {
         var isIn = [Bool](repeating: false, count: elements.count)
         var size = 0
         var (adds, seen) = (Floor(), Floor())
@@ -34,32 +34,32 @@ extension SetHistory {
         for read in reads.sorted(by: { $0.elements.count < $1.elements.count }) {
             let fresh = read.elements.filter { !isIn[Int($0)] }
             guard read.elements.count - fresh.count == size else {
-                if let smaller { judgeFork(smaller, read, &judgement) }
+                if let smaller { judgeFork(smaller, read, &result) }
                 return
             }
             for element in fresh {
                 isIn[Int(element)] = true
                 guard let add = elements[Int(element)].add else { continue }
-                guard adds.rise(to: add, notBefore: seen, &judgement) else { return }
+                guard adds.rise(to: add, notBefore: seen, &result) else { return }
             }
             size += fresh.count
-            guard seen.rise(to: read.call, notBefore: adds, &judgement) else { return }
+            guard seen.rise(to: read.call, notBefore: adds, &result) else { return }
             smaller = read
         }
         // An add that no read observed is ordered after all reads.
         for (number, element) in elements.enumerated() where !isIn[number] && !element.isLeftOut {
             guard let add = element.add, add.outcome == .ok else { continue }
-            guard adds.rise(to: add, notBefore: seen, &judgement) else { return }
+            guard adds.rise(to: add, notBefore: seen, &result) else { return }
         }
     }
 
-    private func judgeFork(_ smaller: Read, _ larger: Read, _ judgement: inout Judgement) {
+    private func judgeFork(_ smaller: Read, _ larger: Read, _ result: inout Judgement) {
         let (left, right) = (Set(smaller.elements), Set(larger.elements))
         guard let one = smaller.elements.first(where: { !right.contains($0) }),
             let other = larger.elements.first(where: { !left.contains($0) })
         else { return }
         let names = (elements[Int(one)].value.text, elements[Int(other)].value.text)
-        judgement.violated(
+        result.violated(
             "two reads saw the adds in different orders: one has \(names.0) without \(names.1), the other \(names.1) "
                 + "without \(names.0)", by: [smaller.call, larger.call])
     }

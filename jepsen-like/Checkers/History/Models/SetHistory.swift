@@ -40,11 +40,11 @@ struct SetHistory {
         return elements.count - 1
     }
 
-    mutating func takeAdds(_ calls: [Call], _ judgement: inout Judgement) {
+    mutating func takeAdds(_ calls: [Call], _ result: inout Judgement) {
         for call in calls where call.function == "add" {
             let number = number(of: call.input)
             if let other = elements[number].add {
-                judgement.doubt(
+                result.doubt(
                     "element \(call.input.text) was added more than once and cannot be judged", about: [other, call])
                 elements[number].isLeftOut = true
                 continue
@@ -61,12 +61,12 @@ struct SetHistory {
         elements[number].knownNanoseconds = call.endedNanoseconds ?? call.invokedNanoseconds
     }
 
-    mutating func takeReads(_ calls: [Call], _ judgement: inout Judgement) {
+    mutating func takeReads(_ calls: [Call], _ result: inout Judgement) {
         // For each element, the last read that contained it.
         var marks = [Int](repeating: -1, count: elements.count)
         for call in calls where call.function == "read" && call.outcome == .ok {
             guard let values = call.output.arrayValue else {
-                judgement.violated("a read of a set answered something else", by: [call])
+                result.violated("a read of a set answered something else", by: [call])
                 continue
             }
             var read = Read(call: call, elements: [])
@@ -75,11 +75,11 @@ struct SetHistory {
                 let number = number(of: value)
                 if number == marks.count { marks.append(-1) }
                 if marks[number] == reads.count {
-                    judgement.violated("element \(value.text) is in one read twice", by: [call])
+                    result.violated("element \(value.text) is in one read twice", by: [call])
                     continue
                 }
                 marks[number] = reads.count
-                if earliestPlaces[number] > call.completed { judgeOrigin(number, call, &judgement) }
+                if earliestPlaces[number] > call.completed { judgeOrigin(number, call, &result) }
                 if elements[number].isLeftOut { continue }
                 read.elements.append(Int32(number))
                 elements[number].lastPresent = reads.count
@@ -90,18 +90,18 @@ struct SetHistory {
     }
 
     /// Reports an element that was read although its add failed, came later, or does not exist.
-    private mutating func judgeOrigin(_ number: Int, _ read: Call, _ judgement: inout Judgement) {
+    private mutating func judgeOrigin(_ number: Int, _ read: Call, _ result: inout Judgement) {
         let element = elements[number]
         if element.isLeftOut { return }
         let name = element.value.text
         if let add = element.add {
-            judgement.violated(
+            result.violated(
                 add.outcome == .fail
                     ? "element \(name) was read, but adding it had failed"
                     : "element \(name) was read before anybody added it",
                 by: [add, read])
         } else {
-            judgement.violated("element \(name) was read, but nobody added it", by: [read])
+            result.violated("element \(name) was read, but nobody added it", by: [read])
         }
         elements[number].isLeftOut = true
     }
@@ -128,7 +128,7 @@ struct SetHistory {
         }
     }
 
-    func judgeElements(_ judgement: inout Judgement, _ tally: inout SetJudge.Tally) {
+    func judgeElements(_ result: inout Judgement, _ tally: inout SetJudge.Tally) {
         tally.reads += reads.count
         for element in elements {
             if let add = element.add {
@@ -153,12 +153,12 @@ struct SetHistory {
                 tally.stale += 1
                 tally.staleNanoseconds.append(
                     max(0, reads[absent].call.invokedNanoseconds - element.knownNanoseconds))
-                judgement.violated(
+                result.violated(
                     "element \(name) was known when a read began that lacks it; a later read has it again", by: evidence
                 )
             } else {
                 tally.lost += 1
-                judgement.violated(
+                result.violated(
                     present == nil
                         ? "element \(name) is lost: its add was acknowledged, and no read ever had it"
                         : "element \(name) is lost: it was known, and the last reads lack it", by: evidence)

@@ -28,33 +28,33 @@ public enum SetJudge {
 
     /// Checks each set in the calls, given in invocation order, for lost, stale and phantom elements.
     public static func judge(_ calls: [Call]) -> Judgement {
-        var judgement = Judgement("set")
+        var result = Judgement("set")
         var tally = Tally()
         let sets = Dictionary(grouping: calls, by: \.key)
         for key in sets.keys.sorted(by: { ($0 ?? "") < ($1 ?? "") }) {
-            let violationsBefore = judgement.violationCount
+            let violationsBefore = result.violationCount
             var history = SetHistory()
-            history.takeAdds(sets[key] ?? [], &judgement)
-            history.takeReads(sets[key] ?? [], &judgement)
+            history.takeAdds(sets[key] ?? [], &result)
+            history.takeReads(sets[key] ?? [], &result)
             history.findAbsences()
-            history.judgeElements(&judgement, &tally)
+            history.judgeElements(&result, &tally)
             // Check the order only if no element has a violation, because those findings are more specific.
-            if judgement.violationCount == violationsBefore { history.judgeOrder(&judgement) }
+            if result.violationCount == violationsBefore { history.judgeOrder(&result) }
         }
-        judgement.need(tally.acknowledged, "acknowledged add")
-        judgement.need(tally.reads, "successful read")
-        judgement.need(tally.stable, "element that was seen to stay")
-        judgement.fact("sets", sets.count)
-        judgement.fact("adds", tally.adds)
-        judgement.fact("acknowledged_adds", tally.acknowledged)
-        judgement.fact("reads", tally.reads)
-        judgement.fact("stable", tally.stable)
-        judgement.fact("stale", tally.stale)
-        judgement.fact("lost", tally.lost)
-        judgement.fact("never_read", tally.neverRead)
+        result.need(tally.acknowledged, "acknowledged add")
+        result.need(tally.reads, "successful read")
+        result.need(tally.stable, "element that was seen to stay")
+        result.fact("sets", sets.count)
+        result.fact("adds", tally.adds)
+        result.fact("acknowledged_adds", tally.acknowledged)
+        result.fact("reads", tally.reads)
+        result.fact("stable", tally.stable)
+        result.fact("stale", tally.stale)
+        result.fact("lost", tally.lost)
+        result.fact("never_read", tally.neverRead)
         let latencies = DurationQuantiles(tally.staleNanoseconds)
-        judgement.facts.append(
+        result.facts.append(
             ("stale_ms", latencies.json(["min": 0, "p50": 50, "p95": 95, "p99": 99, "max": 100])))
-        return judgement
+        return result
     }
 }

@@ -13,11 +13,11 @@ public enum StatisticsJudge {
 
     /// Checks the mix of operations and the timestamps of the calls, given in invocation order.
     public static func judge(_ calls: [Call], readFunctions: Set<String> = readFunctions) -> Judgement {
-        var judgement = Judgement("statistics")
+        var result = Judgement("statistics")
         let functions = Dictionary(grouping: calls, by: \.function)
         for (function, calls) in functions.sorted(by: { $0.key < $1.key })
         where !calls.contains(where: { $0.outcome == .ok }) {
-            judgement.doubt("none of \(calls.count) calls of \(function) succeeded", about: Array(calls.prefix(3)))
+            result.doubt("none of \(calls.count) calls of \(function) succeeded", about: Array(calls.prefix(3)))
         }
         var (reads, changes) = (0, 0)
         for call in calls where call.outcome == .ok {
@@ -25,19 +25,19 @@ public enum StatisticsJudge {
             reads += kinds.reads ? 1 : 0
             changes += kinds.changes ? 1 : 0
         }
-        judgement.need(reads, "successful read")
-        judgement.need(changes, "successful change")
+        result.need(reads, "successful read")
+        result.need(changes, "successful change")
         let keys = Set(calls.compactMap(\.key))
-        if keys.count == 1 { judgement.doubt("all calls with a key have the same one") }
-        judgeProcesses(calls, &judgement)
-        judgeStamps(calls, &judgement)
+        if keys.count == 1 { result.doubt("all calls with a key have the same one") }
+        judgeProcesses(calls, &result)
+        judgeStamps(calls, &result)
 
-        judgement.fact("calls", calls.count)
-        judgement.fact("reads", reads)
-        judgement.fact("changes", changes)
-        judgement.fact("keys", keys.count)
-        judgement.fact("processes", Set(calls.map(\.process)).count)
-        return judgement
+        result.fact("calls", calls.count)
+        result.fact("reads", reads)
+        result.fact("changes", changes)
+        result.fact("keys", keys.count)
+        result.fact("processes", Set(calls.map(\.process)).count)
+        return result
     }
 
     /// Classifies a call as a read, a write or both. A transaction is a list of `[function, key, value]`
@@ -54,23 +54,23 @@ public enum StatisticsJudge {
 
     /// Checks that each process runs one operation at a time and none after an unknown outcome. Checkers that use
     /// process order rely on this.
-    private static func judgeProcesses(_ calls: [Call], _ judgement: inout Judgement) {
+    private static func judgeProcesses(_ calls: [Call], _ result: inout Judgement) {
         var last: [Int: Call] = [:]
         for call in calls {
             guard let before = last.updateValue(call, forKey: call.process), before.completed > call.invoked else {
                 continue
             }
-            judgement.doubt(
+            result.doubt(
                 before.outcome == .unknown
                     ? "process \(call.process) went on after an operation of unknown outcome"
                     : "process \(call.process) had two operations at the same time", about: [before, call])
         }
     }
 
-    private static func judgeStamps(_ calls: [Call], _ judgement: inout Judgement) {
+    private static func judgeStamps(_ calls: [Call], _ result: inout Judgement) {
         for call in calls {
             if call.completed <= call.invoked || call.endedNanoseconds ?? .max < call.invokedNanoseconds {
-                judgement.violated("an operation ended before it began", by: [call])
+                result.violated("an operation ended before it began", by: [call])
             }
         }
     }

@@ -45,13 +45,13 @@ struct SuccessTimeline {
         var gaps: [Span] = []
         var waitingSince: Int64?
         var openCalls = 0
-        var last: (nanoseconds: Int64, place: Int) = (0, 0)
-        for (place, event) in events.enumerated()
+        var last: (nanoseconds: Int64, position: Int) = (0, 0)
+        for (position, event) in events.enumerated()
         where event.process != Event.nemesis && event.function != WatchJudge.eventFunction {
             let isIdle = openCalls == 0 && event.nanoseconds - last.nanoseconds > idleNanoseconds
             if isIdle, let since = waitingSince {
                 // The clients stopped sending requests, which ends the gap.
-                gaps.append(Span(start: since, end: last.nanoseconds, endPlace: last.place))
+                gaps.append(Span(start: since, end: last.nanoseconds, endPlace: last.position))
                 waitingSince = nil
             }
             switch event.kind {
@@ -60,20 +60,20 @@ struct SuccessTimeline {
                 openCalls += 1
             case .ok:
                 openCalls -= 1
-                gaps.append(Span(start: waitingSince ?? event.nanoseconds, end: event.nanoseconds, endPlace: place))
+                gaps.append(Span(start: waitingSince ?? event.nanoseconds, end: event.nanoseconds, endPlace: position))
                 waitingSince = openCalls > 0 ? event.nanoseconds : nil
             case .fail, .info: openCalls -= 1
             }
-            last = (event.nanoseconds, place)
+            last = (event.nanoseconds, position)
         }
-        if let since = waitingSince { gaps.append(Span(start: since, end: last.nanoseconds, endPlace: last.place)) }
+        if let since = waitingSince { gaps.append(Span(start: since, end: last.nanoseconds, endPlace: last.position)) }
         return gaps
     }
 
     /// Returns the time from `nanoseconds` to the first successful completion of a call invoked after the given history
     /// position, or nil if there is none.
-    func firstSuccess(after place: Int, _ nanoseconds: Int64) -> Int64? {
-        let end = earliestEnds[SuccessTimeline.firstIndex(invoked) { $0 > place }]
+    func firstSuccess(after position: Int, _ nanoseconds: Int64) -> Int64? {
+        let end = earliestEnds[SuccessTimeline.firstIndex(invoked) { $0 > position }]
         return end == .max ? nil : end - nanoseconds
     }
 

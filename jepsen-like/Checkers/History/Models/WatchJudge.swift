@@ -19,39 +19,39 @@ public enum WatchJudge {
     ///   - allowsRepeats: whether delivery is at-least-once, so that an event may be repeated with the same delivery
     ///     id.
     public static func judge(_ calls: [Call], allowsRepeats: Bool = false) -> Judgement {
-        var judgement = Judgement("watch")
+        var result = Judgement("watch")
         let writes = WatchedWrites(calls)
         var watchers: [String: EventStream] = [:]
         var repeats = 0
         for call in calls where call.function == eventFunction && call.outcome != .fail {
             guard let event = WatchedEvent(call) else {
-                judgement.violated("an event does not say who got it, or at which index it was", by: [call])
+                result.violated("an event does not say who got it, or at which index it was", by: [call])
                 continue
             }
-            if !watchers[event.watcher, default: EventStream()].take(event, allowsRepeats, &judgement) {
+            if !watchers[event.watcher, default: EventStream()].take(event, allowsRepeats, &result) {
                 repeats += 1
                 continue
             }
-            writes.judgeOrigin(event, &judgement)
+            writes.judgeOrigin(event, &result)
         }
         let streams = watchers.sorted { $0.key < $1.key }
         var compared = 0
-        for (watcher, stream) in streams { compared += writes.judgeGaps(watcher, stream, &judgement) }
-        judgeAgreement(streams.map(\.value), writes, &judgement)
+        for (watcher, stream) in streams { compared += writes.judgeGaps(watcher, stream, &result) }
+        judgeAgreement(streams.map(\.value), writes, &result)
 
-        judgement.need(writes.acknowledged.count, "acknowledged write with an index")
-        judgement.need(compared, "acknowledged write between two events of a watcher")
-        judgement.fact("writes", writes.acknowledged.count)
-        judgement.fact("watchers", watchers.count)
-        judgement.fact("events", watchers.values.reduce(0) { $0 + $1.events.count })
-        judgement.fact("repeated_events", repeats)
-        judgement.fact("writes_expected", compared)
-        return judgement
+        result.need(writes.acknowledged.count, "acknowledged write with an index")
+        result.need(compared, "acknowledged write between two events of a watcher")
+        result.fact("writes", writes.acknowledged.count)
+        result.fact("watchers", watchers.count)
+        result.fact("events", watchers.values.reduce(0) { $0 + $1.events.count })
+        result.fact("repeated_events", repeats)
+        result.fact("writes_expected", compared)
+        return result
     }
 
     /// Checks that all watchers whose streams span an index received the same event for it.
     private static func judgeAgreement(
-        _ streams: [EventStream], _ writes: WatchedWrites, _ judgement: inout Judgement
+        _ streams: [EventStream], _ writes: WatchedWrites, _ result: inout Judgement
     ) {
         var delivered: [WatchedEvent.Place: WatchedEvent] = [:]
         for stream in streams {
@@ -61,7 +61,7 @@ public enum WatchJudge {
                     continue
                 }
                 if other.value != event.value {
-                    judgement.violated(
+                    result.violated(
                         "two watchers were told different values at index \(event.place.index)",
                         by: [other.call, event.call])
                 }
@@ -72,7 +72,7 @@ public enum WatchJudge {
             // A missing acknowledged write was already reported as a gap.
             for event in all where stream.spans(event.place.index) && !stream.places.contains(event.place) {
                 if writes.acknowledged[event.place] != nil { continue }
-                judgement.violated(
+                result.violated(
                     "watcher \(stream.events[0].watcher) was not told of index \(event.place.index), of which "
                         + "\(event.watcher) was", by: [event.call])
             }

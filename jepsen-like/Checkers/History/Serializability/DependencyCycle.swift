@@ -89,8 +89,8 @@ struct DependencyCycleSearch {
         // Transactions are numbered in invocation order, so every cycle has an edge that points backwards.
         let starts = components.sorted { $0.count < $1.count }.joined().lazy.filter { [graph] node in
             guard node < graph.transactionCount else { return false }
-            return graph.edgePlaces(from: Int(node)).contains { place in
-                let next = graph.edges[place].to
+            return graph.edgePlaces(from: Int(node)).contains { index in
+                let next = graph.edges[index].to
                 return next < node || next >= graph.transactionCount
             }
         }
@@ -124,12 +124,12 @@ struct DependencyCycleSearch {
         var next = 0
         while next < visits.count, visits.count < DependencyCycleSearch.visitsMax {
             let visit = visits[next]
-            for place in graph.edgePlaces(from: Int(visit.node)) {
-                let edge = graph.edges[place]
+            for index in graph.edgePlaces(from: Int(visit.node)) {
+                let edge = graph.edges[index]
                 guard follows(edge.to) else { continue }
                 let reached = Visit(
                     node: edge.to, level: visit.level.with(edge.kind),
-                    usesProcess: visit.usesProcess || edge.kind == .process, edge: Int32(place), previous: Int32(next))
+                    usesProcess: visit.usesProcess || edge.kind == .process, edge: Int32(index), previous: Int32(next))
                 if isEnd(edge.to) {
                     let byProcess = order == .none && reached.usesProcess
                     note(

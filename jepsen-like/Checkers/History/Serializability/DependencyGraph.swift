@@ -51,11 +51,11 @@ struct DependencyGraph {
         for edge in edges { starts[Int(edge.from) + 1] += 1 }
         for node in 0..<nodeCount { starts[node + 1] += starts[node] }
         guard let first = edges.first else { return }
-        var places = starts
+        var nextIndexes = starts
         var grouped = Array(repeating: first, count: edges.count)
         for edge in edges {
-            grouped[Int(places[Int(edge.from)])] = edge
-            places[Int(edge.from)] += 1
+            grouped[Int(nextIndexes[Int(edge.from)])] = edge
+            nextIndexes[Int(edge.from)] += 1
         }
         edges = grouped
     }

@@ -87,14 +87,14 @@ struct ListAppendHistory {
     /// Parses one transaction. Returns false if any part is malformed, but still records its appends, because other
     /// transactions may have observed them.
     private mutating func add(_ number: Int) -> Bool {
-        guard calls[number].function == "txn", case .array(let asked) = calls[number].input else { return false }
+        guard calls[number].function == "txn", case .array(let inputs) = calls[number].input else { return false }
         let transaction = Int32(number)
-        let isAnswered = transactions[number].outcome == .ok
-        let answered = isAnswered ? calls[number].output.arrayValue ?? [] : []
-        let hasAnswers = isAnswered && answered.count == asked.count
-        var isReadable = hasAnswers == isAnswered
+        let isOK = transactions[number].outcome == .ok
+        let outputs = isOK ? calls[number].output.arrayValue ?? [] : []
+        let hasOutputs = isOK && outputs.count == inputs.count
+        var isReadable = hasOutputs == isOK
         let (firstAppend, firstRead) = (appends.count, reads.count)
-        for (place, operation) in asked.enumerated() {
+        for (position, operation) in inputs.enumerated() {
             guard case .array(let parts) = operation, case .string(let name)? = parts.first,
                 parts.count == 3 || parts.count == 2 && name == "r"
             else {
@@ -103,12 +103,12 @@ struct ListAppendHistory {
             }
             let key = keyNumber(parts[1])
             if name == "append" {
-                append(parts[2], key, transaction, place: Int32(place), from: firstAppend)
+                append(parts[2], key, transaction, place: Int32(position), from: firstAppend)
             } else if name != "r" {
                 isReadable = false
-            } else if hasAnswers {
-                if let list = ListAppendHistory.list(in: answered[place]) {
-                    read(list, key, transaction, place: Int32(place), firstAppend, firstRead)
+            } else if hasOutputs {
+                if let list = ListAppendHistory.list(in: outputs[position]) {
+                    read(list, key, transaction, place: Int32(position), firstAppend, firstRead)
                 } else {
                     isReadable = false
                 }

@@ -11,33 +11,33 @@ public enum ListAppendJudge {
     /// Infers the version orders and reports the anomalies in them and in the dependency graph.
     /// - Parameter calls: `txn` operations only; see `ListAppendHistory`.
     public static func judge(_ calls: [Call]) -> Judgement {
-        var judgement = Judgement("list-append")
+        var result = Judgement("list-append")
         let isAscending = calls.indices.dropFirst().allSatisfy { calls[$0 - 1].invoked <= calls[$0].invoked }
         let history = ListAppendHistory(isAscending ? calls : calls.sorted { $0.invoked < $1.invoked })
-        judgement.fact("transactions", history.calls.count)
-        judgement.fact("appends", history.appends.count)
-        judgement.fact("reads", history.reads.count)
+        result.fact("transactions", history.calls.count)
+        result.fact("appends", history.appends.count)
+        result.fact("reads", history.reads.count)
         for number in history.unreadable {
-            judgement.doubt(
+            result.doubt(
                 "\(history.calls[number]) is no transaction of appends and reads", events: events([number], history))
         }
         if let (first, second) = history.repeated {
-            judgement.doubt(
+            result.doubt(
                 "one value is appended twice to one key, so nobody can tell whose it is\n    \(history.calls[first])"
                     + "\n    \(history.calls[second])", events: events([first, second], history))
-            return judgement
+            return result
         }
-        if history.reads.isEmpty { judgement.doubt("no read was answered, so nothing was seen") }
+        if history.reads.isEmpty { result.doubt("no read was answered, so nothing was seen") }
         if !history.appends.contains(where: { history.transactions[Int($0.transaction)].outcome == .ok }) {
-            judgement.doubt("no append was acknowledged, so there was nothing to see")
+            result.doubt("no append was acknowledged, so there was nothing to see")
         }
-        let versions = ListAppendVersions(history, &judgement)
-        judgement.fact("unobserved", versions.unseenCount)
-        findCycles(versions, &judgement)
-        return judgement
+        let versions = ListAppendVersions(history, &result)
+        result.fact("unobserved", versions.unseenCount)
+        findCycles(versions, &result)
+        return result
     }
 
-    private static func findCycles(_ versions: ListAppendVersions, _ judgement: inout Judgement) {
+    private static func findCycles(_ versions: ListAppendVersions, _ result: inout Judgement) {
         let graph = ListAppendGraph(versions).graph
         let calls = versions.history.calls
         let (numbers, components) = graph.components()
@@ -53,12 +53,12 @@ public enum ListAppendJudge {
             // Report the shortest cycle. On a tie, prefer the one that needs the weakest order beyond data
             // dependencies.
             if let cycle = cycles.min(by: { $0.edges.count < $1.edges.count }) {
-                explain(cycle, versions.history, &judgement)
+                explain(cycle, versions.history, &result)
             }
         }
         if search.shortest.isEmpty {
             let number = components.first?.first ?? contradictions.first ?? 0
-            judgement.violated(
+            result.violated(
                 "no order of the transactions fits: \(components.map(\.count).max() ?? contradictions.count) of them "
                     + "depend on each other, among them\n    \(calls[Int(number)])",
                 events: events([Int(number)], versions.history))
@@ -67,7 +67,7 @@ public enum ListAppendJudge {
 
     // MARK: explanations
 
-    private static func explain(_ cycle: DependencyCycle, _ history: ListAppendHistory, _ judgement: inout Judgement) {
+    private static func explain(_ cycle: DependencyCycle, _ history: ListAppendHistory, _ result: inout Judgement) {
         let transactionCount = Int32(history.calls.count)
         var members: [Int32] = []
         for edge in cycle.edges where edge.from < transactionCount { members.append(edge.from) }
@@ -84,7 +84,7 @@ public enum ListAppendJudge {
         if cycle.anomaly.order == .realTime, let last = members.last, let first = members.first {
             text += "\n\(names[last] ?? "") had ended before \(names[first] ?? "") began"
         }
-        judgement.violated(text, events: events(members.map(Int.init), history))
+        result.violated(text, events: events(members.map(Int.init), history))
     }
 
     private static func reason(

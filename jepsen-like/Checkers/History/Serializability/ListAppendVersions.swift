@@ -23,20 +23,20 @@ struct ListAppendVersions {
     /// The number of acknowledged appends that no read observed.
     private(set) var unseenCount = 0
 
-    init(_ history: ListAppendHistory, _ judgement: inout Judgement) {
+    init(_ history: ListAppendHistory, _ result: inout Judgement) {
         self.history = history
         keys = Array(repeating: Key(), count: history.keys.count)
         isCommitted = history.transactions.map { $0.outcome == .ok }
         for number in history.contradictory {
             let read = history.reads[number]
-            judgement.violated(
+            result.violated(
                 "internal: \(words(read)) does not fit what its own transaction did before\n    \(call(read))",
                 events: events(read.transaction))
         }
         findLongestReads()
-        for key in keys.indices where keys[key].longestRead >= 0 { order(key, &judgement) }
-        for number in history.reads.indices { compare(number, &judgement) }
-        findUnseen(&judgement)
+        for key in keys.indices where keys[key].longestRead >= 0 { order(key, &result) }
+        for number in history.reads.indices { compare(number, &result) }
+        findUnseen(&result)
     }
 
     // MARK: orders
@@ -51,53 +51,53 @@ struct ListAppendVersions {
         }
     }
 
-    private mutating func order(_ key: Int, _ judgement: inout Judgement) {
+    private mutating func order(_ key: Int, _ result: inout Judgement) {
         let read = history.reads[Int(keys[key].longestRead)]
         var order: [Int32] = []
         order.reserveCapacity(read.list.count)
-        for (place, value) in read.list.enumerated() {
+        for (index, value) in read.list.enumerated() {
             let number = history.append(of: value, to: Int32(key))
-            _ = isImpossible(value, number, in: read, &judgement)
+            _ = isImpossible(value, number, in: read, &result)
             guard let number else {
                 order.append(-1)
                 continue
             }
             let append = history.appends[number]
             if append.version >= 0 {
-                reportDuplicate(value, in: read, &judgement)
+                reportDuplicate(value, in: read, &result)
                 keys[key].isUsable = false
             }
             if history.transactions[Int(append.transaction)].outcome == .unknown {
                 isCommitted[Int(append.transaction)] = true
             }
-            history.appends[number].version = Int32(place)
+            history.appends[number].version = Int32(index)
             order.append(Int32(number))
         }
         keys[key].order = order
-        if keys[key].isUsable { checkUnity(key, &judgement) }
+        if keys[key].isUsable { checkUnity(key, &result) }
     }
 
     private func reportDuplicate(
-        _ value: JSONValue, in read: ListAppendHistory.Read, _ judgement: inout Judgement
+        _ value: JSONValue, in read: ListAppendHistory.Read, _ result: inout Judgement
     ) {
-        judgement.violated(
+        result.violated(
             "duplicate: \(words(read)) has \(value.text) twice, which was appended once\n    \(call(read))",
             events: events(read.transaction))
     }
 
     /// Reports a value that was never appended (a phantom) or whose transaction failed (G1a).
     private func isImpossible(
-        _ value: JSONValue, _ number: Int?, in read: ListAppendHistory.Read, _ judgement: inout Judgement
+        _ value: JSONValue, _ number: Int?, in read: ListAppendHistory.Read, _ result: inout Judgement
     ) -> Bool {
         guard let number else {
-            judgement.violated(
+            result.violated(
                 "phantom: \(words(read)) has \(value.text), which nobody appended\n    \(call(read))",
                 events: events(read.transaction))
             return true
         }
         let append = history.appends[number]
         guard history.transactions[Int(append.transaction)].outcome == .fail else { return false }
-        judgement.violated(
+        result.violated(
             "G1a, aborted read: \(words(read)) has \(value.text), whose transaction failed\n    \(call(read))"
                 + "\n    \(call(append))",
             events: events(read.transaction) + events(append.transaction))
@@ -105,7 +105,7 @@ struct ListAppendVersions {
     }
 
     /// Checks that the appends of one transaction to one key are contiguous and in order.
-    private func checkUnity(_ key: Int, _ judgement: inout Judgement) {
+    private func checkUnity(_ key: Int, _ result: inout Judgement) {
         var before: ListAppendHistory.Append?
         for number in keys[key].order {
             guard number >= 0 else {
@@ -118,7 +118,7 @@ struct ListAppendVersions {
                 before.map { $0.transaction == append.transaction && $0.ordinal + 1 == append.ordinal } ?? false
             if follows || append.ordinal == 0 && before?.isLast != false { continue }
             let culprit = append.ordinal > 0 ? append : before ?? append
-            judgement.violated(
+            result.violated(
                 "G0, dirty write: the appends of one transaction to key \(history.keys[key].text) do not stand "
                     + "together at \(history.value(of: append).text)\n    \(call(culprit))",
                 events: events(culprit.transaction))
@@ -129,26 +129,26 @@ struct ListAppendVersions {
 
     /// Returns the first index at which `list` differs from `longest`, or nil if it is a prefix.
     private func firstDifference(_ list: [JSONValue], _ longest: [JSONValue]) -> Int? {
-        for place in list.indices {
+        for index in list.indices {
             // Fast path: almost all elements are integers, and this loop dominates the running time.
-            if case (.integer(let left), .integer(let right)) = (list[place], longest[place]) {
-                if left != right { return place }
-            } else if list[place] != longest[place] {
-                return place
+            if case (.integer(let left), .integer(let right)) = (list[index], longest[index]) {
+                if left != right { return index }
+            } else if list[index] != longest[index] {
+                return index
             }
         }
         return nil
     }
 
-    private mutating func compare(_ number: Int, _ judgement: inout Judgement) {
+    private mutating func compare(_ number: Int, _ result: inout Judgement) {
         let read = history.reads[number]
         let longest = history.reads[Int(keys[Int(read.key)].longestRead)]
-        if let place = firstDifference(read.list, longest.list) {
-            let value = read.list[place]
-            if read.list[..<place].contains(value) {
-                reportDuplicate(value, in: read, &judgement)
-            } else if !isImpossible(value, history.append(of: value, to: read.key), in: read, &judgement) {
-                judgement.violated(
+        if let index = firstDifference(read.list, longest.list) {
+            let value = read.list[index]
+            if read.list[..<index].contains(value) {
+                reportDuplicate(value, in: read, &result)
+            } else if !isImpossible(value, history.append(of: value, to: read.key), in: read, &result) {
+                result.violated(
                     "incompatible order: \(words(read)) is no prefix of what another read saw, from \(value.text) on"
                         + "\n    \(call(read))\n    \(call(longest))",
                     events: events(read.transaction) + events(longest.transaction))
@@ -164,13 +164,13 @@ struct ListAppendVersions {
         guard last >= 0, !history.appends[Int(last)].isLast else { return }
         let append = history.appends[Int(last)]
         guard append.transaction != read.transaction else { return }
-        judgement.violated(
+        result.violated(
             "G1b, intermediate read: \(words(read)) ends with \(history.value(of: append).text), after which the same "
                 + "transaction appended more\n    \(call(read))\n    \(call(append))",
             events: events(read.transaction) + events(append.transaction))
     }
 
-    private mutating func findUnseen(_ judgement: inout Judgement) {
+    private mutating func findUnseen(_ result: inout Judgement) {
         for (number, append) in history.appends.enumerated()
         where append.version < 0 && isCommitted[Int(append.transaction)] {
             keys[Int(append.key)].unseen.append(Int32(number))
@@ -180,7 +180,7 @@ struct ListAppendVersions {
             guard last >= 0, history.transactions[Int(history.reads[Int(last)].transaction)].invoked > writer.completed
             else { continue }
             let read = history.reads[Int(last)]
-            judgement.violated(
+            result.violated(
                 "lost append: \(history.value(of: append).text) was appended to key "
                     + "\(history.keys[Int(append.key)].text) and acknowledged, but a later read does not have it"
                     + "\n    \(call(append))\n    \(call(read))",

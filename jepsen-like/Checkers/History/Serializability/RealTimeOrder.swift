@@ -20,8 +20,8 @@ enum RealTimeOrder {
             open.append(Int32(start))
             while let node = open.popLast() {
                 if Int(node) < transactions.count, transactions[Int(node)].completed < invoked { isContradicted = true }
-                for place in graph.edgePlaces(from: Int(node)) {
-                    let next = Int(graph.edges[place].to)
+                for index in graph.edgePlaces(from: Int(node)) {
+                    let next = Int(graph.edges[index].to)
                     if isMarked[next] { continue }
                     isMarked[next] = true
                     open.append(Int32(next))

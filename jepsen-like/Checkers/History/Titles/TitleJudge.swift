@@ -45,9 +45,9 @@ public enum TitleJudge {
     /// Checks writes against the given final states.
     /// - Parameter stores: the live memories of each store, keyed by the store's name.
     public static func judge(_ writes: [TitleWrite], finally stores: [String: [TitleRow]]) -> Judgement {
-        var judgement = Judgement("titles")
+        var result = Judgement("titles")
         for name in MeshJudge.mnemeStores + MeshJudge.formerStores where stores[name] == nil {
-            judgement.doubt("the memories of \(name) could not be read")
+            result.doubt("the memories of \(name) could not be read")
         }
         let held = stores.mapValues { Dictionary(grouping: $0, by: \.namespace) }
         let changes = writes.filter { $0.kind != .export && $0.kind != .move && $0.outcome != .refused }
@@ -60,15 +60,15 @@ public enum TitleJudge {
                 required += expected.count
                 exempt += history.live.count - expected.count
                 for problem in history.problems(of: rows, in: store, expected: expected) {
-                    judgement.violated("\(store) \(problem); it has \(rows). The writes were:\n\(history.text)")
+                    result.violated("\(store) \(problem); it has \(rows). The writes were:\n\(history.text)")
                 }
             }
         }
-        judgement.fact("writes", changes.count)
-        judgement.fact("required", required)
-        judgement.fact("exempt", exempt)
-        judgement.need(required, "memory that had to survive")
-        return judgement
+        result.fact("writes", changes.count)
+        result.fact("required", required)
+        result.fact("exempt", exempt)
+        result.need(required, "memory that had to survive")
+        return result
     }
 }
 
