@@ -5,8 +5,9 @@ import Testing
 
 @testable import TestSupport
 
-/// What the fault harness makes of answers: a write that may have happened must never be noted as failed, nor the reverse.
-@Suite("The harness files every end of a write under what the node promised", .timeLimit(.minutes(1)))
+/// How the fault harness classifies responses. A write that may have happened must never be recorded as failed, and a
+/// failed write never as indeterminate.
+@Suite("The harness classifies every write outcome by the node's guarantee", .timeLimit(.minutes(1)))
 struct HarnessAnswerTests {
     private func end(of reply: ScriptedNode.Reply) async throws -> String {
         let node = try ScriptedNode { _ in reply }
@@ -15,8 +16,8 @@ struct HarnessAnswerTests {
         return Self.name(await MnemeDatabase.send(request, on: NodeConnection(node.endpoint)))
     }
 
-    private static func name(_ answer: Answer) -> String {
-        switch answer {
+    private static func name(_ result: Answer) -> String {
+        switch result {
         case .ok: "ok"
         case .mismatch: "mismatch"
         case .failed: "failed"
@@ -24,7 +25,7 @@ struct HarnessAnswerTests {
         }
     }
 
-    @Test func `by status and by the word unknown`() async throws {
+    @Test func `a response is classified by its status and its outcome field`() async throws {
         let cases: [(ScriptedNode.Reply, String)] = [
             (.json(200, #"{"version":3}"#, headers: ["ETag: \"3\""]), "ok"),
             (.json(409, #"{"error":"version differs"}"#), "mismatch"),
@@ -38,13 +39,13 @@ struct HarnessAnswerTests {
         for (reply, expected) in cases { #expect(try await end(of: reply) == expected, "\(reply)") }
     }
 
-    @Test func `what never left this process has not happened`() async throws {
+    @Test func `a request that was never sent counts as failed`() async throws {
         let connection = NodeConnection(try ScriptedNode.deadEndpoint())
         let request = ClientRequest(method: "PUT", target: "/cluster/v1/registers/r", body: Array("1".utf8))
         #expect(Self.name(await MnemeDatabase.send(request, on: connection)) == "failed")
     }
 
-    @Test func `nothing is sent twice`() async throws {
+    @Test func `a request is never sent twice`() async throws {
         let node = try ScriptedNode { $0.target == "/first" ? .json(200, "{}") : .rawThenClose("") }
         defer { node.stop() }
         let connection = NodeConnection(node.endpoint)

@@ -4,8 +4,8 @@ import Testing
 
 @testable import TestSupport
 
-/// Fail-over, retries and typed answers of the client against scripted nodes.
-@Suite("The client fails over by itself and never repeats a write under another key", .timeLimit(.minutes(1)))
+/// The client's failover, retries and typed results, tested against scripted nodes.
+@Suite("The client fails over and never retries a write with a different idempotency key", .timeLimit(.minutes(1)))
 struct MemoryClientTests {
     private static let stored = #"{"agent_id":"a","id":"id-1","namespace":"n","tier":"mid","title":"t"}"#
     private static let noLeader = #"{"error":"no leader"}"#
@@ -27,7 +27,7 @@ struct MemoryClientTests {
         return receipt
     }
 
-    @Test func `a dead, a leaderless and a silent node are passed over, with one key for all`() async throws {
+    @Test func `dead, leaderless and silent nodes are skipped, and all attempts use the same key`() async throws {
         let leaderless = try ScriptedNode { _ in .json(503, Self.noLeader, headers: ["Retry-After: 1"]) }
         let silent = try ScriptedNode { _ in .silence }
         let healthy = try ScriptedNode { _ in .json(201, Self.stored, headers: ["ETag: \"9\""]) }
@@ -45,7 +45,7 @@ struct MemoryClientTests {
         #expect(healthy.requests.first?.body == #"{"content":"c","title":"t"}"#)
     }
 
-    @Test func `the endpoint that worked is asked first from then on`() async throws {
+    @Test func `the last endpoint that worked is tried first`() async throws {
         let leaderless = try ScriptedNode { _ in .json(503, Self.noLeader) }
         let healthy = try ScriptedNode { _ in .json(200, #"{"count":0,"memories":[]}"#) }
         defer { for node in [leaderless, healthy] { node.stop() } }
@@ -56,10 +56,10 @@ struct MemoryClientTests {
         #expect(healthy.connectionCount == 1)
     }
 
-    @Test func `rounds go on until a leader is there`() async throws {
-        let answers = Mutex(0)
+    @Test func `the client retries until there is a leader`() async throws {
+        let requestCount = Mutex(0)
         let node = try ScriptedNode { _ in
-            let number = answers.withLock { count -> Int in
+            let number = requestCount.withLock { count -> Int in
                 count += 1
                 return count
             }
@@ -71,11 +71,11 @@ struct MemoryClientTests {
         #expect(Set(node.requests.map { $0.headers["idempotency-key"] }).count == 1)
     }
 
-    @Test func `when all fail the error lists each endpoint with its reason`() async throws {
+    @Test func `when all endpoints fail, the error lists each with its reason`() async throws {
         let leaderless = try ScriptedNode { _ in .json(503, Self.noLeader) }
         let dead = try ScriptedNode.deadEndpoint()
         defer { leaderless.stop() }
-        // With short pauses the last attempt has only 50 ms, and a late answer leaves the outcome unknown.
+        // With short pauses, the last attempt would get only 50 ms, and a late response would make the outcome unknown.
         let client = MemoryClient(
             endpoints: [dead, leaderless.endpoint],
             options: ClientOptions(callTimeoutMilliseconds: 2_000, roundPauseMilliseconds: 1_000))
@@ -89,10 +89,10 @@ struct MemoryClientTests {
         #expect(!text.contains("may or may not"))
     }
 
-    @Test func `a last attempt that is cut short does not hide the node's reason`() async throws {
-        let answers = Mutex(0)
+    @Test func `a last attempt that times out does not hide the node's earlier error`() async throws {
+        let requestCount = Mutex(0)
         let node = try ScriptedNode { _ in
-            let number = answers.withLock { count -> Int in
+            let number = requestCount.withLock { count -> Int in
                 count += 1
                 return count
             }
@@ -104,7 +104,7 @@ struct MemoryClientTests {
         #expect(error?.description.contains("503 no leader") == true)
     }
 
-    @Test func `an endpoint that was not asked in time is listed as such`() async throws {
+    @Test func `an endpoint that was not tried before the deadline is listed as such`() async throws {
         let silent = try ScriptedNode { _ in .silence }
         let healthy = try ScriptedNode { _ in .json(201, Self.stored) }
         defer { for node in [silent, healthy] { node.stop() } }
@@ -114,7 +114,7 @@ struct MemoryClientTests {
         #expect(healthy.requests.isEmpty)
     }
 
-    @Test func `an unknown outcome is said in so many words, with the key`() async throws {
+    @Test func `an unknown outcome is reported explicitly, with the idempotency key`() async throws {
         let node = try ScriptedNode { _ in .json(503, #"{"error":"outcome unknown","outcome":"unknown"}"#) }
         defer { node.stop() }
         let client = client([node.endpoint], callMilliseconds: 1000)
@@ -125,14 +125,14 @@ struct MemoryClientTests {
         #expect(error?.description.contains("key-1") == true)
     }
 
-    @Test func `where nobody listens at all there is no second round`() async throws {
+    @Test func `the client does not retry if every connection is refused`() async throws {
         let endpoints = [try ScriptedNode.deadEndpoint(), try ScriptedNode.deadEndpoint()]
         let begun = ContinuousClock().now
         await #expect(throws: ClientError.self) { try await client(endpoints).list(MemoryFilter()) }
         #expect(ContinuousClock().now - begun < .seconds(10))
     }
 
-    @Test("a refusal is final and carries the node's words", arguments: [400, 403, 409, 413, 422, 500])
+    @Test("a rejection is not retried and carries the node's message", arguments: [400, 403, 409, 413, 422, 500])
     func refusal(status: Int) async throws {
         let node = try ScriptedNode { _ in .json(status, #"{"error":"title cannot be empty"}"#) }
         let other = try ScriptedNode { _ in .json(201, Self.stored) }
@@ -144,7 +144,7 @@ struct MemoryClientTests {
         #expect(other.requests.isEmpty)
     }
 
-    @Test func `plain-text and empty refusals keep their meaning`() async throws {
+    @Test func `plain-text and empty error responses keep their status and message`() async throws {
         let node = try ScriptedNode { request in
             request.target.contains("plain")
                 ? .raw("HTTP/1.1 415 U\r\n\(ScriptedNode.vary)\r\nContent-Length: 8\r\n\r\nExpected") : .json(405, "")
@@ -159,7 +159,7 @@ struct MemoryClientTests {
         }
     }
 
-    @Test func `a keep-alive connection that the node closed meanwhile is opened again`() async throws {
+    @Test func `a keep-alive connection that the node has closed is reopened`() async throws {
         let node = try ScriptedNode { request in
             // The first connection dies when it is used for the second time.
             request.connection == 1 && request.target.contains("second")
@@ -172,7 +172,7 @@ struct MemoryClientTests {
         #expect(node.connectionCount == 2)
     }
 
-    @Test func `answers out of contract are named, not believed`() async throws {
+    @Test func `a response that violates the API contract is an error`() async throws {
         let node = try ScriptedNode { request in
             request.method == "POST" ? .json(201, "{}") : .json(200, "[1")
         }
@@ -190,7 +190,7 @@ struct MemoryClientTests {
         }
     }
 
-    @Test func `a header value cannot break out of its line`() async throws {
+    @Test func `a header value cannot contain a line break`() async throws {
         let node = try ScriptedNode { _ in .json(201, Self.stored) }
         defer { node.stop() }
         let client = client([node.endpoint])
@@ -217,7 +217,7 @@ struct MemoryClientTests {
         #expect(node.requests.map { $0.headers["x-consistency"] } == ["stale", "linearizable"])
     }
 
-    @Test func `a deletion tells deleted from not found from queued`() async throws {
+    @Test func `delete distinguishes deleted, not found and queued`() async throws {
         let node = try ScriptedNode { request in
             if request.target.hasSuffix("gone") { return .json(404, #"{"error":"not found"}"#) }
             if request.target.hasSuffix("held") { return .json(202, #"{"pending_id":"p1","status":"pending"}"#) }
@@ -235,13 +235,13 @@ struct MemoryClientTests {
         #expect(node.requests.allSatisfy { $0.headers["idempotency-key"]?.count == 32 })
     }
 
-    @Test func `a write without a key is sent once, also when the connection closes under it`() async throws {
+    @Test func `a write without an idempotency key is sent once, even if the connection closes`() async throws {
         let node = try ScriptedNode { request in
             request.method == "GET" ? .json(200, "{}") : .rawThenClose("")
         }
         defer { node.stop() }
         let client = client([node.endpoint])
-        // So that the write finds a connection that was used before.
+        // This read makes the write use an existing connection.
         _ = try await client.sendOnce(ClientRequest(method: "GET", target: "/"), to: 0)
         await #expect(throws: ClientError.self) {
             try await client.sendOnce(ClientRequest(method: "POST", target: "/once", body: []), to: 0)
@@ -255,11 +255,11 @@ struct MemoryClientTests {
         #expect(node.requests.count { $0.target == "/keyed" } == 2)
     }
 
-    @Test func `that nobody listens any more does not undo what the first try may have done`() async throws {
+    @Test func `a refused connection on retry leaves the outcome of the first attempt unknown`() async throws {
         let itself = Mutex<ScriptedNode?>(nil)
         let node = try ScriptedNode { request in
             if request.method == "GET" { return .json(200, "{}") }
-            // As a node that wrote it and died before it could say so.
+            // Simulates a node that applies the write and dies before responding.
             itself.withLock { $0 }?.stop()
             return .rawThenClose("")
         }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import TestSupport
 
-/// The client among frozen nodes, proxies and other people's servers.
+/// The client's behaviour with frozen nodes, proxies and servers that are not Mneme.
 @Suite(.timeLimit(.minutes(1))) struct TruthfulClientTests {
     private static let stored = #"{"id":"id-1"}"#
     private static let members = #"{"cluster_id":"c","node_id":1,"term":1,"members":[]}"#
@@ -19,7 +19,7 @@ import Testing
         MemoryClient(endpoints: nodes.map(\.endpoint), options: ClientOptions(callTimeoutMilliseconds: milliseconds))
     }
 
-    @Test func `frozen nodes that are named first get only a share of the time`() async throws {
+    @Test func `frozen nodes at the start of the list get only a share of the timeout`() async throws {
         let frozen = try ScriptedNode { _ in .silence }
         let healthy = try ScriptedNode { _ in .json(201, Self.stored) }
         defer { for node in [frozen, healthy] { node.stop() } }
@@ -28,7 +28,7 @@ import Testing
     }
 
     @Test(arguments: [502, 504, 500, 408, 200])
-    func `a write that a proxy answers for is an unknown outcome with its key`(status: Int) async throws {
+    func `a proxy's response to a write is reported as an unknown outcome`(status: Int) async throws {
         let proxy = try ScriptedNode { _ in Self.foreign(status) }
         defer { proxy.stop() }
         let error = await #expect(throws: ClientError.self) {
@@ -40,7 +40,7 @@ import Testing
     }
 
     @Test(arguments: [404, 502, 401, 301, 200])
-    func `the answer of another server is passed over`(status: Int) async throws {
+    func `a response from a server that is not Mneme is skipped`(status: Int) async throws {
         let other = try ScriptedNode { _ in Self.foreign(status, #"{"error":"not found"}"#) }
         let node = try ScriptedNode { _ in .json(200, #"{"deleted":true}"#) }
         defer { for node in [other, node] { node.stop() } }
@@ -48,7 +48,7 @@ import Testing
         #expect(node.requests.count == 1)
     }
 
-    @Test func `the 404 of another server names the endpoint and is not a missing memory`() async throws {
+    @Test func `a 404 from another server is an error naming the endpoint, not a missing memory`() async throws {
         let other = try ScriptedNode { _ in Self.foreign(404) }
         defer { other.stop() }
         let error = await #expect(throws: ClientError.self) { try await client([other]).memory(id: "a") }
@@ -56,17 +56,17 @@ import Testing
         #expect(other.requests.count == 1)
     }
 
-    @Test func `a change of the cluster is not left with a frozen node`() async throws {
+    @Test func `a membership change is not sent to a frozen node`() async throws {
         let frozen = try ScriptedNode { _ in .silence }
         let node = try ScriptedNode { .json(200, $0.method == "GET" ? Self.members : Self.done) }
         defer { for node in [frozen, node] { node.stop() } }
-        let answer = try await client([frozen, node]).changeMembers(priorities: [1: 7], waitMilliseconds: 600_000)
-        #expect(answer.isFinished)
+        let reply = try await client([frozen, node]).changeMembers(priorities: [1: 7], waitMilliseconds: 600_000)
+        #expect(reply.isFinished)
         #expect(frozen.requests.map(\.method) == ["GET"])
     }
 
     @Test(arguments: [true, false])
-    func `a change without an answer is unknown within the timeout, and is sent once`(freezes: Bool) async throws {
+    func `an unanswered change is sent once and reported as unknown in time`(freezes: Bool) async throws {
         let wasAsked = Mutex(false)
         let node = try ScriptedNode { _ in
             guard wasAsked.withLock({ exchange(&$0, with: true) }) else { return .json(200, Self.members) }
@@ -80,7 +80,7 @@ import Testing
         #expect(node.requests.count { $0.method == "DELETE" } == 1)
     }
 
-    @Test func `a 404 without an applied index counts only after the others were asked`() async throws {
+    @Test func `a 404 without an applied index counts only after the other endpoints were tried`() async throws {
         let other = try ScriptedNode { _ in .json(404, #"{"error":"no route"}"#) }
         let node = try ScriptedNode { _ in .json(200, #"{"deleted":true}"#) }
         let busy = try ScriptedNode { _ in .json(503, #"{"error":"no leader"}"#) }

@@ -9,14 +9,14 @@ import Testing
 /// Tests of child processes, ports and directories.
 ///
 /// They must leave no process or directory behind.
-@Suite("Child processes are started alone and never left behind", .timeLimit(.minutes(1)))
+@Suite("Child processes are isolated and never left behind", .timeLimit(.minutes(1)))
 struct ProcessTests {
     private func shell(_ script: String, in directory: TemporaryDirectory) throws -> ChildProcess {
         try ChildProcess(
             executable: "/bin/sh", arguments: ["-c", script], outputPath: directory.path + "/output")
     }
 
-    @Test func `the exit code and the output arrive`() async throws {
+    @Test func `a child's exit code and output are captured`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-test")
         let child = try shell("echo out; echo err >&2; exit 7", in: directory)
         #expect(await child.exited(within: .seconds(30)) == .code(7))
@@ -36,11 +36,11 @@ struct ProcessTests {
         #expect(child.send(SIGKILL))
         #expect(await child.exited(within: .seconds(30)) == .signal(SIGKILL))
         #expect(!child.send(SIGKILL))
-        // Reaped: the pid names no process any more.
+        // The child was reaped, so its pid no longer exists.
         #expect(kill(child.processID, 0) == -1)
     }
 
-    @Test func `signals that are ignored here are not ignored there`() async throws {
+    @Test func `a child does not inherit ignored signals`() async throws {
         signal(SIGINT, SIG_IGN)
         defer { signal(SIGINT, SIG_DFL) }
         let directory = try TemporaryDirectory(prefix: "mneme-test")
@@ -50,7 +50,7 @@ struct ProcessTests {
         #expect(await child.exited(within: .seconds(30)) == .signal(SIGINT))
     }
 
-    @Test func `waiting for a child that lives ends with the limit`() async throws {
+    @Test func `waiting for a running child times out`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-test")
         defer { #expect(throws: Never.self) { try directory.remove() } }
         let child = try shell("exec sleep 1000", in: directory)
@@ -59,7 +59,7 @@ struct ProcessTests {
         #expect(await child.exited(within: .seconds(30)) == .signal(SIGKILL))
     }
 
-    @Test func `an executable that is not there is named`() throws {
+    @Test func `a missing executable is named in the error`() throws {
         let directory = try TemporaryDirectory(prefix: "mneme-test")
         defer { #expect(throws: Never.self) { try directory.remove() } }
         let error = #expect(throws: ToolError.self) {
@@ -75,9 +75,9 @@ struct ProcessTests {
         #expect(CommandCapture.output(of: "no-such-program-here", [], bytesMax: 100) == nil)
     }
 
-    @Test func `a port that somebody listens on is refused by number`() throws {
+    @Test func `a port that is in use is rejected with its number`() throws {
         var node = try ScriptedNode { _ in .silence }
-        // The port before it is asked for first, and may be anybody's.
+        // The layout checks the preceding port first, and another process may be using it.
         for _ in 0..<20 where !LoopbackPorts.isFree(node.endpoint.port - 1) {
             node.stop()
             node = try ScriptedNode { _ in .silence }
@@ -90,13 +90,13 @@ struct ProcessTests {
         #expect(error?.description.contains("port \(node.endpoint.port) on 127.0.0.1 is in use") == true)
     }
 
-    @Test func `free ports are different ones`() throws {
+    @Test func `free ports are distinct`() throws {
         let ports = try LoopbackPorts.free(10)
         #expect(Set(ports).count == 10)
         #expect(ports.allSatisfy { LoopbackPorts.isFree($0) })
     }
 
-    @Test func `a directory of another cluster size is refused`() throws {
+    @Test func `a directory of a cluster with a different size is rejected`() throws {
         let directory = try TemporaryDirectory(prefix: "mneme-test")
         defer { #expect(throws: Never.self) { try directory.remove() } }
         try ClusterLayout(nodes: 3, directory: directory.path, clusterID: "c", basePort: nil).prepareDirectories()
@@ -107,7 +107,7 @@ struct ProcessTests {
         #expect(error?.description.contains("holds a cluster of 3 nodes, not 5") == true)
     }
 
-    @Test func `every member is told about every member`() throws {
+    @Test func `every member gets a --peer flag for every member`() throws {
         let layout = try ClusterLayout(nodes: 3, directory: "/tmp/x", clusterID: "c", basePort: nil)
         let words = layout.arguments(for: layout.members[1])
         #expect(words.first == "serve")
@@ -116,11 +116,11 @@ struct ProcessTests {
         for member in layout.members { #expect(words.contains("\(member.id)=127.0.0.1:\(member.raftPort)")) }
     }
 
-    @Test func `a cluster whose nodes end at once says so and leaves nothing running`() async throws {
+    @Test func `a cluster whose nodes exit at once reports that and leaves nothing running`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-test")
         defer { #expect(throws: Never.self) { try directory.remove() } }
         let layout = try ClusterLayout(nodes: 3, directory: directory.path, clusterID: "c", basePort: nil)
-        // `false` ignores its arguments and ends with 1, as a node does that cannot open its directory.
+        // `false` ignores its arguments and exits with 1, like a node that cannot open its directory.
         let cluster = LocalCluster(layout: layout, executable: "/bin/false")
         try cluster.startAll()
         let error = await #expect(throws: ToolError.self) {
@@ -128,7 +128,7 @@ struct ProcessTests {
         }
         #expect(error?.description.contains("ended with exit code 1") == true)
         #expect(await cluster.stopAll() == [])
-        // By themselves, or by the signal of `stopAll`, whichever came first.
+        // Each node exited either by itself or on the signal from `stopAll`.
         #expect(cluster.layout.members.indices.allSatisfy { cluster.child($0)?.exit != nil })
     }
 }

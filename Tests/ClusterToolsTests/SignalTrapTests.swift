@@ -4,15 +4,15 @@ import Testing
 @testable import ClusterTools
 @testable import Posix
 
-/// Signals of a process that traps them more than once.
+/// Signal handling in a process that uses the trap more than once.
 ///
-/// Never send a signal that nobody listens for, or two to one body: either would end the test process.
-@Suite("Signals are heard in every use of the trap", .serialized, .timeLimit(.minutes(1)))
+/// Never send a signal that is not trapped, or two signals during one body: either would terminate the test process.
+@Suite("Every use of the trap receives signals", .serialized, .timeLimit(.minutes(1)))
 struct SignalTrapTests {
-    /// Cut short by the signal that it sends to its own process.
+    /// Runs a body that is cancelled by a signal that it sends to its own process.
     private func interrupted() async -> (result: Bool, signal: Int32?) {
         await SignalTrap.run {
-            // The trap of the first use lasts, so the signal can only be heard or ignored.
+            // The trap stays installed after its first use, so the signal is either handled or ignored, never fatal.
             kill(getpid(), SIGTERM)
             do {
                 try await Task.sleep(for: .seconds(20))
@@ -23,7 +23,7 @@ struct SignalTrapTests {
         }
     }
 
-    @Test func `a second and a third use hear a signal each`() async {
+    @Test func `the second and third use each receive a signal`() async {
         let calm = await SignalTrap.run { true }
         #expect(calm.result)
         #expect(calm.signal == nil)
@@ -36,9 +36,9 @@ struct SignalTrapTests {
         #expect(signal == nil, "a signal counts for one use")
     }
 
-    @Test func `a signal between two uses counts for the next`() async {
+    @Test func `a signal between two uses is delivered to the next use`() async {
         _ = await SignalTrap.run { true }
-        // The next use comes well within the second after which the process would end.
+        // The next use starts well within the one second after which the signal would terminate the process.
         kill(getpid(), SIGTERM)
         let (isCancelled, signal) = await SignalTrap.run {
             do {

@@ -4,15 +4,15 @@ import Testing
 @testable import Client
 @testable import Doctor
 
-/// What the doctor makes of states that are hard to bring real nodes into.
+/// The doctor's checks for states that are hard to produce with real nodes.
 struct DoctorChecksTests {
     private func report(_ id: Int64 = 1, _ changes: JSONValue = [:]) throws -> NodeReport {
-        let usual: JSONValue = [
+        let defaults: JSONValue = [
             "node_id": .integer(id), "cluster_id": "prod", "role": id == 1 ? "leader" : "follower", "term": 1,
             "leader_id": 1, "commit_index": 5, "applied_index": 5, "last_index": 5, "first_index": 1, "digest": "aa",
             "log_bytes": 1, "uptime_ms": 1, "version": "1.0",
         ]
-        var document = try #require(usual.objectValue)
+        var document = try #require(defaults.objectValue)
         for member in changes.objectValue?.members ?? [] { document[member.key] = member.value }
         return try #require(NodeReport.read(.object(document)).report)
     }
@@ -32,7 +32,7 @@ struct DoctorChecksTests {
         complaints(MemberChecks.findings(reports, ownVersion: "1.0"))
     }
 
-    @Test func `each trouble of a node is found by itself`() throws {
+    @Test func `each node problem is detected on its own`() throws {
         #expect(try complaints(node: [:]) == [])
         #expect(try complaints(node: ["leader_id": .null]) == ["problem node"])
         #expect(try complaints(node: [:], leadSeconds: -11) == ["warning clock"])
@@ -60,19 +60,19 @@ struct DoctorChecksTests {
             try complaints(cluster: report(1, ["peers": [["id": 2, "last_contact_ms": 9_000]]])) == ["warning cluster"])
     }
 
-    @Test func `the innermost and latest mount holds a path`() {
+    @Test func `a path belongs to the innermost and most recent mount`() {
         let mounts = "a / ext4 rw\nb /mnt/my\\040data nfs4 rw\nc /var xfs rw\nd /var tmpfs rw\n"
         for (path, system) in [("/mnt/my data/n1", "nfs4"), ("/var", "tmpfs"), ("/variant", "ext4")] {
             #expect(DirectoryChecks.fileSystem(of: path, mounts: mounts) == system)
         }
     }
 
-    @Test func `the date of an answer is read, and nothing else is`() {
+    @Test func `an HTTP date is parsed, and other text is rejected`() {
         #expect(NodeVisit.seconds("Sun, 06 Nov 1994 08:49:37 GMT") == 784_111_777)
         for text in ["", "Sun, 06 Non 1994 08:49:37 GMT", "1 2 3 4 5"] { #expect(NodeVisit.seconds(text) == nil) }
     }
 
-    @Test func `what a server says cannot forge a line`() {
+    @Test func `text from a server cannot forge an output line`() {
         var diagnosis = Diagnosis()
         diagnosis.add("cluster a\nb", [.problem(.node, "x\u{1b}[2Jy", "do\rit")])
         let lines = diagnosis.text(usesColor: false).split(separator: "\n").map {

@@ -5,10 +5,10 @@ import Testing
 
 @testable import TestSupport
 
-/// The verification behind demo and drills, against nodes that were made to lie.
+/// The verifier used by the demo and the drills, tested against nodes with deliberately wrong data.
 ///
-/// It has to notice every broken promise.
-@Suite("The verification fails when, and only when, a promise was broken", .timeLimit(.minutes(1)))
+/// It must detect every violated guarantee.
+@Suite("Verification fails when, and only when, a guarantee was violated", .timeLimit(.minutes(1)))
 struct ClusterVerifierTests {
     private static let rows = (0..<5).map {
         ScriptedCluster.Row(id: "id-\($0)", title: "title \($0)", content: "content \($0) é", tag: "\"\($0 + 1)\"")
@@ -34,7 +34,7 @@ struct ClusterVerifierTests {
         return (report, cluster.endpoints)
     }
 
-    @Test func `a sound cluster passes, with every row counted on every node`() async throws {
+    @Test func `a consistent cluster passes, with every row counted on every node`() async throws {
         let (report, _) = try await verify { _ in }
         #expect(report.violations == [])
         #expect(report.isSound)
@@ -44,15 +44,15 @@ struct ClusterVerifierTests {
     }
 
     @Test("a memory removed from one node is a loss", arguments: 0..<3)
-    func removed(place: Int) async throws {
-        let (report, endpoints) = try await verify { $0.change(place) { $0.rows.remove(at: 2) } }
+    func removed(index: Int) async throws {
+        let (report, endpoints) = try await verify { $0.change(index) { $0.rows.remove(at: 2) } }
         #expect(!report.isSound)
-        #expect(report.violations.contains(.missing(endpoint: endpoints[place], id: "id-2", title: "title 2")))
+        #expect(report.violations.contains(.missing(endpoint: endpoints[index], id: "id-2", title: "title 2")))
         #expect(report.lost > 0)
         #expect(report.list().contains("LOST: 'title 2'"))
     }
 
-    @Test func `a memory that only the listing knows is a loss`() async throws {
+    @Test func `a memory that is listed but cannot be fetched by id is a loss`() async throws {
         let (report, endpoints) = try await verify { $0.change(1) { $0.hiddenIDs = ["id-0"] } }
         #expect(report.violations == [.missing(endpoint: endpoints[1], id: "id-0", title: "title 0")])
     }
@@ -65,13 +65,13 @@ struct ClusterVerifierTests {
             ])
     }
 
-    @Test func `a version that moved is a write applied twice`() async throws {
+    @Test func `a changed version is reported as a write applied twice`() async throws {
         let (report, _) = try await verify { $0.change(0) { $0.rows[3].tag = "\"77\"" } }
         #expect(report.doubled == 1)
         #expect(report.list().contains("APPLIED AGAIN: 'title 3' (id-3)"))
     }
 
-    @Test func `a second row of a title is a double`() async throws {
+    @Test func `a second row with the same title is a duplicate`() async throws {
         let (report, endpoints) = try await verify {
             $0.change(1) { $0.rows.append(.init(id: "other", title: "title 4", content: "x", tag: "\"9\"")) }
         }
@@ -79,10 +79,10 @@ struct ClusterVerifierTests {
         #expect(report.doubled >= 1)
     }
 
-    @Test func `a row nobody wrote is found, one of unknown outcome is accepted`() async throws {
+    @Test func `an unexpected row is reported, but a write with an unknown outcome is accepted`() async throws {
         let extra = ScriptedCluster.Row(id: "x", title: "maybe", content: "x", tag: "\"9\"")
         let sabotage: (ScriptedCluster) -> Void = { cluster in
-            for place in 0..<3 { cluster.change(place) { $0.rows.append(extra) } }
+            for index in 0..<3 { cluster.change(index) { $0.rows.append(extra) } }
         }
         let (report, _) = try await verify(sabotage)
         #expect(report.violations.count == 3)
@@ -98,13 +98,13 @@ struct ClusterVerifierTests {
         #expect(report.list().contains("DIVERGED: at applied index 10"))
     }
 
-    @Test func `a node that stays behind is not waited for for ever`() async throws {
+    @Test func `waiting for a lagging node times out`() async throws {
         let (report, _) = try await verify(settleMilliseconds: 100) { $0.change(1) { $0.appliedIndex = 9 } }
         #expect(!report.isSound)
         #expect(report.list().contains("NOT SETTLED"))
     }
 
-    @Test func `a node that does not answer fails the verification`() async throws {
+    @Test func `a node that does not respond fails the verification`() async throws {
         let (report, endpoints) = try await verify(settleMilliseconds: 100) { $0.nodes[2].stop() }
         #expect(!report.isSound)
         #expect(report.list().contains("UNREADABLE: \(endpoints[2])"))

@@ -1,4 +1,4 @@
-// The ledger, the source of texts, and everything that prints.
+// Tests of the write ledger, the demo's source texts, and the text and table output.
 
 import Client
 import Foundation
@@ -32,7 +32,7 @@ struct WriteLedgerTests {
         #expect(ledger.count == 3)
     }
 
-    @Test func `whoever waits is let go at the count, or when the writers end before it`() async {
+    @Test func `waiters resume when the count is reached or the writers end`() async {
         let ledger = WriteLedger()
         async let two = ledger.reached(2)
         async let hundred = ledger.reached(100)
@@ -50,7 +50,7 @@ struct WriteLedgerTests {
 
 @Suite("The demo finds real text")
 struct SourceTextsTests {
-    @Test func `documentation stands in where there are no packages`() throws {
+    @Test func `documentation files are used when there are no packages`() throws {
         let directory = try TemporaryDirectory(prefix: "mneme-test")
         defer { #expect(throws: Never.self) { try directory.remove() } }
         let long = String(repeating: "word ", count: 20)
@@ -63,7 +63,7 @@ struct SourceTextsTests {
         #expect(SourceTexts.documentation(1, roots: [directory.path]).count == 1)
     }
 
-    @Test func `every text is one a node accepts`() throws {
+    @Test func `every text is valid as a memory`() throws {
         let found = try SourceTexts.find(100)
         #expect(!found.questions.isEmpty)
         #expect(Set(found.texts.map(\.title)).count == found.texts.count)
@@ -75,7 +75,7 @@ struct SourceTextsTests {
     }
 }
 
-@Suite("Memories print in the shapes that scripts read")
+@Suite("Memories are printed in the formats that scripts parse")
 struct MemoryTextTests {
     private let now: Int64 = 1_800_000_000
     private func record(_ json: String) throws -> MemoryRecord {
@@ -84,7 +84,7 @@ struct MemoryTextTests {
     private var plain: MemoryText { MemoryText(now: now, usesColor: false) }
 
     @Test(
-        "ages in every unit",
+        "ages are formatted in every unit",
         arguments: [
             ("2027-01-15T08:00:00+00:00", "just now"), ("2027-01-15T07:59:01Z", "just now"),
             ("2027-01-15T07:59:00.123456789+00:00", "1m ago"), ("2027-01-15T10:00:00+05:00", "3h ago"),
@@ -108,7 +108,7 @@ struct MemoryTextTests {
         #expect(MemoryText(now: now, usesColor: true).recallLines(record).hasPrefix("[\u{1b}[92mlong\u{1b}[0m/"))
     }
 
-    @Test func `get prints the fields in their traditional order`() throws {
+    @Test func `get prints the fields in their fixed order`() throws {
         let record = try record(
             #"{"content":"c","id":"i","metadata":{"a":[1,{}]},"tags":[],"tier":"mid","title":"T","zeta":1}"#)
         #expect(
@@ -141,13 +141,13 @@ struct MemoryTextTests {
 
 @Suite("Status and drill tables")
 struct TableTests {
-    @Test func `a node that does not answer keeps its line, with the reason`() async throws {
+    @Test func `a node that does not respond keeps its table row, with the reason`() async throws {
         let cluster = try ScriptedCluster(rows: [])
         defer { cluster.stop() }
         cluster.change(1) { $0.appliedIndex = 7 }
         let endpoints = cluster.endpoints + [try ScriptedNode.deadEndpoint()]
-        let sights = await ClusterWatcher(endpoints: endpoints).look()
-        let view = ClusterStatusView(endpoints: endpoints, sights: sights)
+        let results = await ClusterWatcher(endpoints: endpoints).look()
+        let view = ClusterStatusView(endpoints: endpoints, sights: results)
         let lines = view.table.split(separator: "\n").map { $0.split(separator: " ").map(String.init) }
         #expect(lines.count == 5)
         #expect(
@@ -161,14 +161,14 @@ struct TableTests {
         #expect(view.json["nodes"]?.arrayValue?.last?["reachable"] == false)
     }
 
-    @Test func `percentiles are measured values`() {
+    @Test func `a percentile is always one of the samples`() {
         #expect(Percentile.of([], 50) == 0)
         #expect(Percentile.of([3, 1, 2], 50) == 2)
         #expect(Percentile.of(Array(1...100), 99) == 99)
         #expect(Percentile.of([5], 99) == 5)
     }
 
-    @Test func `a drill with one violation anywhere has failed`() {
+    @Test func `a drill fails if it has a violation anywhere`() {
         var repetition = DrillReport.Repetition(
             number: 1, killedNode: 2, acknowledgedBeforeKill: 200, acknowledgedAfterKill: 260,
             nextAcknowledgementMilliseconds: 700, catchUpMilliseconds: 300, replays: 60, lost: 0, doubled: 0,

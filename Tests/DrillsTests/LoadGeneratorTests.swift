@@ -9,9 +9,9 @@ import Testing
 @testable import Drills
 @testable import Posix
 
-/// The load generator, against a server of its own that answers as told.
+/// The load generator, tested against a scripted server.
 @Suite struct LoadGeneratorTests {
-    @Test func `quantiles are right to one part in 128, from microseconds to minutes`() {
+    @Test func `quantiles are accurate to one part in 128, from microseconds to minutes`() {
         for scale: UInt64 in [1, 37, 1000, 60_000] {
             var histogram = LatencyHistogram()
             for sample: UInt64 in 1...1000 { histogram.add(microseconds: sample * scale) }
@@ -25,7 +25,7 @@ import Testing
         #expect(LatencyHistogram().microseconds(at: 0.5) == 0)
     }
 
-    @Test func `buckets hold what falls into them, up to the largest number`() {
+    @Test func `every value lies within the bounds of its bucket, up to the largest integer`() {
         for value: UInt64 in [0, 1, 127, 128, 255, 256, 257, 511, 512, 65_535, 65_536, 1 << 40] {
             let bucket = LatencyHistogram.bucket(of: value)
             #expect(LatencyHistogram.lowerBound(of: bucket) <= value)
@@ -36,7 +36,7 @@ import Testing
         #expect(histogram.total == 1)
     }
 
-    @Test func `the same seed makes the same requests, another seed others`() throws {
+    @Test func `the same seed produces the same requests, and another seed different ones`() throws {
         var options = LoadOptions(endpoints: [.default], operation: .memory, keys: 1000, titleWords: 2, seed: 7)
         var first = LoadRequests(options: options, endpoint: .default, client: 3, ids: [])
         var again = LoadRequests(options: options, endpoint: .default, client: 3, ids: [])
@@ -47,7 +47,7 @@ import Testing
         #expect(bytes != (0..<5).map { _ in other.next(key: nil) })
     }
 
-    @Test func `a memory request carries JSON of exactly the size asked for`() throws {
+    @Test func `a memory request has content of exactly the requested size`() throws {
         for size in [1, 2, 255, 256, 4096] {
             let options = LoadOptions(endpoints: [.default], operation: .memory, sizeBytes: size)
             var requests = LoadRequests(options: options, endpoint: .default, client: 0, ids: [])
@@ -62,7 +62,7 @@ import Testing
         }
     }
 
-    @Test func `every option out of its limits is refused by name`() {
+    @Test func `every out-of-range option is rejected by name`() {
         let cases: [(String, (inout LoadOptions) -> Void)] = [
             ("--endpoints", { $0.endpoints = [] }), ("--clients", { $0.clients = 0 }),
             ("--clients", { $0.clients = 4097 }), ("--seconds", { $0.seconds = 0 }),
@@ -78,7 +78,7 @@ import Testing
         }
     }
 
-    @Test func `a run counts what the server answered, over all clients and endpoints`() async throws {
+    @Test func `a run counts the responses across all clients and endpoints`() async throws {
         try await withServers(2, answering: { _ in .answer(status: 200, body: "{}") }) { endpoints, counters in
             let report = try await LoadGenerator.run(
                 LoadOptions(
@@ -105,7 +105,7 @@ import Testing
         }
     }
 
-    @Test func `refusals are errors, and the first one is told`() async throws {
+    @Test func `rejections count as errors, and the first one is reported`() async throws {
         let answer: @Sendable (Int) -> LoadTestServer.Behaviour = { number in
             number % 2 == 0 ? .answer(status: 503, body: "no leader") : .answer(status: 200, body: "{}")
         }
@@ -119,7 +119,7 @@ import Testing
         }
     }
 
-    @Test func `a server that never answers is an error, not a hang`() async throws {
+    @Test func `a server that never responds causes an error, not a hang`() async throws {
         try await withServers(1, answering: { _ in .silence }) { endpoints, _ in
             let error = await #expect(throws: ToolError.self) {
                 try await LoadGenerator.run(
@@ -147,7 +147,7 @@ import Testing
         }
     }
 
-    /// Servers on free ports for as long as `body` runs.
+    /// Runs `body` with `count` servers on free ports.
     private func withServers(
         _ count: Int, answering: @escaping @Sendable (Int) -> LoadTestServer.Behaviour,
         _ body: ([Endpoint], [LoadTestServer.Counter]) async throws -> Void

@@ -2,9 +2,9 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// A server that answers every request as it is told, by the number of the request.
+/// A server whose response is scripted by the sequence number of the request.
 ///
-/// It knows just enough HTTP to tell requests apart. Use the real server instead wherever possible.
+/// It parses just enough HTTP to find request boundaries. Use the real server instead wherever possible.
 enum LoadTestServer {
     enum Behaviour: Sendable {
         case answer(status: Int, body: String)
@@ -52,11 +52,11 @@ enum LoadTestServer {
             }
         }
 
-        /// Drops one complete request from the front of what was received.
+        /// Removes one complete request from the start of the receive buffer. Returns false if there is none.
         private func takeRequest() -> Bool {
             let bytes = Array(text.utf8)
-            let blank = Array("\r\n\r\n".utf8)
-            guard let end = bytes.indices.first(where: { bytes[$0...].starts(with: blank) }) else { return false }
+            let separator = Array("\r\n\r\n".utf8)
+            guard let end = bytes.indices.first(where: { bytes[$0...].starts(with: separator) }) else { return false }
             let head = String(decoding: bytes[..<end], as: UTF8.self)
             var length = 0
             for line in head.split(whereSeparator: \.isNewline) {
@@ -65,7 +65,7 @@ enum LoadTestServer {
                     length = Int(field[1].drop { $0 == " " }) ?? 0
                 }
             }
-            let total = end + blank.count + length
+            let total = end + separator.count + length
             guard bytes.count >= total else { return false }
             text = String(decoding: bytes[total...], as: UTF8.self)
             return true

@@ -19,7 +19,7 @@ final class ScriptedCluster: Sendable {
         var rows: [Row]
         var appliedIndex = 10
         var digest = "00ff00ff00ff00ff"
-        /// In the listing but not under its id.
+        /// Memories that appear in the listing but cannot be fetched by id.
         var hiddenIDs: Set<String> = []
     }
     static let namespace = "demo"
@@ -37,20 +37,20 @@ final class ScriptedCluster: Sendable {
     init(rows: [Row]) throws {
         let state = Mutexes((0..<3).map { _ in Node(rows: rows) })
         self.state = state
-        nodes = try (0..<3).map { place in
+        nodes = try (0..<3).map { index in
             try ScriptedNode { request in
-                ScriptedCluster.answer(request, place: place, node: state.nodes.withLock { $0[place] })
+                ScriptedCluster.answer(request, index: index, node: state.nodes.withLock { $0[index] })
             }
         }
     }
 
-    func change(_ place: Int, _ change: @Sendable (inout Node) -> Void) {
-        state.nodes.withLock { change(&$0[place]) }
+    func change(_ index: Int, _ change: @Sendable (inout Node) -> Void) {
+        state.nodes.withLock { change(&$0[index]) }
     }
     func stop() { for node in nodes { node.stop() } }
 
-    private static func answer(_ request: ScriptedNode.Request, place: Int, node: Node) -> ScriptedNode.Reply {
-        if request.target == "/cluster/v1/status" { return .json(200, status(place, node)) }
+    private static func answer(_ request: ScriptedNode.Request, index: Int, node: Node) -> ScriptedNode.Reply {
+        if request.target == "/cluster/v1/status" { return .json(200, status(index, node)) }
         guard request.headers["x-consistency"] == "stale" else { return .json(400, #"{"error":"not stale"}"#) }
         if request.target.hasPrefix("/api/v1/memories?") {
             let offset = request.target.components(separatedBy: "offset=").last.flatMap { Int($0) } ?? 0
@@ -72,10 +72,10 @@ final class ScriptedCluster: Sendable {
         ]
     }
 
-    private static func status(_ place: Int, _ node: Node) -> String {
+    private static func status(_ index: Int, _ node: Node) -> String {
         let applied = JSONValue.integer(Int64(node.appliedIndex))
         let document: JSONValue = [
-            "node_id": .integer(Int64(place + 1)), "cluster_id": "c", "role": place == 0 ? "leader" : "follower",
+            "node_id": .integer(Int64(index + 1)), "cluster_id": "c", "role": index == 0 ? "leader" : "follower",
             "term": 3, "leader_id": 1, "commit_index": applied, "applied_index": applied, "last_index": applied,
             "first_index": 1, "digest": .string(node.digest), "log_bytes": 4096, "uptime_ms": 5, "peers": [],
         ]

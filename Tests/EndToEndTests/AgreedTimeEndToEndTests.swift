@@ -6,7 +6,7 @@ import Posix
 import ShimState
 import Testing
 
-/// A lone node that is stopped, suspended and started under clocks that the test sets.
+/// Expiry on a single node that is stopped, suspended and restarted under clocks that the test controls.
 @Suite struct AgreedTimeEndToEndTests {
     private static let hour: Int64 = 3_600
     private static let day = 24 * hour
@@ -18,7 +18,7 @@ import Testing
 
         init() throws { directory = try TemporaryDirectory(prefix: "mneme-agreed-time") }
 
-        /// - Parameter steady: a suspend moves the steady clock together with the wall clock.
+        /// - Parameter steady: The offset of the monotonic clock. A suspend advances it together with the wall clock.
         func setClock(_ seconds: Int64, steady: Int64 = 0) {
             var setting = clock_shim_setting()
             setting.wall_offset = seconds * 1_000_000_000
@@ -66,83 +66,83 @@ import Testing
         }
     }
 
-    /// Runs `body` on a node that has agreed on the right time and holds the short memory `old`.
+    /// Runs `body` on a node that has agreed on the correct time and holds a short-tier memory titled `old`.
     private func withMachine(_ body: (Machine) async throws -> Void) async throws {
-        let machine = try Machine()
+        let fixture = try Machine()
         var failure: (any Error)?
         do {
-            try await machine.restart(clock: 0)
-            try await machine.waitForAgreement()
-            try await machine.store("old")
-            try await body(machine)
+            try await fixture.restart(clock: 0)
+            try await fixture.waitForAgreement()
+            try await fixture.store("old")
+            try await body(fixture)
         } catch {
             failure = error
         }
-        await machine.node?.stop()
-        try machine.directory.remove()
+        await fixture.node?.stop()
+        try fixture.directory.remove()
         if let failure { throw failure }
     }
 
-    @Test func `the first call after a downtime or a suspend gets the response of a running node`() async throws {
-        try await withMachine { machine in
-            try await machine.restart(clock: Self.day)
-            #expect(try await machine.collect()["expired_deleted"] == 1)
-            let first = try await machine.store("plan")["id"]
-            try await machine.restart(clock: 2 * Self.day)
-            #expect(try await machine.store("plan")["id"] != first)
-            #expect(try await machine.archived().sorted() == ["old", "plan"])
-            machine.setClock(3 * Self.day, steady: Self.day)
-            #expect(try await machine.collect()["expired_deleted"] == 1)
+    @Test func `the first call after downtime or a suspend expires memories as a running node would`() async throws {
+        try await withMachine { fixture in
+            try await fixture.restart(clock: Self.day)
+            #expect(try await fixture.collect()["expired_deleted"] == 1)
+            let first = try await fixture.store("plan")["id"]
+            try await fixture.restart(clock: 2 * Self.day)
+            #expect(try await fixture.store("plan")["id"] != first)
+            #expect(try await fixture.archived().sorted() == ["old", "plan"])
+            fixture.setClock(3 * Self.day, steady: Self.day)
+            #expect(try await fixture.collect()["expired_deleted"] == 1)
         }
     }
 
-    @Test func `after nine days the probation continues across starts, and the node collects by itself`() async throws {
-        try await withMachine { machine in
-            try await machine.store("plan")
-            try await machine.restart(clock: 9 * Self.day)
-            try await machine.store("plan")
-            #expect(try await machine.archived() == ["plan"])
-            #expect(try await machine.collect()["deferred"]?.stringValue?.contains("trusts its clock again") == true)
-            try await machine.restart(clock: 9 * Self.day + 660)
-            try await Storage.until("the node collects") { try await machine.archived().contains("old") }
+    @Test func `clock probation after nine days down survives a restart, then GC runs automatically`() async throws {
+        try await withMachine { fixture in
+            try await fixture.store("plan")
+            try await fixture.restart(clock: 9 * Self.day)
+            try await fixture.store("plan")
+            #expect(try await fixture.archived() == ["plan"])
+            #expect(try await fixture.collect()["deferred"]?.stringValue?.contains("trusts its clock again") == true)
+            try await fixture.restart(clock: 9 * Self.day + 660)
+            try await Storage.until("the node runs GC") { try await fixture.archived().contains("old") }
         }
     }
 
-    @Test func `one run with a clock that is ahead heals across short runs`() async throws {
-        try await withMachine { machine in
-            try await machine.restart(clock: 3 * Self.day)
-            #expect(try await machine.collect()["expired_deleted"] == 1)
-            try await machine.restart(clock: 0)
+    @Test func `memories that expired under a clock set ahead are restored once the clock is correct`() async throws {
+        try await withMachine { fixture in
+            try await fixture.restart(clock: 3 * Self.day)
+            #expect(try await fixture.collect()["expired_deleted"] == 1)
+            try await fixture.restart(clock: 0)
             let tomorrow = JSONValue.string(Date(timeIntervalSinceNow: 86_400).ISO8601Format())
-            let refusal = try await machine.store("new", expiresAt: tomorrow)["error"]?.stringValue ?? ""
+            let refusal = try await fixture.store("new", expiresAt: tomorrow)["error"]?.stringValue ?? ""
             #expect(refusal.hasPrefix("expires_at is in the past") && refusal.contains("clock"), "\(refusal)")
-            #expect(try await machine.collect()["deferred"] != nil)
-            try await machine.restart(clock: 660)
-            try await Storage.until("the memory is back") { try await machine.listed() == ["old"] }
-            #expect(try await machine.archived().isEmpty)
-            #expect(try await machine.store("new", expiresAt: tomorrow)["id"] != nil)
+            #expect(try await fixture.collect()["deferred"] != nil)
+            try await fixture.restart(clock: 660)
+            try await Storage.until("the memory is back") { try await fixture.listed() == ["old"] }
+            #expect(try await fixture.archived().isEmpty)
+            #expect(try await fixture.store("new", expiresAt: tomorrow)["id"] != nil)
         }
     }
 
-    @Test func `a key that is created after a jump of the clock gets its whole TTL`() async throws {
-        try await withMachine { machine in
-            machine.setClock(9 * Self.hour)
+    @Test func `a key created after a clock jump gets its full TTL`() async throws {
+        try await withMachine { fixture in
+            fixture.setClock(9 * Self.hour)
             let request: JSONValue = [
                 "agent_id": "ada", "grants": [["may": ["admin"], "in": "**"]], "ttl_secs": 3_600,
             ]
-            let key = try await machine.send("POST", "/cluster/v1/keys", request)
+            let key = try await fixture.send("POST", "/cluster/v1/keys", request)
             let halfAnHourAhead = Date(timeIntervalSinceNow: 9.5 * 3_600).ISO8601Format()
             #expect(key["expires_at"]?.stringValue ?? "" > halfAnHourAhead, "\(key.text)")
         }
     }
 
-    @Test func `a memory that is stored after a jump of the clock gets its whole TTL`() async throws {
-        try await withMachine { machine in
-            machine.setClock(9 * Self.hour)
-            try await machine.store("new")
-            #expect(try await machine.collect()["expired_deleted"] == 0)
-            try await machine.restart(clock: 9 * Self.hour)
-            #expect(try await machine.listed() == ["new"])
+    @Test func `a memory stored after a clock jump gets its full TTL`() async throws {
+        try await withMachine { fixture in
+            fixture.setClock(9 * Self.hour)
+            try await fixture.store("new")
+            #expect(try await fixture.collect()["expired_deleted"] == 0)
+            try await fixture.restart(clock: 9 * Self.hour)
+            #expect(try await fixture.listed() == ["new"])
         }
     }
 }

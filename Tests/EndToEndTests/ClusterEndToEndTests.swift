@@ -6,9 +6,7 @@ import Testing
 
 /// Three real processes, a real network and a real disk.
 @Suite(.serialized) struct ClusterEndToEndTests {
-    @Test func `a leader killed with -9 loses no acknowledged write, and the verification sees a removed one`()
-        async throws
-    {
+    @Test func `kill -9 of the leader loses no acknowledged write, and the verifier detects a deletion`() async throws {
         try await RealCluster.run(nodes: 3) { real in
             var acknowledged: [AcknowledgedMemory] = []
             for number in 0..<30 {
@@ -19,7 +17,7 @@ import Testing
             for number in 0..<30 {
                 acknowledged.append(try await real.store("after \(number)", through: (old + 1 + number % 2) % 3))
             }
-            // The same key again, also through another node, is the same write.
+            // Repeating an idempotency key, even through another node, returns the original write.
             let repeated = try await real.store("before 0", through: (old + 1) % 3)
             #expect(repeated.id == acknowledged[0].id)
 
@@ -31,9 +29,9 @@ import Testing
             #expect(report.digestsAgree)
             #expect(report.nodes.map(\.rows) == [60, 60, 60])
 
-            // Every node answers a linearizable read of a memory that was written through another.
-            for place in 0..<3 {
-                let found = try await real.client.memory(id: acknowledged[59].id, first: place)
+            // Every node serves a linearizable read of a memory, regardless of which node accepted the write.
+            for index in 0..<3 {
+                let found = try await real.client.memory(id: acknowledged[59].id, first: index)
                 #expect(found?.memory.content == "content of after 29")
             }
 
@@ -47,21 +45,21 @@ import Testing
         }
     }
 
-    @Test func `two of three nodes gone is answered with 503 and a reason, and nothing is written`() async throws {
+    @Test func `with two of three nodes down, writes and linearizable reads get 503 with a reason`() async throws {
         try await RealCluster.run(nodes: 3) { real in
             let leader = try await real.leader()
-            for place in 0..<3 where place != leader { try await real.cluster.kill(place) }
-            try await real.until("the lonely leader steps down") {
+            for index in 0..<3 where index != leader { try await real.cluster.kill(index) }
+            try await real.until("the isolated leader steps down") {
                 try await real.client.status(of: leader).leaderID == nil
             }
-            let answer = try await real.client.sendOnce(
+            let reply = try await real.client.sendOnce(
                 ClientRequest(
                     method: "POST", target: "/api/v1/memories", headers: [.init("Content-Type", "application/json")],
                     body: Array(#"{"title":"alone","content":"nobody to agree"}"#.utf8)),
                 to: leader, timeoutMilliseconds: 20_000)
-            #expect(answer.response.status == 503)
-            #expect(answer.response.header("Retry-After") != nil)
-            #expect(answer.response.bodyText.contains("no leader is known"))
+            #expect(reply.response.status == 503)
+            #expect(reply.response.header("Retry-After") != nil)
+            #expect(reply.response.bodyText.contains("no leader is known"))
             let read = try await real.client.sendOnce(
                 ClientRequest(method: "GET", target: "/api/v1/memories"), to: leader, timeoutMilliseconds: 20_000)
             #expect(read.response.status == 503, "a linearizable read needs a majority")
@@ -74,7 +72,7 @@ import Testing
         }
     }
 
-    @Test func `a node that was away while the log was cut gets a snapshot and ends up equal`() async throws {
+    @Test func `a node that was down during log compaction catches up from a snapshot`() async throws {
         try await RealCluster.run(
             nodes: 3,
             serveArguments: ["--checkpoint-bytes", "20000", "--keep-entries", "10", "--segment-bytes", "16777216"]
@@ -84,7 +82,7 @@ import Testing
             let writer = (away + 1) % 3
             try await real.cluster.kill(away)
             for number in 0..<200 { acknowledged.append(try await real.store("gap \(number)", through: writer)) }
-            try await real.until("the log is cut") { try await real.client.status(of: writer).firstIndex > 100 }
+            try await real.until("the log is compacted") { try await real.client.status(of: writer).firstIndex > 100 }
             try await real.until("the leader notices that the peer is gone") {
                 let peers = try await real.client.status(of: try await real.leader()).peers
                 return peers.contains { $0.id == UInt64(away + 1) && ($0.lastContactMilliseconds ?? 0) > 700 }
@@ -102,7 +100,7 @@ import Testing
         }
     }
 
-    @Test func `a group of one keeps what it acknowledged over kill -9`() async throws {
+    @Test func `a single node keeps its acknowledged writes across kill -9`() async throws {
         try await RealCluster.run(nodes: 1) { real in
             var acknowledged: [AcknowledgedMemory] = []
             for round in 0..<3 {

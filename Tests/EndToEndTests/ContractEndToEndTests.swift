@@ -4,9 +4,9 @@ import Foundation
 import JSON
 import Testing
 
-/// The whole surface against real processes: the same requests to one node, and to three of which each answers in turn.
-/// What a client sees must not depend on it: every request reads what the one before wrote through another node, at
-/// once.
+/// Sends the same requests for the whole API to one real node, and round-robin to three.
+///
+/// The responses must be identical: every request immediately sees the previous write, made through another node.
 @Suite(.serialized) struct ContractEndToEndTests {
     struct Step {
         var method: String
@@ -14,7 +14,7 @@ import Testing
         var agent: String?
         var body: String?
         var status: Int
-        /// A name for a member of the answer, for later steps: `{name}`.
+        /// Captures the response field at `path`. Later steps refer to it as `{name}`.
         var keep: (name: String, path: [String])?
 
         init(
@@ -126,25 +126,25 @@ import Testing
         Step("GET", "/api/v1/nothing", 404), Step("DELETE", "/api/v1/stats", 405),
     ]
 
-    /// The answers, with everything that chance or time decides replaced by its place of first appearance.
+    /// Returns the responses, with random ids numbered in order of first appearance and times replaced by placeholders.
     private static func answers(nodes: Int) async throws -> [String] {
         var found: [String] = []
         try await RealCluster.run(nodes: nodes) { real in
             var kept: [String: String] = [:]
             var names: [String: String] = [:]
-            for (place, step) in steps.enumerated() {
+            for (index, step) in steps.enumerated() {
                 func filled(_ text: String) -> String {
                     kept.reduce(text) { $0.replacingOccurrences(of: "{\($1.key)}", with: $1.value) }
                 }
-                let answer = try await real.client.sendOnce(
+                let reply = try await real.client.sendOnce(
                     ClientRequest(
                         method: step.method, target: filled(step.target),
                         headers: step.agent.map { [.init("X-Agent-Id", $0)] } ?? [],
                         body: step.body.map { Array(filled($0).utf8) }),
-                    to: place % nodes, timeoutMilliseconds: 20_000)
-                var text = answer.response.bodyText
+                    to: index % nodes, timeoutMilliseconds: 20_000)
+                var text = reply.response.bodyText
                 if step.target.hasSuffix("export") { text = try ordered(export: text) }
-                #expect(answer.response.status == step.status, "\(nodes) nodes, \(step.method) \(step.target): \(text)")
+                #expect(reply.response.status == step.status, "\(nodes) nodes, \(step.method) \(step.target): \(text)")
                 if let keep = step.keep {
                     let value = keep.path.reduce(try JSONValue.parse(text)) { $0[$1] ?? .null }
                     kept[keep.name] = try #require(value.stringValue, "\(step.target): \(text)")
@@ -156,7 +156,7 @@ import Testing
         return found
     }
 
-    /// These lists come in the order of their ids, which are random.
+    /// Sorts the lists of an export that the server orders by their random ids.
     private static func ordered(export text: String) throws -> String {
         var document = try #require(try JSONValue.parse(text).objectValue)
         for (list, key) in ["archived": "title", "pending": "status"] {
@@ -176,20 +176,20 @@ import Testing
             out = out.replacingOccurrences(of: value, with: names[value] ?? "")
         }
         out = out.replacing(/20[0-9]{2}-[0-9]{2}-[0-9]{2}T[0-9:.]+\+00:00/, with: "TIME")
-        // What a recall writes down comes a moment after its answer.
+        // A recall updates the access statistics shortly after it has responded.
         out = out.replacing(/"access_count":[0-9]+/, with: "\"access_count\":N")
         out = out.replacing(/"last_accessed_at":"TIME",/, with: "").replacing(/"score":[0-9.]+/, with: "\"score\":S")
         return out.replacing(/"db_size_bytes":[0-9]+/, with: "\"db_size_bytes\":0")
     }
 
-    @Test func `one node and three, each request through the next one: the same answers`() async throws {
+    @Test func `one node and three nodes in rotation return the same responses`() async throws {
         let one = try await Self.answers(nodes: 1)
         let three = try await Self.answers(nodes: 3)
         #expect(one.count == Self.steps.count)
         for (left, right) in zip(one, three) { #expect(left == right) }
     }
 
-    @Test func `the steps meet every route of the contract`() {
+    @Test func `the steps cover every route of the contract`() {
         let routes = Set(
             Self.steps.map { step in
                 let path = step.target.split(separator: "?")[0]

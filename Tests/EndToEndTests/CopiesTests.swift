@@ -5,22 +5,21 @@ import Foundation
 import Posix
 import Testing
 
-/// Data directories that are put back from older copies of themselves, on real nodes: whoever is behind what the others
-/// know of it ends with words, and nothing acknowledged is lost without a word.
+/// Real nodes whose data directories are rolled back to older copies. A node that is behind the state its peers have
+/// seen must exit with an explanation, so that no acknowledged write is lost silently.
 @Suite(.serialized) struct CopiesTests {
     private static let words = ["--segment-bytes", "16777216"]
-    /// Ended because starting again would change nothing.
+    /// The exit code for a failure that a restart would not fix.
     private static let notTaken = ChildExit.code(78)
 
-    @Test func `nodes put back from copies of different moments do not go on as if nothing had happened`() async throws
-    {
+    @Test func `of two nodes rolled back to different points in time, the older one exits`() async throws {
         try await RealCluster.run(nodes: 3, serveArguments: Self.words) { real in
             let copies = DirectoryCopies(real)
             try await copies.layDownHistory()
             try copies.putBack(0)
             try copies.putBack(1)
-            for place in 0...1 { try real.cluster.start(place) }
-            // Node 2 has met node 1 in a later life than the one that this copy knows.
+            for index in 0...1 { try real.cluster.start(index) }
+            // Node 2 has seen a later run of node 1 than the last one recorded in node 1's copy.
             let exit = await real.cluster.exited(0, within: .seconds(20))
             #expect(exit == Self.notTaken)
             let log = try copies.log(of: 0)
@@ -30,32 +29,30 @@ import Testing
         }
     }
 
-    @Test func `where a node has committed what its leader lacks, one of the two stops and says so`() async throws {
+    @Test func `if a node has committed entries that the leader lacks, one of them exits and explains`() async throws {
         try await RealCluster.run(nodes: 3, serveArguments: Self.words) { real in
             let copies = DirectoryCopies(real)
             try await copies.layDownHistory()
             try copies.putBack(0)
             try copies.putBack(1)
-            // As copies of earlier builds are, which kept no such marks.
-            for place in 0...2 { try copies.forgetRuns(place) }
-            for place in 0...1 { try real.cluster.start(place) }
+            // Simulates copies made by earlier builds, which kept no run marks.
+            for index in 0...2 { try copies.forgetRuns(index) }
+            for index in 0...1 { try real.cluster.start(index) }
             try await real.untilServing([0, 1])
             for number in 0..<10 { _ = try await real.store("other \(number)", through: 0) }
             try real.cluster.start(2)
-            // Whoever sees it first. Terms were used a second time, so which entry shows it differs too.
-            try await real.until("somebody stops") { (0...2).contains { real.cluster.child($0)?.exit != nil } }
-            let place = try #require((0...2).first { real.cluster.child($0)?.exit != nil })
-            #expect(real.cluster.child(place)?.exit == Self.notTaken)
-            let log = try copies.log(of: place)
+            // Either node may detect the conflict first. Terms were reused, so the entry that reveals it varies too.
+            try await real.until("a node exits") { (0...2).contains { real.cluster.child($0)?.exit != nil } }
+            let index = try #require((0...2).first { real.cluster.child($0)?.exit != nil })
+            #expect(real.cluster.child(index)?.exit == Self.notTaken)
+            let log = try copies.log(of: index)
             #expect(log.contains("This cannot be unless"), "\(log.suffix(2_000))")
             #expect(log.contains("mneme recover --from-peers"))
             #expect(log.contains("mneme restore"))
         }
     }
 
-    @Test func `a node put back from its older copy is refused by peers that met it later, and nothing is lost`()
-        async throws
-    {
+    @Test func `a rolled-back node is rejected by a peer that saw a later run, and no write is lost`() async throws {
         try await RealCluster.run(nodes: 3, serveArguments: Self.words) { real in
             let copies = DirectoryCopies(real)
             var acknowledged = [try await real.store("before", through: 0)]
@@ -69,8 +66,8 @@ import Testing
             try await real.cluster.stop(1, within: .seconds(20))
             try await real.cluster.stop(0, within: .seconds(20))
             try copies.putBack(1)
-            // Neither has the twenty; together they would be a majority.
-            for place in 1...2 { try real.cluster.start(place) }
+            // Both nodes lack the last twenty writes, and together they would form a majority.
+            for index in 1...2 { try real.cluster.start(index) }
             let exit = await real.cluster.exited(1, within: .seconds(20))
             #expect(exit == Self.notTaken)
             let log = try copies.log(of: 1)
@@ -91,33 +88,34 @@ struct DirectoryCopies {
 
     init(_ real: RealCluster) { self.real = real }
 
-    private func data(_ place: Int) -> String { real.cluster.layout.members[place].dataDirectory }
-    private func copy(_ place: Int) -> String { real.cluster.layout.directory + "/copy-\(place + 1)" }
+    private func data(_ index: Int) -> String { real.cluster.layout.members[index].dataDirectory }
+    private func copy(_ index: Int) -> String { real.cluster.layout.directory + "/copy-\(index + 1)" }
 
-    func take(_ place: Int) throws { try files.copyItem(atPath: data(place), toPath: copy(place)) }
+    func take(_ index: Int) throws { try files.copyItem(atPath: data(index), toPath: copy(index)) }
 
-    func putBack(_ place: Int) throws {
-        try files.removeItem(atPath: data(place))
-        try files.copyItem(atPath: copy(place), toPath: data(place))
+    func putBack(_ index: Int) throws {
+        try files.removeItem(atPath: data(index))
+        try files.copyItem(atPath: copy(index), toPath: data(index))
     }
 
-    func forgetRuns(_ place: Int) throws {
-        for name in ["run-marks", "peer-marks"] where files.fileExists(atPath: "\(data(place))/log/\(name)") {
-            try files.removeItem(atPath: "\(data(place))/log/\(name)")
+    func forgetRuns(_ index: Int) throws {
+        for name in ["run-marks", "peer-marks"] where files.fileExists(atPath: "\(data(index))/log/\(name)") {
+            try files.removeItem(atPath: "\(data(index))/log/\(name)")
         }
     }
 
-    func log(of place: Int) throws -> String {
-        try String(contentsOfFile: real.cluster.layout.members[place].logPath, encoding: .utf8)
+    func log(of index: Int) throws -> String {
+        try String(contentsOfFile: real.cluster.layout.members[index].logPath, encoding: .utf8)
     }
 
-    /// Three stretches of writes; after the first node 1 is copied, after the second node 2. All are stopped at the end.
+    /// Writes in three phases and stops all nodes after each. Copies node 1 after the first phase and node 2 after the
+    /// second.
     func layDownHistory() async throws {
         for stretch in 0..<3 {
             try real.cluster.startAll()
             try await real.untilServing([0, 1, 2])
             for number in 0..<10 { _ = try await real.store("stretch \(stretch) memory \(number)", through: 0) }
-            for place in 0..<3 { try await real.cluster.stop(place, within: .seconds(20)) }
+            for index in 0..<3 { try await real.cluster.stop(index, within: .seconds(20)) }
             if stretch < 2 { try take(stretch) }
         }
     }

@@ -32,14 +32,14 @@ import Testing
             ]
         }
         let body: JSONValue = ["sender_agent_id": "test", "memories": .array(memories)]
-        let answer = try await real.client.send(
+        let reply = try await real.client.send(
             ClientRequest(method: "POST", target: "/api/v1/sync/push", body: body.encoded(), idempotencyKey: "rows"))
-        #expect(answer.response.status == 200, "\(answer.response.bodyText)")
+        #expect(reply.response.status == 200, "\(reply.response.bodyText)")
     }
 
     private func contents(_ real: RealCluster) async throws -> [String] {
-        let answer = try await real.client.send(ClientRequest(method: "GET", target: "/api/v1/export")).response
-        let rows = try JSONValue.parse(answer.bodyBytes)["memories"]?.arrayValue ?? []
+        let reply = try await real.client.send(ClientRequest(method: "GET", target: "/api/v1/export")).response
+        let rows = try JSONValue.parse(reply.bodyBytes)["memories"]?.arrayValue ?? []
         return rows.map { row in
             ["id", "title", "content"].map { row[$0]?.stringValue ?? "" }.joined(separator: "|")
         }.sorted()
@@ -49,9 +49,7 @@ import Testing
         FileSync(endpoints: real.client.endpoints, options: ClientOptions(agentID: "caller"), agentID: agentID)
     }
 
-    @Test func `a merge lets the newer row win on both sides, whatever its id, and the file stays whole`()
-        async throws
-    {
+    @Test func `a merge keeps the newer row on both sides, whatever its id, and the file stays valid`() async throws {
         try await run { real, file in
             let times = Self.times
             try file.insert("f1", "file is newer", "new in file", at: times[2])
@@ -92,7 +90,7 @@ import Testing
                     "f2|cluster is newer|new in cluster", "f3|file only|of the file", "same|new name|renamed",
                 ])
             #expect(try file.rows("SELECT source_id || target_id || relation FROM memory_links") == ["f2c3supersedes"])
-            // The author stays, priority only rises, and a vector of the old text is not kept.
+            // The author is kept, the priority can only rise, and the embedding of the old text is dropped.
             let kept = "SELECT agent_id_idx || priority || (embedding IS NULL) FROM memories WHERE id = 'f2'"
             #expect(try file.rows(kept) == ["ada71"])
             #expect(try file.rows("SELECT title FROM memories_fts WHERE memories_fts MATCH 'cluster'").count == 2)
@@ -103,7 +101,7 @@ import Testing
         }
     }
 
-    @Test func `pull and push overwrite what is there, and say who answers for a pulled row`() async throws {
+    @Test func `pull and push overwrite existing rows, and a pulled row is attributed to the caller`() async throws {
         try await run { real, file in
             let times = Self.times
             try file.insert("f1", "title", "of the file", at: times[0])
@@ -124,7 +122,7 @@ import Testing
         }
     }
 
-    @Test func `a file that lacks what writing relies on is only read`() async throws {
+    @Test func `a file that lacks a required trigger or index can be read but not written`() async throws {
         try await run { real, file in
             try file.insert("f1", "title", "of the file", at: Self.times[0])
             try SQLiteFile(file.path, .write).execute("DROP TRIGGER memories_au; DROP INDEX idx_memories_title_ns")
@@ -141,9 +139,7 @@ import Testing
         }
     }
 
-    @Test func `an error in the middle of writing leaves the file as it was, and a reader does not notice`()
-        async throws
-    {
+    @Test func `a failed write leaves the file unchanged, and an open reader is not affected`() async throws {
         try await run { real, file in
             try file.insert("f1", "title", "of the file", at: Self.times[0])
             try await push(

@@ -32,13 +32,13 @@ struct FormerFile {
             ])
     }
 
-    /// Rows as text, their columns with a bar between them.
+    /// Runs a query and returns the first column of each row as text.
     func rows(_ sql: String) throws -> [String] {
         let file = try SQLiteFile(path, .read)
         return try file.rows(sql) { $0.text(0) ?? "NULL" }
     }
 
-    /// The file is whole, and its text index knows exactly its rows.
+    /// Checks the integrity of the file, its full-text index and its foreign keys.
     func check() throws {
         let file = try SQLiteFile(path, .write)
         #expect(try file.rows("PRAGMA integrity_check") { $0.text(0) } == ["ok"])

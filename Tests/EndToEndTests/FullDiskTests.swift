@@ -5,7 +5,7 @@ import Foundation
 import Posix
 import Testing
 
-/// A small file system in memory that can fill up. Mounting one takes root, so the tests ask first whether it can be done.
+/// A small tmpfs that tests can fill. Mounting requires root, so tests check `isPossible` first.
 struct SmallDisk {
     let path: String
     private let directory: TemporaryDirectory
@@ -40,7 +40,7 @@ struct SmallDisk {
     }
 
     func remove() throws {
-        // Lazily: a test that failed may have left a node on it, which ends together with the tests.
+        // Unmount lazily: a failed test may have left a node running here, which only exits with the test process.
         try SmallDisk.run(["umount", "-l", path])
         try directory.remove()
     }
@@ -56,7 +56,7 @@ struct SmallDisk {
         guard process.terminationStatus == 0 else { throw CancellationError() }
     }
 
-    /// Runs `body` on a fresh disk of this size, with a directory beside it for what the node prints.
+    /// Runs `body` on a new disk of the given size, with a directory outside it for the node's output.
     static func with(mebibytes: Int, _ body: (SmallDisk, _ outputs: String) async throws -> Void) async throws {
         let disk = try mountBlocking(mebibytes: mebibytes)
         do {
@@ -69,21 +69,19 @@ struct SmallDisk {
     }
 }
 
-/// Real nodes on a real disk that fills up: they refuse what they could not keep, say
-/// what is missing where, and lose nothing once there is room again.
+/// Real nodes on a disk that fills up. They reject writes that they could not persist, report how much space is missing
+/// and where, and have lost nothing when space is available again.
 @Suite(.serialized, .enabled(if: SmallDisk.isPossible, SmallDisk.reason)) struct FullDiskTests {
-    @Test func `a node that runs out of room refuses writes, serves on, and takes them when there is room`()
-        async throws
-    {
+    @Test func `a node that runs out of space rejects writes, serves reads and recovers with space`() async throws {
         try await SmallDisk.with(mebibytes: 40) { disk, outputs in
             let data = disk.path + "/data"
             let node = try await SingleNode.start(data: data, output: outputs + "/full.log")
             var acknowledged: [AcknowledgedMemory] = []
             var register: [UInt8] = []
-            // Each entry is compressed by itself: the same noise again, told apart by its first bytes, saves nothing.
+            // Each entry is compressed separately, so reusing the same random bytes with a new prefix saves no space.
             let noise = Array(SingleNode.noise(60_000).utf8)
             var refusal: HTTPResponse?
-            // 4 000 registers of 60 KB are more than the disk.
+            // 4,000 registers of 60 KB exceed the size of the disk.
             for number in 0..<4_000 where refusal == nil {
                 if number % 50 == 0, number < 100 { acknowledged.append(try await node.store("memory \(number)")) }
                 _ = try await node.client.putLarge(number)
@@ -95,21 +93,21 @@ struct SmallDisk {
             let text = String(decoding: Array(refused.body.readableBytesView), as: UTF8.self)
             #expect([429, 503].contains(refused.status) && text.contains("nearly full"), "\(refused.status) \(text)")
             #expect(node.child.exit == nil)
-            // Somebody else takes the rest: the node stays and serves what it has.
+            // Another program fills the remaining space. The node keeps running and serves reads.
             try disk.crowd()
             try await Task.sleep(for: .seconds(2))
             #expect(node.child.exit == nil)
             #expect(try await readRegister(node) == register)
-            // What the node itself gave back meanwhile, by cutting its log, is room that it may use; that is taken too.
+            // The node may use space that it has freed by compacting its log, so fill that too.
             let deadline = ContinuousClock.now + .seconds(30)
-            var answer = try await put(noise, node)
-            while answer.status == 200, ContinuousClock.now < deadline {
+            var reply = try await put(noise, node)
+            while reply.status == 200, ContinuousClock.now < deadline {
                 register = noise
                 try disk.crowd()
-                answer = try await put(noise, node)
+                reply = try await put(noise, node)
             }
-            let said = String(decoding: Array(answer.body.readableBytesView), as: UTF8.self)
-            #expect(answer.status == refused.status && said.contains("nearly full"), "\(answer.status) \(said)")
+            let output = String(decoding: Array(reply.body.readableBytesView), as: UTF8.self)
+            #expect(reply.status == refused.status && output.contains("nearly full"), "\(reply.status) \(output)")
 
             try disk.resize(mebibytes: 400)
             acknowledged.append(try await storeOnceThereIsRoom("with room again", node))
@@ -123,29 +121,29 @@ struct SmallDisk {
         }
     }
 
-    @Test func `a disk that is too small from the start serves, and says how much room it wants`() async throws {
+    @Test func `a node starts on a disk that is too small and reports how much space it needs`() async throws {
         try await SmallDisk.with(mebibytes: 18) { disk, outputs in
             let node = try await SingleNode.start(
                 data: disk.path + "/data", output: outputs + "/small.log", ["--segment-bytes", "16777216"])
-            // The segment files that stand ready take up to 12 MiB, and then less than the low mark of 8 is free. What is
-            // wanted counts those that are still missing.
+            // The spare segment files take up to 12 MiB, which leaves less than the low watermark of 8 MiB free. The
+            // reported requirement includes the spares that are still missing.
             let deadline = ContinuousClock.now + .seconds(30)
-            var answer = try await put([1], node)
-            while answer.status == 200, ContinuousClock.now < deadline {
+            var reply = try await put([1], node)
+            while reply.status == 200, ContinuousClock.now < deadline {
                 try await Task.sleep(for: .milliseconds(50))
-                answer = try await put([1], node)
+                reply = try await put([1], node)
             }
-            let said = String(decoding: Array(answer.body.readableBytesView), as: UTF8.self)
-            let room = /[0-9]+ MiB free, (13|17|21) MiB wanted/
-            #expect(answer.status == 503 && said.contains(room), "\(answer.status) \(said)")
+            let output = String(decoding: Array(reply.body.readableBytesView), as: UTF8.self)
+            let requirement = /[0-9]+ MiB free, (13|17|21) MiB wanted/
+            #expect(reply.status == 503 && output.contains(requirement), "\(reply.status) \(output)")
             await node.stop()
             let log = try String(contentsOfFile: node.output, encoding: .utf8)
             #expect(log.contains("/data/log has too little room for new writes: "), "\(log)")
-            #expect(log.contains(room), "\(log)")
+            #expect(log.contains(requirement), "\(log)")
         }
     }
 
-    @Test func `a database on a volume of its own is watched too, and outlasts its filling up`() async throws {
+    @Test func `a database on a separate volume is monitored too and survives the volume filling up`() async throws {
         let words = ["--segment-bytes", "16777216"]
         try await SmallDisk.with(mebibytes: 24) { disk, outputs in
             // Only the database is on the small disk.
@@ -166,9 +164,7 @@ struct SmallDisk {
         }
     }
 
-    @Test func `a node without room for its first log file refuses to start, and starts in the same place with room`()
-        async throws
-    {
+    @Test func `a node without space for its first log file refuses to start, then starts with space`() async throws {
         try await SmallDisk.with(mebibytes: 4) { disk, outputs in
             let data = disk.path + "/data"
             let words = ["--segment-bytes", "16777216"]
@@ -196,7 +192,8 @@ struct SmallDisk {
         return Array(read.response.body.readableBytesView)
     }
 
-    /// The node looks once a second, and first makes the segment files that it could not keep ready.
+    /// Retries a write for up to 30 s. The node checks its free space once a second and first creates its missing spare
+    /// segment files.
     private func storeOnceThereIsRoom(_ title: String, _ node: SingleNode) async throws -> AcknowledgedMemory {
         let deadline = ContinuousClock.now + .seconds(30)
         while true {

@@ -4,7 +4,7 @@ import Harness
 import Posix
 import Testing
 
-/// The fault harness on real nodes, for a few seconds; `make chaos` takes longer.
+/// Runs the fault harness on real nodes for a few seconds. `make chaos` runs it for longer.
 @Suite(.serialized) struct HarnessEndToEndTests {
     private func run(
         _ workload: String, _ faults: [String], sabotage: Sabotage? = nil, usesTLS: Bool = false
@@ -28,8 +28,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(3)), arguments: [false, true])
-    func `three nodes, one killed and links cut: every promise holds, and the run proves it`(usesTLS: Bool) async throws
-    {
+    func `three nodes pass all checks under verified kills and partitions`(usesTLS: Bool) async throws {
         let result = try await run("register", ["kill", "partition"], usesTLS: usesTLS)
         for judgement in result.judgements {
             let findings = judgement.violations + judgement.doubts
@@ -40,7 +39,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(3)))
-    func `a harness whose kills hit nobody does not pass`() async throws {
+    func `a run whose kills hit no process does not pass`() async throws {
         #expect(try await run("register", ["kill"], sabotage: .deadTargets).verdict == .unknown)
     }
 }

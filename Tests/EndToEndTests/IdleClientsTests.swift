@@ -4,9 +4,9 @@ import Foundation
 import Posix
 import Testing
 
-/// Clients that connect and say nothing.
+/// Clients that connect and send nothing.
 @Suite(.serialized) struct IdleClientsTests {
-    /// Plain sockets, closed with their owner.
+    /// Raw sockets that are closed when this object is released.
     private final class IdleSockets {
         private var descriptors: [Int32] = []
 
@@ -31,9 +31,9 @@ import Testing
         deinit { for descriptor in descriptors { close(descriptor) } }
     }
 
-    @Test func `more idle clients than there are file descriptors do not stop a node that writes`() async throws {
+    @Test func `more idle clients than file descriptors do not stop a node from writing`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-idle")
-        // Small segments and checkpoints, so that log and database need files all the time.
+        // Small segments and frequent checkpoints make the log and the database open files constantly.
         let node = try await SingleNode.start(
             data: directory.path + "/data", output: directory.path + "/node.log", openFilesMax: 400,
             ["--segment-bytes", "16777216", "--checkpoint-bytes", "200000", "--keep-entries", "10"])
@@ -44,7 +44,7 @@ import Testing
             acknowledged.append(try await node.store("memory \(number)", contentBytes: 48_000))
         }
         #expect(node.child.exit == nil)
-        // Whoever waited to be accepted is served once the idle ones are gone.
+        // Connections that waited to be accepted are served once the idle ones have closed.
         idle = nil
         await node.verify(acknowledged)
         await node.stop()

@@ -7,9 +7,9 @@ import JSON
 import Posix
 import Testing
 
-/// `mneme import` of a file as v0.6.3 leaves it, into three real nodes.
+/// `mneme import` of a v0.6.3 database file into real nodes.
 @Suite(.serialized) struct ImportTests {
-    /// The tables of schema 16 that matter here, with rows that its API would refuse among them.
+    /// Creates the relevant tables of schema 16, including some rows that the v0.6.3 API would reject.
     static func database(at path: String, memories: Int) throws {
         var opened: OpaquePointer?
         #expect(sqlite3_open(path, &opened) == SQLITE_OK)
@@ -58,19 +58,17 @@ import Testing
             """)
     }
 
-    @Test func `a database of v0.6.3 comes over whole, what cannot is named, and a second run changes nothing`()
-        async throws
-    {
+    @Test func `a v0.6.3 database is imported, skipped rows are listed, and a rerun changes nothing`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-import-test")
         let path = directory.path + "/ai-memory.db"
         try Self.database(at: path, memories: 450)
         try await RealCluster.run(nodes: 3) { real in
-            // One of them is here already, under another id.
-            let standing = JSONValue.object(
+            // One of the memories already exists under another id.
+            let existing = JSONValue.object(
                 JSONObject([("title", "title 3"), ("content", "here"), ("namespace", "old")]))
             let stored = try await real.client.send(
                 ClientRequest(
-                    method: "POST", target: "/api/v1/memories", body: standing.encoded(), idempotencyKey: "standing"))
+                    method: "POST", target: "/api/v1/memories", body: existing.encoded(), idempotencyKey: "standing"))
             let survivor = try JSONValue.parse(stored.response.bodyBytes)["id"]?.stringValue ?? ""
             let importer = Importer(real.cluster.endpoints)
             var seen: [String] = []
@@ -87,8 +85,8 @@ import Testing
             #expect(seen.contains("memories 451/451") && seen.contains("standards 1/1"))
 
             func get(_ target: String) async throws -> JSONValue {
-                let answer = try await real.client.sendOnce(ClientRequest(method: "GET", target: target), to: 1)
-                return try JSONValue.parse(answer.response.bodyBytes)
+                let reply = try await real.client.sendOnce(ClientRequest(method: "GET", target: target), to: 1)
+                return try JSONValue.parse(reply.response.bodyBytes)
             }
             let memory = try await get("/api/v1/memories/m7")
             #expect(memory["memory"]?["access_count"] == 7 && memory["memory"]?["source"] == "mine-claude")
@@ -114,9 +112,9 @@ import Testing
         try directory.remove()
     }
 
-    @Test func `an import of several batches waits for the limit of its key`() async throws {
+    @Test func `an import of several batches waits for its key's rate limit`() async throws {
         try await RealCluster.run(nodes: 1) { real in
-            // The hash is that of the secret below.
+            // `secret_sha256` is the hash of the API key used below.
             let key: JSONValue = [
                 "agent_id": "importer", "bytes_per_second": 30_000,
                 "grants": [["may": ["admin", "read", "write"], "in": "**"]],
@@ -138,7 +136,7 @@ import Testing
         }
     }
 
-    @Test func `what is no database of that release is refused with its version`() async throws {
+    @Test func `a file that is not a v0.6.3 database or an export is rejected with the reason`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-import-test")
         let old = directory.path + "/old.db"
         try Self.database(at: old, memories: 1)

@@ -1,4 +1,4 @@
-// The commands of docs/security.md against real nodes.
+// Runs the API key commands of docs/security.md against real nodes.
 
 import Client
 import ClusterTools
@@ -8,7 +8,8 @@ import TestCertificates
 import Testing
 
 extension Yard {
-    /// Runs lines of a shell in which `mneme` asks node 1, and `fails` wants a command to fail with some words.
+    /// Runs a shell script in which `mneme` connects to node 1, and `fails TEXT COMMAND` expects the command to fail
+    /// and print the text.
     fileprivate func shell(_ lines: String) async throws {
         let head = """
             mneme() { '\(RealCluster.executable)' "$@"; }
@@ -24,12 +25,12 @@ extension Yard {
 }
 
 @Suite(.serialized) struct KeysEndToEndTests {
-    @Test func `a running cluster is closed, takes a new node, and knows its keys after a restart`() async throws {
-        try await Yard.run { yard in
-            let peers = (1...2).map { "--peer \($0)=\(yard.raft($0))" }.joined(separator: " ")
-            let nodes = try (1...2).map { try yard.serve($0, "--node-id \($0) \(peers)") }
-            for node in 1...2 { try await yard.store(through: node) }
-            try await yard.shell(
+    @Test func `a running cluster can require keys, keeps them across a restart and accepts a new node`() async throws {
+        try await Yard.run { fixture in
+            let peers = (1...2).map { "--peer \($0)=\(fixture.raft($0))" }.joined(separator: " ")
+            let nodes = try (1...2).map { try fixture.serve($0, "--node-id \($0) \(peers)") }
+            for node in 1...2 { try await fixture.store(through: node) }
+            try await fixture.shell(
                 """
                 mneme keys create --agent ada --may admin --gradually > admin.key
                 mneme store -T open -c c --agent-id late
@@ -37,12 +38,12 @@ extension Yard {
                 mneme cluster status | grep '127.0.0.1 *late'
                 key=$(mneme keys create --agent ai:planner --may write --in 'ops/**' --expires-in 90d)
                 mneme keys require
-                export MNEME_ENDPOINTS=\(yard.http(2))
+                export MNEME_ENDPOINTS=\(fixture.http(2))
                 fails 'invalid API key' mneme list --api-key ''
                 mneme store -n ops -T t -c c --api-key " $key "
                 fails "no right 'write' in 'hr', but has it in 'ops/" mneme store -n hr -T t -c c --api-key $key
                 mneme audit --agent ai:planner | grep '127.0.0.1 *stored'
-                next=$(mneme keys rotate $key --endpoints \(yard.http(1)))
+                next=$(mneme keys rotate $key --endpoints \(fixture.http(1)))
                 fails 'invalid API key' mneme list --api-key $key
                 mneme keys whoami --api-key $next | grep 'write in ops'
                 mneme keys revoke $next
@@ -54,41 +55,40 @@ extension Yard {
                 """)
             nodes[0].child.send(SIGKILL)
             _ = await nodes[0].ended()
-            let again = try yard.serve(1, "--require-keys")
-            try await yard.until("node 1 is back") { again.text.contains("ready") }
-            try await yard.shell("mneme keys list | grep -c revoked | grep 2")
-            let third = try yard.serve(
-                3, "--require-keys --join \(yard.http(1)) --raft-port \(yard.raftPort(3))",
+            let again = try fixture.serve(1, "--require-keys")
+            try await fixture.until("node 1 is back") { again.text.contains("ready") }
+            try await fixture.shell("mneme keys list | grep -c revoked | grep 2")
+            let third = try fixture.serve(
+                3, "--require-keys --join \(fixture.http(1)) --raft-port \(fixture.raftPort(3))",
                 before: "export MNEME_API_KEY=$(cat admin.key); exec")
-            try await yard.until("node 3 has joined") { third.text.contains("ready") }
-            try await yard.shell("mneme list --endpoints \(yard.http(3)) | grep open")
+            try await fixture.until("node 3 has joined") { third.text.contains("ready") }
+            try await fixture.shell("mneme list --endpoints \(fixture.http(3)) | grep open")
         }
     }
 
-    @Test func `cluster up starts a closed cluster again without a key`() async throws {
-        try await Yard.run { yard in
+    @Test func `cluster up restarts a cluster that requires keys without being given one`() async throws {
+        try await Yard.run { fixture in
             let offsets = [0, 1, 2, 100, 101, 102]
             let free = try LoopbackPorts.free(20).first { port in offsets.allSatisfy { LoopbackPorts.isFree(port + $0) }
             }
             let base = try #require(free)
             for command in ["keys create --agent ada --may admin > admin.key", "keys list"] {
-                let up = try yard.mneme("cluster up --base-port \(base)", before: "export MNEME_EMBEDDINGS=off; exec")
-                try await yard.until("the cluster is up") { up.text.contains("Ctrl-C stops") }
-                try await yard.shell("mneme \(command) --endpoints 127.0.0.1:\(base)")
+                let up = try fixture.mneme(
+                    "cluster up --base-port \(base)", before: "export MNEME_EMBEDDINGS=off; exec")
+                try await fixture.until("the cluster is up") { up.text.contains("Ctrl-C stops") }
+                try await fixture.shell("mneme \(command) --endpoints 127.0.0.1:\(base)")
                 up.child.send(SIGTERM)
                 _ = await up.ended()
             }
         }
     }
 
-    @Test func `a certificate has the rights of its name after a renewal, and those of its fingerprint before`()
-        async throws
-    {
-        try await Yard.run { yard in
-            try await yard.shell("mneme certs create --nodes 127.0.0.1; mneme certs create --clients planner")
-            let node = try yard.serve(1, "--certs mneme-certs/node-1 --require-client-cert")
-            try await yard.until("the node serves") { node.text.contains("ready") }
-            try await yard.shell(
+    @Test func `a renewed certificate keeps permissions granted by name but not by fingerprint`() async throws {
+        try await Yard.run { fixture in
+            try await fixture.shell("mneme certs create --nodes 127.0.0.1; mneme certs create --clients planner")
+            let node = try fixture.serve(1, "--certs mneme-certs/node-1 --require-client-cert")
+            try await fixture.until("the node serves") { node.text.contains("ready") }
+            try await fixture.shell(
                 """
                 mneme keys create --certs mneme-certs/node-1 --agent ada --may admin --certificate-name admin
                 export MNEME_CERTS=mneme-certs/client-admin
@@ -110,11 +110,11 @@ extension Yard {
     }
 
     @Test(arguments: ["--may write --in ops/**", "--may admin --certificate-name mistyped"])
-    func `no first key locks its maker out`(words: String) async throws {
-        try await Yard.run { yard in
-            try yard.serve(1)
-            try await yard.store(through: 1)
-            try await yard.shell(
+    func `creating the first key never locks its creator out`(words: String) async throws {
+        try await Yard.run { fixture in
+            try fixture.serve(1)
+            try await fixture.store(through: 1)
+            try await fixture.shell(
                 """
                 fails 'is no role' mneme keys create --agent ai:planner --may wirte
                 : > file
@@ -129,9 +129,9 @@ extension Yard {
         }
     }
 
-    @Test func `bad flags name their file, and signatures agree with openssl without a node`() async throws {
-        try await Yard.run { yard in
-            try await yard.shell(
+    @Test func `invalid key flags are explained, and signatures match openssl and verify offline`() async throws {
+        try await Yard.run { fixture in
+            try await fixture.shell(
                 #"""
                 serve="mneme serve --exit-with-parent --segment-bytes 9437184 --port 0"
                 fails 'would be open.*while this node was down' $serve --require-keys
@@ -147,9 +147,9 @@ extension Yard {
                 rmdir $config; echo '"api_key" = ""' > $config; fails 'config.toml is empty' former
                 printf 'single\r\n' > admin.key
                 """#)
-            let node = try yard.serve(1, "--require-keys --api-key-file admin.key")
-            try await yard.until("the node serves") { node.text.contains("ready") }
-            try await yard.shell(
+            let node = try fixture.serve(1, "--require-keys --api-key-file admin.key")
+            try await fixture.until("the node serves") { node.text.contains("ready") }
+            try await fixture.shell(
                 #"""
                 if mneme keys create --agent ada --may admin >&- 2> said; then exit 1; fi
                 mneme keys whoami --api-key "$(grep -o 'mneme_[0-9a-f]\{64\}' said)" | grep ada
@@ -165,7 +165,7 @@ extension Yard {
                 printf 'mneme memory 1\n10:Deploy day,3:ops,7:Tuesday,' > message
                 value=$(openssl pkeyutl -sign -rawin -inkey own.pem -in message | od -An -v -tx1 | tr -d ' \n')
                 grep "\"attested\":\"ai:planner\".*\"value\":\"$value\"" memory.json
-                export MNEME_ENDPOINTS=\#(yard.http(2))
+                export MNEME_ENDPOINTS=\#(fixture.http(2))
                 mneme verify $id --file memory.json --public-key own.pub
                 fails NOT mneme verify $id --file memory.json --public-key other.pub
                 sed s/Tuesday/Friday/ memory.json > forged.json

@@ -1,7 +1,7 @@
 import MnemeClient
 import Testing
 
-/// The names that docs/client.md promises do what it says, with `MnemeClient` as the only import.
+/// The API in docs/client.md works as documented, with `MnemeClient` as the only import.
 struct LibraryTests {
     @Test func `a program stores, changes, links, recalls and deletes`() async throws {
         try await RealCluster.run(nodes: 1) { cluster in
@@ -10,7 +10,7 @@ struct LibraryTests {
                 case .stored(let two) = try await client.store(StoreRequest(title: "Review", content: "Ada")),
                 case .updated(let changed, let version) = try await client.update(
                     id: one.id, UpdateRequest(content: "Tuesdays", priority: 8), ifMatch: one.entityTag)
-            else { throw ClientError.invalidRequest("a write was not taken") }
+            else { throw ClientError.invalidRequest("a write was not accepted") }
             #expect(changed.title == "Deploy" && changed.content == "Tuesdays" && changed.priority == 8)
 
             let late = try await client.update(id: one.id, UpdateRequest(content: "late"), ifMatch: one.entityTag)

@@ -5,23 +5,24 @@ import Foundation
 import Posix
 import Testing
 
-/// Clusters of real processes that change while they run.
+/// Membership changes in running clusters of real processes.
 @Suite(.serialized) struct MembershipEndToEndTests {
     private static let serveArguments = ["--segment-bytes", "16777216"]
 
-    /// Starts the next prepared node and waits until it votes and serves: a node takes part before it takes clients.
-    private func join(_ place: Int, _ real: RealCluster, through other: Int, replacing: UInt64? = nil) async throws {
+    /// Starts a prepared node and waits until it is a voter and serves clients. A node takes part in Raft before it
+    /// accepts clients.
+    private func join(_ index: Int, _ real: RealCluster, through other: Int, replacing: UInt64? = nil) async throws {
         try real.cluster.join(
-            place, through: [real.cluster.endpoints[other]], replacing: replacing)
-        let id = real.cluster.layout.members[place].id
+            index, through: [real.cluster.endpoints[other]], replacing: replacing)
+        let id = real.cluster.layout.members[index].id
         try await real.until("node \(id) votes, and the change is over") {
             let members = try await real.client.members(first: other)
             return members.member(id)?.role == "voter" && !members.isJoint
         }
-        try await real.untilServing([place])
+        try await real.untilServing([index])
     }
 
-    @Test func `one node joins and the leader is removed, without a lost or doubled write`() async throws {
+    @Test func `adding a node and removing the leader loses and duplicates no write`() async throws {
         try await RealCluster.run(nodes: 3, joiners: 1, serveArguments: Self.serveArguments) { real in
             var acknowledged: [AcknowledgedMemory] = []
             for number in 0..<20 {
@@ -34,15 +35,15 @@ import Testing
             for number in 0..<20 {
                 acknowledged.append(try await real.store("with four \(number)", through: number % 4))
             }
-            // The joined node restarts from its directory alone.
+            // The joined node needs only its data directory to restart.
             try await real.cluster.kill(3)
             _ = try real.cluster.start(3)
             try await real.untilServing([3])
 
             let leader = try await real.leader()
             let id = real.cluster.layout.members[leader].id
-            let answer = try await real.client.removeMember(id, waitMilliseconds: 30_000, first: leader)
-            #expect(answer.isFinished, "\(answer.pending)")
+            let reply = try await real.client.removeMember(id, waitMilliseconds: 30_000, first: leader)
+            #expect(reply.isFinished, "\(reply.pending)")
             try await real.cluster.retire(leader, within: .seconds(20))
             let left = (0..<4).filter { $0 != leader }
             for number in 0..<20 {
@@ -53,13 +54,13 @@ import Testing
             #expect(report.isSound, "\(report.list())")
             #expect(report.digestsAgree)
             #expect(report.nodes.map(\.rows) == [60, 60, 60])
-            for place in left {
-                let members = try await real.client.members(first: place)
+            for index in left {
+                let members = try await real.client.members(first: index)
                 #expect(members.members.map(\.id) == left.map { UInt64($0 + 1) })
                 #expect(members.members.allSatisfy { $0.role == "voter" && $0.incarnation != nil })
             }
 
-            // Whoever starts the removed node again is told what to do instead.
+            // Restarting the removed node fails with an explanation.
             _ = try real.cluster.start(leader)
             #expect(await real.cluster.exited(leader, within: .seconds(20)) == .code(78))
             let log = try String(contentsOfFile: real.cluster.layout.members[leader].logPath, encoding: .utf8)
@@ -67,16 +68,15 @@ import Testing
         }
     }
 
-    @Test func `two nodes whose machines were given new addresses at once come back, and find each other`() async throws
-    {
+    @Test func `two nodes that change their addresses at the same time rejoin and find each other`() async throws {
         try await RealCluster.run(nodes: 3, serveArguments: Self.serveArguments) { real in
             var acknowledged = [try await real.store("before", through: 0)]
-            for place in 1...2 { try await real.cluster.stop(place, within: .seconds(20)) }
+            for index in 1...2 { try await real.cluster.stop(index, within: .seconds(20)) }
             let ports = try LoopbackPorts.free(2)
             var moved: [ChildProcess] = []
             defer { for child in moved { child.send(9) } }
-            func start(_ place: Int, _ words: [String]) throws -> ChildProcess {
-                let member = real.cluster.layout.members[place]
+            func start(_ index: Int, _ words: [String]) throws -> ChildProcess {
+                let member = real.cluster.layout.members[index]
                 return try ChildProcess(
                     executable: RealCluster.executable,
                     arguments: [
@@ -85,23 +85,24 @@ import Testing
                     ] + Self.serveArguments + words,
                     outputPath: member.logPath + ".moved")
             }
-            for place in 1...2 {
-                moved.append(try start(place, ["--advertise", "127.0.0.1:\(ports[place - 1])"]))
+            for index in 1...2 {
+                moved.append(try start(index, ["--advertise", "127.0.0.1:\(ports[index - 1])"]))
             }
             try await real.untilServing([0, 1, 2])
-            for place in 0...2 { acknowledged.append(try await real.store("after \(place)", through: place)) }
-            for place in 1...2 {
-                try await real.until("node \(place + 1) knows where both are") {
-                    let members = try await real.client.members(first: place).members
+            for index in 0...2 { acknowledged.append(try await real.store("after \(index)", through: index)) }
+            for index in 1...2 {
+                try await real.until("node \(index + 1) knows where both are") {
+                    let members = try await real.client.members(first: index).members
                     return members.dropFirst().map(\.address) == ports.map { "127.0.0.1:\($0)" }
                 }
             }
-            // Only the log can have told them of each other. A restart needs no word of it any more.
+            // The two nodes can have learned each other's address only from the log. A restart no longer needs
+            // `--advertise`.
             try await real.cluster.kill(0)
             moved[0].send(15)
             #expect(await moved[0].exited(within: .seconds(20)) == .code(0))
             moved[0] = try start(1, [])
-            try await real.until("the two lead themselves") {
+            try await real.until("one of the two moved nodes is the leader") {
                 do {
                     return [2, 3].contains(try await real.client.status(of: 1).leaderID)
                 } catch {
@@ -118,9 +119,7 @@ import Testing
         }
     }
 
-    @Test func `bug 9: a wiped directory under an old id is not taken, and the node is replaced by a new one`()
-        async throws
-    {
+    @Test func `bug 9: a wiped directory under an old id is rejected, and a new node replaces it`() async throws {
         try await RealCluster.run(nodes: 3, joiners: 1, serveArguments: Self.serveArguments) { real in
             let acknowledged = [try await real.store("kept", through: 0)]
             let leader = try await real.leader()
@@ -146,9 +145,7 @@ import Testing
         }
     }
 
-    @Test func `a node with a damaged log is rebuilt from its peers under a new id, and its old directory is kept`()
-        async throws
-    {
+    @Test func `a node with a corrupt log is rebuilt from peers under a new id and keeps its old files`() async throws {
         try await RealCluster.run(nodes: 3, serveArguments: Self.serveArguments) { real in
             var acknowledged = [try await real.store("first", through: 0)]
             let leader = try await real.leader()
@@ -160,7 +157,7 @@ import Testing
             let name = try #require(
                 FileManager.default.contentsOfDirectory(atPath: log).first { $0.hasSuffix(".log") })
             var bytes = [UInt8](try Data(contentsOf: URL(fileURLWithPath: log + name)))
-            // The first record begins right behind the 4 KiB header page.
+            // The first record starts right after the 4 KiB header page.
             bytes[4_096 + 50] ^= 0x10
             try Data(bytes).write(to: URL(fileURLWithPath: log + name))
             _ = try real.cluster.start(damaged)
@@ -170,7 +167,7 @@ import Testing
                 "recover", "--from-peers", "http://\(real.cluster.endpoints[leader])", "--data-dir",
                 member.dataDirectory, "--segment-bytes", "16777216",
             ]
-            // Twice: a rebuild that was cut short is begun again and ends the same.
+            // Runs twice, because repeating an interrupted rebuild must give the same result.
             for _ in 0..<2 {
                 let recover = try ChildProcess(
                     executable: RealCluster.executable, arguments: words, outputPath: member.logPath)
@@ -199,33 +196,31 @@ import Testing
         }
     }
 
-    @Test func `leadership moves to the node that is named, and changes that make no sense are refused in words`()
-        async throws
-    {
+    @Test func `leadership moves to the given node, and invalid changes are rejected with a reason`() async throws {
         try await RealCluster.run(nodes: 3, serveArguments: Self.serveArguments) { real in
             let leader = try await real.leader()
             let target = UInt64((leader + 1) % 3 + 1)
-            // Through the one that is neither.
+            // Sends the request through the node that is neither the leader nor the target.
             let moved = try await real.client.transferLeadership(
                 to: target, waitMilliseconds: 10_000, first: (leader + 2) % 3)
             #expect(moved.leaderID == target)
             try await real.until("the named node leads") { try await real.leader() == Int(target) - 1 }
 
-            for place in 0..<3 {
+            for index in 0..<3 {
                 let unknown = await #expect(throws: ClientError.self) {
-                    try await real.client.removeMember(9, waitMilliseconds: 1_000, first: place)
+                    try await real.client.removeMember(9, waitMilliseconds: 1_000, first: index)
                 }
                 #expect(unknown?.description == "node 9 is not a member")
                 let voter = await #expect(throws: ClientError.self) {
-                    try await real.client.promoteMember(1, waitMilliseconds: 1_000, first: place)
+                    try await real.client.promoteMember(1, waitMilliseconds: 1_000, first: index)
                 }
                 #expect(voter?.description == "node 1 is not a learner")
                 let all = await #expect(throws: ClientError.self) {
-                    try await real.client.changeMembers(remove: [1, 2, 3], waitMilliseconds: 1_000, first: place)
+                    try await real.client.changeMembers(remove: [1, 2, 3], waitMilliseconds: 1_000, first: index)
                 }
                 #expect(all?.description == "the change would leave no voter")
             }
-            // Nobody runs there: it stays a learner, and the answer says so in time.
+            // No node runs at this address, so the member stays a learner and the response reports that promptly.
             let begun = ContinuousClock.now
             let dead = try await real.client.addMember(
                 NewMember(address: "127.0.0.1:1"), waitMilliseconds: 500, first: 0)
@@ -238,36 +233,37 @@ import Testing
         }
     }
 
-    @Test func `reads under a lease and stale reads with a bound answer through every node`() async throws {
+    @Test func `every node serves lease reads and bounded-staleness reads`() async throws {
         try await RealCluster.run(nodes: 3, serveArguments: Self.serveArguments + ["--lease-reads"]) { real in
             let memory = try await real.store("leased", through: 0)
-            for place in 0..<3 {
+            for index in 0..<3 {
                 for headers in [
                     [ClientRequest.Header("X-Consistency", "lease")],
                     [.init("X-Consistency", "stale"), .init("X-Max-Staleness-Ms", "5000")],
                 ] {
-                    let answer = try await real.client.sendOnce(
+                    let reply = try await real.client.sendOnce(
                         ClientRequest(method: "GET", target: "/api/v1/memories/\(memory.id)", headers: headers),
-                        to: place,
+                        to: index,
                         timeoutMilliseconds: 10_000)
-                    #expect(answer.response.status == 200, "\(answer.response.bodyText)")
-                    #expect(answer.response.header("X-Mneme-Applied-Index") != nil)
-                    let age = answer.response.header("X-Mneme-Age-Ms").flatMap { Int($0) }
+                    #expect(reply.response.status == 200, "\(reply.response.bodyText)")
+                    #expect(reply.response.header("X-Mneme-Applied-Index") != nil)
+                    let age = reply.response.header("X-Mneme-Age-Ms").flatMap { Int($0) }
                     #expect((age != nil) == (headers.count == 2))
                 }
             }
-            // Without a majority nobody can vouch for a short age any more, and the age is told.
+            // Without a majority, the node can no longer guarantee a low staleness. It rejects the read and reports the
+            // age.
             let leader = try await real.leader()
-            for place in 0..<3 where place != leader { try await real.cluster.kill(place) }
-            try await real.until("the age is over the bound") {
-                let answer = try await real.client.sendOnce(
+            for index in 0..<3 where index != leader { try await real.cluster.kill(index) }
+            try await real.until("the staleness exceeds the bound") {
+                let reply = try await real.client.sendOnce(
                     ClientRequest(
                         method: "GET", target: "/api/v1/memories/\(memory.id)",
                         headers: [.init("X-Consistency", "stale"), .init("X-Max-Staleness-Ms", "100")]), to: leader,
                     timeoutMilliseconds: 10_000)
-                guard answer.response.status == 503 else { return false }
-                #expect(answer.response.bodyText.contains("X-Max-Staleness-Ms asked for at most 100 ms"))
-                #expect((answer.response.header("X-Mneme-Age-Ms").flatMap { Int($0) } ?? 0) > 100)
+                guard reply.response.status == 503 else { return false }
+                #expect(reply.response.bodyText.contains("X-Max-Staleness-Ms asked for at most 100 ms"))
+                #expect((reply.response.header("X-Mneme-Age-Ms").flatMap { Int($0) } ?? 0) > 100)
                 return true
             }
         }

@@ -5,8 +5,8 @@ import Foundation
 import Posix
 import Testing
 
-/// What a refused start leaves behind: everything. Each case breaks or misuses a directory with memories in it, reads the
-/// refusal, puts things right, and finds every memory again.
+/// A failed start loses no data. Each test damages or misuses a directory that holds memories, checks the error, undoes
+/// the fault and verifies every memory.
 @Suite(.serialized) struct NothingLostTests {
     private static let words = ["--segment-bytes", "16777216"]
 
@@ -31,9 +31,7 @@ import Testing
         try directory.remove()
     }
 
-    @Test func `another node's number is refused with both names, and the node's own still finds everything`()
-        async throws
-    {
+    @Test func `a wrong node id is rejected with both ids, and the right id still finds all data`() async throws {
         try await withMemories { data, outputs, _ in
             let other = try await SingleNode.refused(
                 data: data, output: outputs + "/other.log",
@@ -45,19 +43,17 @@ import Testing
         }
     }
 
-    @Test func `a bit flipped between memories is refused at its place, and flipped back nothing is missing`()
-        async throws
-    {
+    @Test func `a flipped bit in the log is reported with its offset, and undoing it restores all data`() async throws {
         try await withMemories { data, outputs, _ in
             let name = try #require(
                 FileManager.default.contentsOfDirectory(atPath: data + "/log").first { $0.hasSuffix(".log") })
             let url = URL(fileURLWithPath: data + "/log/" + name)
             let whole = [UInt8](try Data(contentsOf: url))
             let end = try #require(whole.lastIndex { $0 != 0 })
-            // Half-way between the header page and the last record: durable records stand on both sides.
-            let place = 4_096 + (end - 4_096) / 2
+            // Halfway between the header page and the last record, so that there are durable records on both sides.
+            let offset = 4_096 + (end - 4_096) / 2
             var broken = whole
-            broken[place] ^= 0x04
+            broken[offset] ^= 0x04
             try Data(broken).write(to: url)
             let refused = try await SingleNode.refused(data: data, output: outputs + "/flip.log", Self.words)
             #expect(refused.exit == .code(1))
@@ -69,9 +65,7 @@ import Testing
         }
     }
 
-    @Test func `a port in use and a missing log part are refused by name, and nothing is missing afterwards`()
-        async throws
-    {
+    @Test func `a port in use and a missing log directory prevent a start but lose no data`() async throws {
         try await withMemories { data, outputs, _ in
             let holder = try await SingleNode.start(
                 data: outputs + "/holder", output: outputs + "/holder.log", Self.words)
@@ -91,7 +85,7 @@ import Testing
         }
     }
 
-    @Test func `bodies a node refuses over its socket store nothing and disturb nobody`() async throws {
+    @Test func `invalid request bodies are rejected, never reach the log and leave other data intact`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-nothing-lost")
         let node = try await SingleNode.start(
             data: directory.path + "/data", output: directory.path + "/node.log", Self.words)
@@ -118,23 +112,24 @@ import Testing
             ("a hundred thousand brackets", [UInt8](repeating: 0x5B, count: 100_000), 400, "nested deeper"),
         ]
         for one in cases {
-            let answer = try await node.client.sendOnce(
+            let reply = try await node.client.sendOnce(
                 ClientRequest(method: "POST", target: "/api/v1/memories", body: one.body), to: 0,
                 timeoutMilliseconds: 20_000)
-            #expect(answer.response.status == one.status, "\(one.name): \(answer.response.bodyText)")
-            #expect(answer.response.bodyText.contains(one.says), "\(one.name): \(answer.response.bodyText)")
+            #expect(reply.response.status == one.status, "\(one.name): \(reply.response.bodyText)")
+            #expect(reply.response.bodyText.contains(one.says), "\(one.name): \(reply.response.bodyText)")
         }
         let after = try await appliedIndex(node)
-        #expect(after == before, "a refused body reaches no log")
+        #expect(after == before, "a rejected body never reaches the log")
         await node.verify([kept])
         await node.stop()
         try directory.remove()
     }
 
-    /// The index a linearizable read is served at: everything acknowledged before it, and nothing else is running.
+    /// Returns the applied index of a linearizable read, which covers every earlier acknowledged write. No other writes
+    /// are in flight.
     private func appliedIndex(_ node: SingleNode) async throws -> String {
-        let answer = try await node.client.sendOnce(
+        let reply = try await node.client.sendOnce(
             ClientRequest(method: "GET", target: "/api/v1/memories?limit=0"), to: 0, timeoutMilliseconds: 20_000)
-        return try #require(answer.response.header("X-Mneme-Applied-Index"))
+        return try #require(reply.response.header("X-Mneme-Applied-Index"))
     }
 }

@@ -6,14 +6,15 @@ import JSON
 import Posix
 import Testing
 
-/// The command line with what people bring: clocks of their zone, files as their editors and machines saved them.
+/// The command line with everyday input: local times, and files in the encodings that editors and other systems
+/// produce.
 @Suite(.serialized) struct OrdinaryInputTests {
     private struct Desk {
         let node: SingleNode
         let directory: TemporaryDirectory
 
-        /// - Parameter input: a file for its standard input.
-        /// - Returns: exit and all that was printed.
+        /// - Parameter input: The file to use as standard input.
+        /// - Returns: The exit status and all output.
         func mneme(
             _ arguments: [String], zone: String = "UTC0", input: String = "/dev/null"
         ) async throws -> (exit: ChildExit?, text: String) {
@@ -51,27 +52,28 @@ import Testing
         try directory.remove()
     }
 
-    /// A group of one raises its feature level a moment after it serves; from then on imports are counted.
+    /// Waits until imports report counts. That needs the feature level, which a single node raises shortly after it
+    /// starts serving.
     private static func untilCounted(_ node: SingleNode) async throws {
         let deadline = ContinuousClock.now + .seconds(20)
         while ContinuousClock.now < deadline {
-            let answer = try await node.client.send(
+            let reply = try await node.client.send(
                 ClientRequest(
                     method: "POST", target: "/cluster/v1/import", body: Array("{}".utf8),
                     idempotencyKey: UUID().uuidString))
-            if try JSONValue.parse(answer.response.bodyBytes)["created"] != nil { return }
+            if try JSONValue.parse(reply.response.bodyBytes)["created"] != nil { return }
             try await Task.sleep(for: .milliseconds(50))
         }
         Issue.record("the node did not raise its feature level")
     }
 
-    @Test func `a remote on the same machine gives a namespace that is accepted`() async throws {
-        try await Yard.run { yard in
-            try yard.serve(1)
-            try await yard.store(through: 1)
+    @Test func `a git remote that is a local path yields a valid namespace`() async throws {
+        try await Yard.run { fixture in
+            try fixture.serve(1)
+            try await fixture.store(through: 1)
             for (remote, name) in [("/srv/shop/.", "shop"), ("/srv/My Shop.git", "My-Shop"), ("..", "copy")] {
-                let store = try yard.mneme(
-                    "store -T t -c c --endpoints \(yard.http(1))",
+                let store = try fixture.mneme(
+                    "store -T t -c c --endpoints \(fixture.http(1))",
                     before: "git init -q copy && cd copy && git config remote.origin.url '\(remote)' && exec")
                 _ = await store.ended()
                 #expect(store.text.contains("(ns=\(name))"), "\(store.text)")
@@ -79,7 +81,7 @@ import Testing
         }
     }
 
-    /// What a clock in New York shows in winter, seconds from now; with its offset or without.
+    /// Formats the time `seconds` from now in US Eastern Standard Time and appends `offset`, which may be empty.
     private static func newYork(_ seconds: Int64, offset: String) -> String {
         let now = Int64(Date().timeIntervalSince1970)
         var wall = time_t(now + seconds - 5 * 3_600)
@@ -90,13 +92,13 @@ import Testing
             + "\(two(parts.tm_min)):\(two(parts.tm_sec))\(offset)"
     }
 
-    @Test func `times mean what the clock on the wall shows`() async throws {
-        try await Self.run { desk in
-            // A zone without summer time, so that the test means the same all year.
+    @Test func `times without an offset are read in the local time zone`() async throws {
+        try await Self.run { cli in
+            // The zone has no daylight saving time, so the test behaves the same all year.
             let zone = "EST5"
             for (title, offset) in [("with", "-05:00"), ("without", "")] {
                 let end = Self.newYork(7_200, offset: offset)
-                let stored = try await desk.mneme(
+                let stored = try await cli.mneme(
                     ["store", "-T", title, "-c", "word", "-n", "n", "--expires-at", end, "--json"], zone: zone)
                 #expect(stored.exit == .code(0), "\(stored.text)")
                 let expiry = try JSONValue.parse(stored.text.trimmingCharacters(in: .newlines))["expires_at"]?
@@ -104,7 +106,7 @@ import Testing
                 #expect(expiry?.hasSuffix("+00:00") == true, "\(stored.text)")
             }
             func count(_ flags: [String]) async throws -> Int? {
-                let listed = try await desk.mneme(["list", "-n", "n", "--json"] + flags, zone: zone)
+                let listed = try await cli.mneme(["list", "-n", "n", "--json"] + flags, zone: zone)
                 #expect(listed.exit == .code(0), "\(listed.text)")
                 return try JSONValue.parse(listed.text.trimmingCharacters(in: .newlines))["count"]?.integerValue
             }
@@ -116,24 +118,24 @@ import Testing
             #expect(try await count(["--since", Self.newYork(3_600, offset: "-05:00")]) == 0)
             #expect(try await count(["--until", Self.newYork(-3_600, offset: "")]) == 0)
             #expect(try await count(["--since", "", "--until", " "]) == 2)
-            let refused = try await desk.mneme(["list", "--since", "07/24/2025"])
+            let refused = try await cli.mneme(["list", "--since", "07/24/2025"])
             #expect(refused.exit == .code(2) && refused.text.contains("2026-12-21 15:59"), "\(refused.text)")
         }
     }
 
-    @Test func `a file of Windows is stored as the text that it is`() async throws {
-        try await Self.run { desk in
+    @Test func `Windows text files in UTF-16 or with a byte order mark are decoded before storing`() async throws {
+        try await Self.run { cli in
             let text = "Grüße\r\naus Köln\r\n"
             let wide = ("\u{FEFF}" + text).utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
             for (title, bytes) in [("wide", wide), ("marked", [0xEF, 0xBB, 0xBF] + Array(text.utf8))] {
-                let stored = try await desk.mneme(
-                    ["store", "-T", title, "-c", "-", "-n", "n"], input: try desk.write(title, bytes))
+                let stored = try await cli.mneme(
+                    ["store", "-T", title, "-c", "-", "-n", "n"], input: try cli.write(title, bytes))
                 #expect(stored.exit == .code(0), "\(stored.text)")
             }
-            let old = try await desk.mneme(
-                ["store", "-T", "old", "-c", "-"], input: try desk.write("old", [0x47, 0x72, 0xFC, 0xDF, 0x65]))
+            let old = try await cli.mneme(
+                ["store", "-T", "old", "-c", "-"], input: try cli.write("old", [0x47, 0x72, 0xFC, 0xDF, 0x65]))
             #expect(old.exit == .code(1) && old.text.contains("save it as UTF-8"), "\(old.text)")
-            let page = try await desk.node.client.list(MemoryFilter(namespace: "n"))
+            let page = try await cli.node.client.list(MemoryFilter(namespace: "n"))
             #expect(page.memories.count == 2)
             for memory in page.memories {
                 #expect(memory.fields["content"]?.stringValue?.utf8.elementsEqual(text.utf8) == true)
@@ -153,8 +155,8 @@ import Testing
         return JSONObject([("memories", .array(memories)), ("links", [])]).text
     }
 
-    @Test func `an export is read however it was saved, and what became of it is said`() async throws {
-        try await Self.run { desk in
+    @Test func `an export is imported in any common encoding, and the outcome is reported`() async throws {
+        try await Self.run { cli in
             let text = Self.export([("m1", "Grüße", "first\r\nsecond", "2026-03-01 04:00:00-05:00")])
             let wide = ("\u{FEFF}" + text).utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
             let files: [(String, [UInt8], String)] = [
@@ -163,38 +165,36 @@ import Testing
                 ("dos.json", Array((text + "\r\n").utf8), "created 0, replaced 0, unchanged 1, skipped 0"),
             ]
             for (name, bytes, words) in files {
-                let imported = try await desk.mneme(["import", try desk.write(name, bytes)])
+                let imported = try await cli.mneme(["import", try cli.write(name, bytes)])
                 #expect(imported.exit == .code(0) && imported.text.contains(words), "\(imported.text)")
             }
-            let kept = try #require(try await desk.node.client.memory(id: "m1")).memory.fields
+            let kept = try #require(try await cli.node.client.memory(id: "m1")).memory.fields
             #expect(kept["content"]?.stringValue?.utf8.elementsEqual("first\r\nsecond".utf8) == true)
             #expect(kept["created_at"] == "2026-03-01T09:00:00+00:00")
-            _ = try await desk.node.client.delete(id: "m1")
-            let again = try await desk.mneme(["import", desk.directory.path + "/mark.json"])
+            _ = try await cli.node.client.delete(id: "m1")
+            let again = try await cli.mneme(["import", cli.directory.path + "/mark.json"])
             #expect(again.text.contains("created 1, "), "\(again.text)")
-            #expect(try await desk.node.client.memory(id: "m1") != nil)
+            #expect(try await cli.node.client.memory(id: "m1") != nil)
 
             let two = Self.export([
                 ("c1", "chat", "Monday", "2026-03-01T09:00:00Z"), ("c2", "chat", "Tuesday", "2026-03-02T09:00:00Z"),
             ])
-            let twice = try await desk.mneme(["import", try desk.write("two.json", Array(two.utf8))])
+            let twice = try await cli.mneme(["import", try cli.write("two.json", Array(two.utf8))])
             #expect(twice.text.contains("replaced 'chat' in faults (c1)"), "\(twice.text)")
-            let old = try desk.write(
+            let old = try cli.write(
                 "old.json", Array(Self.export([("c3", "chat", "Sunday", "2020-01-01T00:00:00Z")]).utf8))
-            let older = try await desk.mneme(["import", old])
+            let older = try await cli.mneme(["import", old])
             #expect(older.text.contains("memory c1 already exists and is newer"), "\(older.text)")
-            let forced = try await desk.mneme(["import", old, "--on-conflict", "replace"])
+            let forced = try await cli.mneme(["import", old, "--on-conflict", "replace"])
             #expect(forced.text.contains("created 0, replaced 1, "), "\(forced.text)")
-            #expect(try await desk.mneme(["import", old, "--on-conflict", "ask"]).exit == .code(2))
+            #expect(try await cli.mneme(["import", old, "--on-conflict", "ask"]).exit == .code(2))
         }
     }
 
-    @Test func `a database is read where nothing can be written, of later releases too, and with its newest rows`()
-        async throws
-    {
-        try await Self.run { desk in
+    @Test func `import reads a database in a read-only directory, a later schema, and rows in the WAL`() async throws {
+        try await Self.run { cli in
             func database(_ name: String, memories: Int, _ sql: String) throws -> String {
-                let path = desk.directory.path + "/" + name
+                let path = cli.directory.path + "/" + name
                 try ImportTests.database(at: path, memories: memories)
                 var opened: OpaquePointer?
                 #expect(sqlite3_open(path, &opened) == SQLITE_OK)
@@ -202,29 +202,29 @@ import Testing
                 #expect(sqlite3_exec(opened, sql, nil, nil, nil) == SQLITE_OK)
                 return path
             }
-            // A directory in the place of SQLite's shared memory stands for one that cannot be written, which root
-            // always can.
+            // A directory in place of SQLite's shared-memory file simulates a read-only location. Permissions would not
+            // work, because root can always write.
             let locked = try database(
                 "locked.db", memories: 5, "UPDATE schema_version SET version = 20; PRAGMA journal_mode = WAL")
             try FileManager.default.createDirectory(atPath: locked + "-shm", withIntermediateDirectories: false)
-            let alone = try await desk.mneme(["import", locked])
+            let alone = try await cli.mneme(["import", locked])
             #expect(alone.text.contains("created 5, "), "\(alone.text)")
             #expect(alone.text.contains("warning: there is no \(locked)-wal"), "\(alone.text)")
             #expect(alone.text.contains("not taken over: what schema 20 has beyond 16"), "\(alone.text)")
 
-            // The newest row is in the write-ahead file alone, as in a copy of both files of a running server.
+            // The newest row exists only in the write-ahead log, as in a copy of both files from a running server.
             let live = try database("live.db", memories: 5, "PRAGMA journal_mode = WAL")
             var writer: OpaquePointer?
             #expect(sqlite3_open(live, &writer) == SQLITE_OK)
             defer { sqlite3_close_v2(writer) }
             let sql = "UPDATE memories SET id = 'newest', title = 'newest', namespace = 'live' WHERE id = 'm4'"
             #expect(sqlite3_exec(writer, sql, nil, nil, nil) == SQLITE_OK)
-            let copy = desk.directory.path + "/copy.db"
+            let copy = cli.directory.path + "/copy.db"
             for end in ["", "-wal"] { try FileManager.default.copyItem(atPath: live + end, toPath: copy + end) }
             try FileManager.default.createDirectory(atPath: copy + "-shm", withIntermediateDirectories: false)
-            let whole = try await desk.mneme(["import", copy])
+            let whole = try await cli.mneme(["import", copy])
             #expect(whole.text.contains("created 1, ") && !whole.text.contains("warning"), "\(whole.text)")
-            #expect(try await desk.node.client.memory(id: "newest") != nil)
+            #expect(try await cli.node.client.memory(id: "newest") != nil)
         }
     }
 }

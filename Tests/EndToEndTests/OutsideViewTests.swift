@@ -3,7 +3,7 @@ import Foundation
 import Posix
 import Testing
 
-/// Real nodes are what their OpenAPI document, their alerts and their dashboard take them for.
+/// Real nodes match their OpenAPI document, alert rules and dashboard.
 @Suite(.serialized) struct OutsideViewTests {
     private static func run(_ script: String, _ arguments: [String] = []) async throws {
         let path = URL(fileURLWithPath: #filePath + "/../../Integration/ExternalTools/" + script).standardized.path
@@ -19,11 +19,11 @@ import Testing
         try directory.remove()
     }
 
-    @Test func `every operation of the OpenAPI document answers as it says`() async throws {
+    @Test func `every operation responds as the OpenAPI document describes`() async throws {
         try await Self.run("openapi.py")
     }
 
-    @Test func `nodes have the metrics that alerts and dashboard name, and log a trace`() async throws {
+    @Test func `nodes export the metrics that the alerts and the dashboard use, and log a trace`() async throws {
         try await Self.run("monitoring.py", ["--without-prometheus"])
     }
 }

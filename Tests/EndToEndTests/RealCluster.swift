@@ -5,14 +5,14 @@ import Foundation
 import Posix
 import Testing
 
-/// Real `mneme` processes for tests: found beside the test program, stopped and removed whatever happens.
+/// A cluster of real `mneme` processes. They are stopped and their files removed even if the test fails.
 struct RealCluster {
     let cluster: LocalCluster
     let client: MemoryClient
     private let directory: TemporaryDirectory
 
-    /// The `mneme` that was built together with this test program. Nodes have no embedding model, whatever this machine
-    /// has, unless a test gives them one.
+    /// The `mneme` executable built next to this test program. Nodes run without an embedding model, even if one is
+    /// installed, unless a test configures one.
     static let executable: String = {
         setenv("MNEME_EMBEDDINGS", "off", 1)
         return URL(fileURLWithPath: SystemText.ownExecutable()).deletingLastPathComponent()
@@ -47,12 +47,12 @@ struct RealCluster {
         do { try directory.remove() } catch { Issue.record("cannot remove \(directory.path): \(error)") }
     }
 
-    /// Waits until each of these nodes knows a leader, at most 30 s.
+    /// Waits until each of these nodes knows a leader, for at most 30 s each.
     func untilServing(_ places: [Int]) async throws {
-        for place in places {
-            try await until("node \(place + 1) knows a leader") {
+        for index in places {
+            try await until("node \(index + 1) knows a leader") {
                 do {
-                    return try await client.status(of: place).leaderID != nil
+                    return try await client.status(of: index).leaderID != nil
                 } catch {
                     return false
                 }
@@ -60,7 +60,7 @@ struct RealCluster {
         }
     }
 
-    /// Asks every 50 ms, at most 30 s: other processes report by their API only.
+    /// Polls every 50 ms for at most 30 s, because other processes can only be observed through their API.
     func until(_ what: String, _ holds: () async throws -> Bool) async throws {
         let deadline = ContinuousClock.now + .seconds(30)
         while try await !holds() {
@@ -74,22 +74,22 @@ struct RealCluster {
 
     func leader() async throws -> Int {
         var found: Int?
-        try await until("somebody leads") {
-            for place in cluster.layout.members.indices {
+        try await until("a leader is elected") {
+            for index in cluster.layout.members.indices {
                 let report: NodeReport
-                do { report = try await client.status(of: place) } catch { continue }
-                if report.role == "leader" { found = place }
+                do { report = try await client.status(of: index) } catch { continue }
+                if report.role == "leader" { found = index }
             }
             return found != nil
         }
         return try #require(found)
     }
 
-    func store(_ title: String, through place: Int) async throws -> AcknowledgedMemory {
+    func store(_ title: String, through index: Int) async throws -> AcknowledgedMemory {
         let request = StoreRequest(
             title: title, content: "content of \(title)", namespace: "end-to-end",
             idempotencyKey: "key \(title)".replacingOccurrences(of: " ", with: "-"))
-        guard case .stored(let receipt) = try await client.store(request, first: place) else {
+        guard case .stored(let receipt) = try await client.store(request, first: index) else {
             Issue.record("\(title) was queued for approval")
             throw CancellationError()
         }

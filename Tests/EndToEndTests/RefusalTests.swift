@@ -3,14 +3,14 @@ import Foundation
 import Posix
 import Testing
 
-/// What `mneme serve` refuses to start with, and what it says then. Nothing may be changed by a refused start.
+/// The errors with which `mneme serve` refuses to start. A refused start must not change any file.
 @Suite(.serialized) struct RefusalTests {
     private struct Ending {
         var exit: ChildExit?
         var text: String
     }
 
-    /// Starts a node that is expected to end by itself.
+    /// Runs a node that is expected to exit by itself.
     private func serve(_ words: [String], output: String) async throws -> Ending {
         let child = try ChildProcess(
             executable: RealCluster.executable, arguments: ["serve", "--exit-with-parent"] + words, outputPath: output)
@@ -22,7 +22,7 @@ import Testing
         return Ending(exit: exit, text: try String(contentsOfFile: output, encoding: .utf8))
     }
 
-    /// A data directory that a real node used and left.
+    /// Starts and stops a real node, and returns its data directory.
     private func usedDirectory(_ root: String) async throws -> String {
         let data = root + "/data"
         let output = root + "/first.log"
@@ -55,7 +55,7 @@ import Testing
         try directory.remove()
     }
 
-    @Test func `the data directory of another node, cluster or membership is refused by name`() async throws {
+    @Test func `a data directory of another node, cluster or membership is rejected with the reason`() async throws {
         try await withDirectory { root in
             let data = try await usedDirectory(root)
             let other = try await serve(
@@ -69,12 +69,13 @@ import Testing
                     "--peer", "3=127.0.0.1:3",
                 ], output: root + "/members.log")
             #expect(members.exit == .code(1))
-            // By the founding list or, once the node has written down its own directory, by the replicated configuration.
+            // The flags are checked against the initial member list or, once the node has recorded its own directory,
+            // against the replicated configuration.
             #expect(members.text.contains("--peer names node"))
         }
     }
 
-    @Test func `a directory in use and a port in use are refused by name`() async throws {
+    @Test func `a directory or port that is in use is named in the error`() async throws {
         try await RealCluster.run(nodes: 1) { real in
             let member = real.cluster.layout.members[0]
             let directory = try TemporaryDirectory(prefix: "mneme-refusal")
@@ -91,16 +92,14 @@ import Testing
         }
     }
 
-    @Test func `a flipped bit in the middle of the log is refused with file, byte and index, and nothing is changed`()
-        async throws
-    {
+    @Test func `a flipped bit in the log is reported with its file and offset, and nothing is changed`() async throws {
         try await withDirectory { root in
             let data = try await usedDirectory(root)
             let name = try #require(
                 FileManager.default.contentsOfDirectory(atPath: data + "/log").first { $0.hasSuffix(".log") })
             let path = data + "/log/" + name
             var bytes = [UInt8](try Data(contentsOf: URL(fileURLWithPath: path)))
-            // The first record begins right behind the 4 KiB header page.
+            // The first record starts right after the 4 KiB header page.
             bytes[4_096 + 50] ^= 0x10
             try Data(bytes).write(to: URL(fileURLWithPath: path))
             let ending = try await serve(
@@ -112,7 +111,7 @@ import Testing
         }
     }
 
-    @Test func `a limit of open files that is too low is refused with the number`() async throws {
+    @Test func `an open file limit that is too low is reported with its value`() async throws {
         try await withDirectory { root in
             let few = try ChildProcess(
                 executable: "/bin/sh",
@@ -126,7 +125,7 @@ import Testing
         }
     }
 
-    @Test func `flags that contradict each other are refused before anything is opened`() async throws {
+    @Test func `contradictory flags are rejected before anything is opened`() async throws {
         try await withDirectory { root in
             let data = root + "/never"
             let missing = try await serve(

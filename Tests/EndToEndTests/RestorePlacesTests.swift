@@ -3,11 +3,11 @@ import ClusterTools
 import Foundation
 import Testing
 
-/// `mneme restore` from and to the places that people have: links, mount points, directories of somebody else.
+/// `mneme restore` with symlinks, mount points and other users' directories as its source or target.
 @Suite(.serialized) struct RestorePlacesTests {
     private let files = FileManager.default
 
-    @Test func `what links in the source lead to is copied, and never written to`() async throws {
+    @Test func `symlinks in the source are followed, and their targets are never modified`() async throws {
         try await RestoreRun.with { run in
             let disk = run.directory + "/disk"
             try files.createDirectory(atPath: disk, withIntermediateDirectories: false)
@@ -28,7 +28,7 @@ import Testing
         }
     }
 
-    @Test func `the target may be typed as shells complete it, be where one is, or a link`() async throws {
+    @Test func `the target may have a trailing slash, be relative or be a symlink`() async throws {
         try await RestoreRun.with { run in
             try await run.restore(to: run.directory + "/absent/", servedFrom: run.directory + "/absent")
             for name in ["empty", "here", "large"] {
@@ -47,9 +47,9 @@ import Testing
         }
     }
 
-    @Test func `a restore that was cut short is no node's directory, and the next one begins anew`() async throws {
+    @Test func `a node refuses an interrupted restore, and the next restore starts over`() async throws {
         try await RestoreRun.with { run in
-            // As it is between the last two steps.
+            // Recreates the state between the last two steps of a restore.
             let target = run.directory + "/new"
             try files.createDirectory(atPath: target + "/restoring", withIntermediateDirectories: true)
             try files.copyItem(atPath: run.data + "/log", toPath: target + "/restoring/log")
@@ -59,14 +59,14 @@ import Testing
             #expect(!files.fileExists(atPath: target + "/log"))
             try await run.restore(to: target, servedFrom: target)
 
-            // With a log it is a node's, whatever else is there.
+            // A directory with a log belongs to a node, whatever else it contains.
             try files.createDirectory(atPath: target + "/restoring", withIntermediateDirectories: false)
             let before = try RestoreRun.fingerprint(target)
             let taken = try await RestoreRun.mneme(["restore", "--from", run.data, "--data-dir", target])
             #expect(taken.exit == .code(1) && taken.text.contains("not empty"), "\(taken.text)")
             #expect(try RestoreRun.fingerprint(target) == before)
 
-            // So it is beside a target that does not exist.
+            // The same applies to the staging directory next to a target that does not exist.
             let beside = run.directory + "/absent.restoring"
             try files.moveItem(atPath: target, toPath: beside)
             try files.removeItem(atPath: beside + "/restoring")
@@ -78,7 +78,7 @@ import Testing
         }
     }
 
-    @Test func `no empty node is founded at a missing target whose restore was cut short`() async throws {
+    @Test func `a node does not bootstrap an empty cluster where a restore was interrupted`() async throws {
         try await RestoreRun.with { run in
             let target = run.directory + "/new"
             try files.createDirectory(atPath: target + ".restoring/restoring/store", withIntermediateDirectories: true)
@@ -90,7 +90,7 @@ import Testing
     }
 
     @Test(.enabled(if: SmallDisk.isPossible, SmallDisk.reason))
-    func `a mount point is restored into, and a full one is named`() async throws {
+    func `a mount point can be the target, and a full one is reported`() async throws {
         try await RestoreRun.with { run in
             try await SmallDisk.with(mebibytes: 160) { disk, _ in
                 try files.createDirectory(atPath: disk.path + "/lost+found", withIntermediateDirectories: false)
@@ -99,7 +99,7 @@ import Testing
                     try files.removeItem(atPath: "\(disk.path)/log/\(name)")
                 }
                 try disk.crowd()
-                // Looked at first: no peer is asked, not even for want of an address.
+                // Free space is checked first, so the unreachable peer is never contacted.
                 let recover = try await RestoreRun.mneme([
                     "recover", "--from-peers", "http://127.0.0.1:1", "--data-dir", disk.path,
                 ])
@@ -119,7 +119,7 @@ import Testing
     private static let canBeAnother = getuid() == 0 && FileManager.default.isExecutableFile(atPath: otherUser[0])
 
     @Test(.enabled(if: canBeAnother, "needs root to run a program as another user"))
-    func `who may read a source need not own it, nor write beside the target`() async throws {
+    func `a restore needs neither ownership of the source nor write access to the target's parent`() async throws {
         try await RestoreRun.with { run in
             let target = run.directory + "/new"
             try files.createDirectory(atPath: target, withIntermediateDirectories: false)
@@ -135,7 +135,7 @@ import Testing
         }
     }
 
-    @Test func `a copy of two moments says which part is newer, and the expired are counted`() async throws {
+    @Test func `an inconsistent copy is reported with its newer part, and expired memories are counted`() async throws {
         try await RestoreRun.with { run in
             let older = run.directory + "/older"
             try files.copyItem(atPath: run.data, toPath: older)

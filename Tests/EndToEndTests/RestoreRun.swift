@@ -5,9 +5,8 @@ import Foundation
 import Posix
 import Testing
 
-/// A directory of a stopped node with three memories, and room beside it for what is restored from it.
-///
-/// The directory is temporary; `with` removes it.
+/// The data directory of a stopped node with three memories, inside a temporary directory that also holds restore
+/// targets. `with` removes it.
 struct RestoreRun {
     static let words = ["--segment-bytes", "16777216"]
 
@@ -31,10 +30,10 @@ struct RestoreRun {
         try directory.remove()
     }
 
-    /// Runs the program to its end, at most 60 s.
+    /// Runs `mneme` to completion, for at most 60 s.
     /// - Parameters:
-    ///   - directory: where it is started; nil: where the tests run.
-    ///   - launcher: words in front of the program's name, for another user.
+    ///   - directory: The working directory, or nil for that of the tests.
+    ///   - launcher: A command prefix that runs the program as another user.
     static func mneme(
         _ arguments: [String], in directory: String? = nil, launcher: [String] = []
     ) async throws -> SingleNode.Ending {
@@ -49,7 +48,8 @@ struct RestoreRun {
         return SingleNode.Ending(exit: exit, text: text)
     }
 
-    /// Founds a cluster at `target`, as it is typed, and looks whether everything is there and can be added to.
+    /// Restores to `target`, passed verbatim, then starts a node on `served` and checks that it has all memories and
+    /// accepts writes.
     func restore(to target: String, in directory: String? = nil, servedFrom served: String) async throws {
         let done = try await Self.mneme(
             ["restore", "--from", data, "--data-dir", target] + Self.words, in: directory)
@@ -61,7 +61,7 @@ struct RestoreRun {
         await node.stop()
     }
 
-    /// Names, sizes and times of everything in a directory.
+    /// Returns the name, size and modification time of every file in a directory.
     static func fingerprint(_ path: String) throws -> [String] {
         let files = FileManager.default
         return try files.subpathsOfDirectory(atPath: path).sorted().map { name in

@@ -5,8 +5,8 @@ import Foundation
 import Posix
 import Testing
 
-/// `mneme restore` with real nodes: a new cluster that has everything, leaves its source alone, and cannot be mistaken for
-/// the old one.
+/// `mneme restore` with real nodes. The new cluster has all the data and cannot be mistaken for the old one, and the
+/// source is unchanged.
 @Suite(.serialized) struct RestoreTests {
     private static let words = ["--segment-bytes", "16777216"]
 
@@ -14,7 +14,7 @@ import Testing
         try await RestoreRun.mneme(arguments)
     }
 
-    @Test func `one directory of three becomes a cluster of its own, which others can join`() async throws {
+    @Test func `one of three data directories restores to a new cluster that other nodes can join`() async throws {
         try await RealCluster.run(nodes: 3, serveArguments: Self.words) { real in
             var acknowledged: [AcknowledgedMemory] = []
             for number in 0..<30 { acknowledged.append(try await real.store("memory \(number)", through: number % 3)) }
@@ -35,7 +35,7 @@ import Testing
             let again = try await mneme(["restore", "--from", running, "--data-dir", target] + Self.words)
             #expect(again.exit == .code(1) && again.text.contains("not empty"), "\(again.text)")
 
-            // Beside the rest of the old cluster, which goes on.
+            // The restored node runs while the rest of the old cluster is still up.
             let node = try await SingleNode.start(data: target, output: target + ".log", Self.words)
             await node.verify(acknowledged)
             let status = try await node.client.status(of: 0)
@@ -51,7 +51,7 @@ import Testing
             let report = await ClusterVerifier(endpoints).verify(acknowledged: acknowledged, unacknowledgedTitles: [])
             #expect(report.isSound, "\(report.list())")
 
-            // Started where the old cluster expects node 2, it is turned away and says nothing there.
+            // The source node restarts in the old cluster, which still accepts writes.
             try real.cluster.start(1)
             try await real.untilServing([0, 1, 2])
             _ = try await real.store("in the old cluster", through: 1)
@@ -60,7 +60,7 @@ import Testing
         }
     }
 
-    @Test func `what cannot be used is refused with the reason, and leaves nothing behind`() async throws {
+    @Test func `an unusable source or target is rejected with the reason and leaves no files`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-restore")
         let data = directory.path + "/data"
         let target = directory.path + "/new"
@@ -86,7 +86,7 @@ import Testing
         #expect(damaged.text.contains("is corrupt"), "\(damaged.text)")
         #expect(!files.fileExists(atPath: target) && !files.fileExists(atPath: target + ".restoring"))
 
-        // A cluster of one comes back as it was, without any address.
+        // A single-node cluster can be restored without an advertised address.
         let done = try await mneme(["restore", "--from", data, "--data-dir", target] + Self.words)
         #expect(done.exit == .code(0), "\(done.text)")
         let restored = try await SingleNode.start(data: target, output: directory.path + "/new.log", Self.words)

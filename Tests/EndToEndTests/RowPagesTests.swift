@@ -5,7 +5,7 @@ import Testing
 
 @testable import Import
 
-/// Pages of rows as `GET /sync/since` gives them, and what can go wrong with them.
+/// Paging through `GET /sync/since`, and parsing of timestamps and peer URLs.
 @Suite struct RowPagesTests {
     private static func page(_ rows: [(id: String, time: String)]) -> JSONValue {
         [
@@ -16,7 +16,7 @@ import Testing
         ]
     }
 
-    @Test func `more rows of one time than a page can hold come out of an export`() async throws {
+    @Test func `rows with one timestamp that exceed a page are fetched from an export`() async throws {
         let many = (0..<RowPages.rowsMax + 5).map { (id: "m\($0)", time: "2026-01-01T00:00:00+00:00") }
         let later = (id: "later", time: "2026-01-01T00:00:01+00:00")
         var pages = RowPages(since: nil, rowsWanted: 500, peer: "test") { target async throws(ToolError) in
@@ -30,7 +30,7 @@ import Testing
         #expect(seen.count == many.count + 1 && pages.warning == nil)
     }
 
-    @Test func `a store that always answers the same page is not asked for ever`() async throws {
+    @Test func `paging ends if a store always returns the same page`() async throws {
         let rows = [(id: "a", time: "2026-01-01T00:00:00+00:00"), (id: "b", time: "2026-01-01T00:00:01+00:00")]
         var pages = RowPages(since: nil, rowsWanted: 2, peer: "test") { _ async throws(ToolError) in
             Self.page(rows)
@@ -40,7 +40,7 @@ import Testing
         #expect(count < 10)
     }
 
-    @Test func `times are read to the last digit, with any offset`() {
+    @Test func `timestamps are parsed to the nanosecond, with any offset`() {
         let second: Int64 = 1_000_000_000
         #expect(RowTime.nanoseconds("1970-01-02T00:00:00.000000001+00:00") == 86_400 * second + 1)
         #expect(RowTime.nanoseconds("2026-03-01T01:30:00.5+01:30") == RowTime.nanoseconds("2026-03-01T00:00:00.500Z"))
@@ -49,7 +49,7 @@ import Testing
         #expect(RowTime.nanoseconds(time).map { RowTime.text(nanoseconds: $0 + 7) } == time)
     }
 
-    @Test func `a peer has one name, and one that is no base address is refused`() throws {
+    @Test func `peer URLs are normalized, and invalid or duplicate ones are rejected`() throws {
         #expect(try SyncPeer(parsing: "HTTP://Old:9077//").description == "http://old:9077")
         #expect(try SyncPeer(parsing: "https://old/base").url.endpoint.port == 443)
         #expect(try SyncPeer(parsing: "http://[::1]").url.endpoint.description == "[::1]:80")

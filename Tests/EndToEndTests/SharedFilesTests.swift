@@ -6,7 +6,7 @@ import Posix
 import ShimState
 import Testing
 
-/// The files of a real node meet other programs, slow syncs, damage and odd paths.
+/// A real node's files under access by other programs, slow syncs, corruption and unusual paths.
 @Suite(.serialized) final class SharedFilesTests {
     private let directory: TemporaryDirectory
     private var data: String { directory.path + "/node/data" }
@@ -22,7 +22,7 @@ import Testing
             data: data, output: "\(directory.path)/\(UUID().uuidString).log", environment: environment, words)
     }
 
-    @Test func `another process may read a running database, and its checkpoints and writes do no harm`() async throws {
+    @Test func `another process can read a live database, and its checkpoints and writes do no harm`() async throws {
         var node = try await start()
         try await node.client.writeLarge(0..<20)
         await node.stop()
@@ -41,7 +41,7 @@ import Testing
         #expect(node.child.exit == .code(0))
     }
 
-    @Test func `a node whose page sums cannot be written goes on with a warning`() async throws {
+    @Test func `a node that cannot write its page checksums continues with a warning`() async throws {
         let node = try await start()
         unlink(database + "-sums")
         try FileManager.default.createDirectory(atPath: database + "-sums", withIntermediateDirectories: false)
@@ -49,12 +49,14 @@ import Testing
         try await Storage.until("it warns") { try Storage.text(node.output).contains("cannot write \(database)-sums") }
         try FileManager.default.removeItem(atPath: database + "-sums")
         try await node.client.writeLarge(10..<20)
-        try await Storage.until("it is over") { try await node.client.storage()["problems"]?.arrayValue == [] }
+        try await Storage.until("the storage problem clears") {
+            try await node.client.storage()["problems"]?.arrayValue == []
+        }
         try await node.client.expectLarge(0..<20)
         await node.stop()
     }
 
-    @Test func `under a quota that the file system does not show, a write waits and is applied later`() async throws {
+    @Test func `under a quota that the file system does not report, a write waits and is applied later`() async throws {
         let (state, home) = (directory.path + "/shim", directory.path + "/node")
         for path in [state, home] {
             try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: false)
@@ -64,8 +66,8 @@ import Testing
             "LD_PRELOAD": library, DISK_SHIM_DATA_VARIABLE: home, DISK_SHIM_STATE_VARIABLE: state,
         ])
         try await node.client.writeLarge(0..<10)
-        // A spare that met the quota first would have writes refused before any of them waits.
-        try await Storage.until("the spares are made") {
+        // If creating a spare segment hit the quota first, writes would be rejected before any of them could wait.
+        try await Storage.until("the spare segments exist") {
             let spares = try await node.client.storage()["parts"]?["spares"]
             guard let bytes = spares?["bytes"]?.integerValue, let budget = spares?["budget_bytes"]?.integerValue else {
                 return false
@@ -87,16 +89,16 @@ import Testing
         faults = disk_shim_faults()
         try #require(disk_shim_faults_write(state, &faults) == 0)
         try await node.client.expectLarge(0..<(try await writer.value))
-        try await Storage.until("a write is taken") { try await node.client.putLarge(0).status == 200 }
+        try await Storage.until("a write is accepted") { try await node.client.putLarge(0).status == 200 }
         await node.stop()
     }
 
-    /// Opening a pipe that nobody reads takes for ever, which is as slow as a disk can be.
-    @Test func `stale reads are answered while the page sums wait for the disk`() async throws {
+    /// Opening a pipe that has no reader blocks forever, which simulates an arbitrarily slow disk.
+    @Test func `stale reads are served while a write of page checksums is blocked`() async throws {
         let node = try await start()
         defer { node.child.send(SIGKILL) }
         try await node.client.writeLarge(0..<10)
-        // It takes one step, because a checkpoint under way would make a missing file anew.
+        // Replaces the file atomically, because a running checkpoint would recreate a missing file.
         try #require(mkfifo(directory.path + "/pipe", 0o600) == 0)
         try #require(rename(directory.path + "/pipe", database + "-sums") == 0)
         let writer = Task { [client = MemoryClient(endpoints: node.client.endpoints)] in
@@ -114,12 +116,12 @@ import Testing
         #expect(try await node.client.sendOnce(read, to: 0, timeoutMilliseconds: 20_000).response.status == 200)
     }
 
-    @Test func `a leader that meets a damaged page while it makes a snapshot names it and stops`() async throws {
+    @Test func `a leader that finds a corrupt page while making a snapshot reports it and exits`() async throws {
         try await RealCluster.run(nodes: 3, serveArguments: Storage.shortLog) { real in
             let away = (try await real.leader() + 1) % 3
             try await real.client.writeLarge(0..<1, to: away)
             try await real.cluster.kill(away)
-            try await real.until("the leader misses it") {
+            try await real.until("the leader notices that the node is down") {
                 try await real.client.status(of: try await real.leader()).peers.contains {
                     $0.lastContactMilliseconds ?? 0 > 700
                 }
@@ -138,13 +140,13 @@ import Testing
             let log = try Storage.text(member.logPath)
             #expect(log.contains("page \(offset / 4_096 + 1) at byte \(offset / 4_096 * 4_096) in \(path)"), "\(log)")
             try await real.untilServing([away])
-            try await real.until("the third node brings it up") {
+            try await real.until("the node catches up from the third node") {
                 try await real.client.status(of: away).appliedIndex > 30
             }
         }
     }
 
-    @Test func `log inspect refuses the small files that serve refuses`() async throws {
+    @Test func `log inspect rejects the same missing or corrupt metadata files as serve`() async throws {
         let node = try await start()
         try await node.client.writeLarge(0..<1)
         await node.stop()
@@ -159,8 +161,10 @@ import Testing
             } else {
                 try Data(whole.reversed()).write(to: file)
             }
-            let verdict = try await Storage.command(["log", "inspect", data], in: directory.path)
-            #expect(verdict.exit == .code(1) && verdict.text.contains(name), "\(name): \(verdict.text.suffix(200))")
+            let inspection = try await Storage.command(["log", "inspect", data], in: directory.path)
+            #expect(
+                inspection.exit == .code(1) && inspection.text.contains(name), "\(name): \(inspection.text.suffix(200))"
+            )
             let served = try await SingleNode.refused(
                 data: data, output: directory.path + "/refused.log", Storage.shortLog)
             #expect(served.exit == .code(1), "\(name)")
@@ -169,7 +173,7 @@ import Testing
         #expect(try await Storage.command(["log", "inspect", data], in: directory.path).exit == .code(0))
     }
 
-    @Test func `a path that is too long for SQLite is called that, also behind a link`() async throws {
+    @Test func `a path that is too long for SQLite is reported as such, even behind a symlink`() async throws {
         let long = directory.path + String(repeating: "/" + String(repeating: "d", count: 99), count: 6)
         try FileManager.default.createSymbolicLink(atPath: directory.path + "/short", withDestinationPath: long)
         for path in [long, directory.path + "/short"] {

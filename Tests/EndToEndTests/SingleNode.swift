@@ -5,9 +5,10 @@ import Foundation
 import Posix
 import Testing
 
-/// A single real node on a directory the test chooses, with its output elsewhere: what a full disk must not swallow.
+/// A single real node on a directory that the test chooses. Its output goes to a separate path, so that a full disk
+/// does not lose it.
 ///
-/// Call `end` so that the process is not left running.
+/// Call `stop()` so that the process is not left running.
 struct SingleNode {
     struct Ending {
         var exit: ChildExit?
@@ -18,10 +19,10 @@ struct SingleNode {
     let output: String
     let client: MemoryClient
 
-    /// Starts a node on a free port and waits until it serves, at most 30 s.
+    /// Starts a node on a free port and waits until it serves, for at most 30 s.
     /// - Parameters:
-    ///   - openFilesMax: its limit of open files, soft and hard; nil leaves the one of the tests.
-    ///   - environment: variables on top of those of the tests.
+    ///   - openFilesMax: The soft and hard limit of open files, or nil to inherit it from the tests.
+    ///   - environment: Variables to add to the environment of the tests.
     static func start(
         data: String, output: String, openFilesMax: Int? = nil, environment: [String: String] = [:],
         _ words: [String] = []
@@ -52,7 +53,7 @@ struct SingleNode {
         throw CancellationError()
     }
 
-    /// Runs a node that is expected to end by itself, at most 30 s.
+    /// Runs a node that is expected to exit by itself within 30 s.
     static func refused(data: String, output: String, _ words: [String]) async throws -> Ending {
         let child = try ChildProcess(
             executable: RealCluster.executable,
@@ -69,7 +70,7 @@ struct SingleNode {
         return Ending(exit: exit, text: try String(contentsOfFile: output, encoding: .utf8))
     }
 
-    /// What the node printed once it served: `mneme: node 1 ready: http://HOST:PORT (raft …)`.
+    /// Reads the port from the node's ready line: `mneme: node 1 ready: http://HOST:PORT (raft …)`.
     private static func port(in output: String) throws -> Int? {
         guard FileManager.default.fileExists(atPath: output) else { return nil }
         let text = try String(contentsOfFile: output, encoding: .utf8)
@@ -80,10 +81,10 @@ struct SingleNode {
         return Int(digits)
     }
 
-    /// Waits for the node to end by itself.
+    /// Waits for the node to exit by itself.
     func ended() async throws -> Ending { try await SingleNode.ending(of: child, output: output) }
 
-    /// SIGTERM, and nothing may be left after 20 s.
+    /// Sends SIGTERM and fails the test if the node is still running after 20 s.
     func stop() async {
         child.send(SIGTERM)
         if await child.exited(within: .seconds(20)) == nil {
@@ -93,7 +94,7 @@ struct SingleNode {
         }
     }
 
-    /// Stores one memory, its content as large as asked for.
+    /// Stores one memory with `contentBytes` of random content.
     func store(_ title: String, contentBytes: Int = 40) async throws -> AcknowledgedMemory {
         let request = StoreRequest(
             title: title, content: SingleNode.noise(contentBytes), namespace: "single",
@@ -105,13 +106,14 @@ struct SingleNode {
         return AcknowledgedMemory(receipt: receipt, request: request)
     }
 
-    /// Letters that do not compress to much less than three quarters.
+    /// Returns random characters that compress to about three quarters of their size at best.
     static func noise(_ count: Int) -> String {
         let letters = Array("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_".utf8)
         return String(decoding: (0..<count).map { _ in letters[Int.random(in: 0..<64)] }, as: UTF8.self)
     }
 
-    /// Everything acknowledged is there, byte for byte; a write without an answer may be there too.
+    /// Checks that every acknowledged memory is stored byte for byte. Titles in `maybe` are unacknowledged writes that
+    /// may also exist.
     func verify(_ acknowledged: [AcknowledgedMemory], maybe: Set<String> = []) async {
         let report = await ClusterVerifier(client.endpoints).verify(
             acknowledged: acknowledged, unacknowledgedTitles: maybe)

@@ -3,10 +3,10 @@ import ClusterTools
 import Foundation
 import Testing
 
-/// Real nodes on small file systems keep to their budget. What does not fit waits, says so, and is done later.
+/// Real nodes on small file systems stay within their storage budget. Work that does not fit is reported and done
+/// later.
 @Suite(.serialized, .enabled(if: SmallDisk.isPossible, SmallDisk.reason)) struct SmallDiskTests {
-    @Test func `a snapshot waits for room on either side, says so, and is sent later while writes go on`() async throws
-    {
+    @Test func `a snapshot waits for space on either side, is reported, and does not block writes`() async throws {
         try await SmallDisk.withCluster(mebibytes: 150) { real, disks in
             let leader = try await real.leader()
             let away = (leader + 1) % 3
@@ -14,37 +14,37 @@ import Testing
             try await client.writeLarge(0..<1, to: away)
             try await real.cluster.kill(away)
             try await client.writeLarge(1..<400, to: leader)
-            // The data has 24 MiB, and the log with its spares 12 to 16.
-            for place in 0..<3 { try disks[place].resize(mebibytes: place == away ? 40 : 60) }
+            // The data takes 24 MiB, and the log with its spare segments takes 12 to 16 MiB.
+            for index in 0..<3 { try disks[index].resize(mebibytes: index == away ? 40 : 60) }
             _ = try real.cluster.start(away)
-            func untilShown(_ words: String, _ kind: String, on place: Int) async throws {
-                try await Storage.until(words) { try Storage.text(members[place].logPath).contains(words) }
-                let metrics = try await client.fetched("/metrics", from: place).bodyText
-                #expect(metrics.contains("mneme_storage_problem{node=\"\(place + 1)\",kind=\"\(kind)\"} 1"))
+            func untilShown(_ words: String, _ kind: String, on index: Int) async throws {
+                try await Storage.until(words) { try Storage.text(members[index].logPath).contains(words) }
+                let metrics = try await client.fetched("/metrics", from: index).bodyText
+                #expect(metrics.contains("mneme_storage_problem{node=\"\(index + 1)\",kind=\"\(kind)\"} 1"))
                 let status = try await Storage.command(
-                    ["cluster", "status", "--endpoints", "http://\(members[place].endpoint)"],
-                    in: members[place].directory)
-                #expect(status.text.contains("WARNING: node \(place + 1): \(words)"), "\(status.text)")
+                    ["cluster", "status", "--endpoints", "http://\(members[index].endpoint)"],
+                    in: members[index].directory)
+                #expect(status.text.contains("WARNING: node \(index + 1): \(words)"), "\(status.text)")
                 try await client.writeLarge(0..<10, to: leader)
             }
             try await real.untilServing([away])
             try await untilShown("the snapshot for node \(away + 1) waits", "snapshot_out", on: try await real.leader())
-            for place in 0..<3 where place != away { try disks[place].resize(mebibytes: 90) }
+            for index in 0..<3 where index != away { try disks[index].resize(mebibytes: 90) }
             try await untilShown("a snapshot was not taken", "snapshot_in", on: away)
             try disks[away].resize(mebibytes: 90)
             try await Storage.until("it is installed") { try await client.status(of: away).appliedIndex > 420 }
             try await client.expectLarge(390..<400, from: away)
-            // A node looks at its room once a second.
-            for place in 0..<3 {
-                try await Storage.until("node \(place + 1) has no problem left") {
-                    try await client.storage(of: place)["problems"]?.arrayValue == []
+            // A node checks its free space once a second.
+            for index in 0..<3 {
+                try await Storage.until("node \(index + 1) has no problem left") {
+                    try await client.storage(of: index)["problems"]?.arrayValue == []
                 }
             }
             #expect(real.cluster.deaths() == [])
         }
     }
 
-    @Test func `few large values rewritten for ever are never refused, and every part keeps its budget`() async throws {
+    @Test func `rewriting a few large values never fails, and all storage stays within its budget`() async throws {
         try await SmallDisk.with(mebibytes: 80) { disk, outputs in
             let node = try await SingleNode.start(
                 data: disk.path, output: outputs + "/node.log", ["--segment-bytes", "9437184"])
@@ -63,9 +63,7 @@ import Testing
         }
     }
 
-    @Test func `on a disk that is suddenly full a node serves on, starts again, is elected, and writes later`()
-        async throws
-    {
+    @Test func `on a suddenly full disk a node serves reads, restarts, is elected and writes later`() async throws {
         try await SmallDisk.with(mebibytes: 100) { disk, outputs in
             let words = ["--segment-bytes", "9437184"]
             var node = try await SingleNode.start(data: disk.path, output: outputs + "/first.log", words)
@@ -81,34 +79,34 @@ import Testing
             node = try await SingleNode.start(data: disk.path, output: outputs + "/second.log", words)
             try await node.client.expectLarge(0..<count)
             try FileManager.default.removeItem(atPath: disk.path + "/ballast")
-            try await Storage.until("a write is taken") { try await node.client.putLarge(count).status == 200 }
+            try await Storage.until("a write is accepted") { try await node.client.putLarge(count).status == 200 }
             await node.stop()
         }
     }
 
-    @Test func `a cluster whose disks are all suddenly full elects another leader and answers reads`() async throws {
+    @Test func `a cluster whose disks are all suddenly full elects a new leader and serves reads`() async throws {
         try await SmallDisk.withCluster(mebibytes: 100) { real, disks in
             try await real.client.writeLarge(0..<3)
-            for (place, disk) in disks.enumerated() {
-                try await real.client.expectLarge(0..<3, from: place)
+            for (index, disk) in disks.enumerated() {
+                try await real.client.expectLarge(0..<3, from: index)
                 try disk.crowd()
             }
             let leader = try await real.leader()
             try await real.cluster.kill(leader)
-            for place in 0..<3 where place != leader {
+            for index in 0..<3 where index != leader {
                 try await Storage.until("a read is answered") {
-                    try await real.client.fetched("/cluster/v1/registers/r2", from: place).status == 200
+                    try await real.client.fetched("/cluster/v1/registers/r2", from: index).status == 200
                 }
             }
         }
     }
 
-    @Test func `recover leaves the cluster alone for a running node, and works inside a linked volume`() async throws {
+    @Test func `recover changes nothing while the node runs, and works in a symlinked volume`() async throws {
         try await SmallDisk.withCluster(mebibytes: 100) { real, disks in
             let leader = try await real.leader()
-            let place = (leader + 1) % 3
-            let member = real.cluster.layout.members[place]
-            try await real.client.writeLarge(0..<3, to: place)
+            let index = (leader + 1) % 3
+            let member = real.cluster.layout.members[index]
+            try await real.client.writeLarge(0..<3, to: index)
             func recover(from endpoint: Endpoint) async throws -> SingleNode.Ending {
                 try await Storage.command(
                     ["recover", "--from-peers", "http://\(endpoint)", "--data-dir", member.dataDirectory],
@@ -116,7 +114,7 @@ import Testing
             }
             #expect(try await recover(from: real.cluster.endpoints[leader]).text.contains("a node runs on"))
             #expect(try await real.client.members(first: leader).members.count == 3)
-            try await real.cluster.kill(place)
+            try await real.cluster.kill(index)
             let other = try await SingleNode.start(
                 data: member.directory + "/other", output: member.directory + "/other.log", Storage.shortLog)
             #expect(try await recover(from: other.client.endpoints[0]).text.contains("but these nodes are of"))
@@ -124,7 +122,7 @@ import Testing
             let done = try await recover(from: real.cluster.endpoints[leader])
             try #require(done.exit == .code(0), "\(done.text)")
             #expect(
-                try FileManager.default.contentsOfDirectory(atPath: disks[place].path).sorted() == ["damaged-1", "log"])
+                try FileManager.default.contentsOfDirectory(atPath: disks[index].path).sorted() == ["damaged-1", "log"])
             let node = try await SingleNode.start(data: member.dataDirectory, output: member.directory + "/new.log")
             try await real.until("the new node votes") {
                 try await real.client.members(first: leader).member(4)?.role == "voter"

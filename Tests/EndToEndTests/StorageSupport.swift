@@ -5,15 +5,15 @@ import JSON
 import Posix
 import Testing
 
-/// What the tests of small disks and shared files ask of real nodes.
+/// Helpers for the tests of small disks and node files.
 enum Storage {
-    /// Each entry is compressed by itself, so the same noise again saves nothing.
+    /// Each entry is compressed separately, so reusing the same random bytes saves no space.
     private static let noise = Array(SingleNode.noise(60_000).utf8)
     static let shortLog = ["--segment-bytes", "9437184", "--checkpoint-bytes", "200000", "--keep-entries", "5"]
 
     static func value(_ number: Int) -> [UInt8] { Array("value \(number) ".utf8) + noise }
 
-    /// Asks every 50 ms, for at most a minute.
+    /// Polls every 50 ms for at most a minute.
     static func until(_ what: String, _ holds: () async throws -> Bool) async throws {
         let deadline = ContinuousClock.now + .seconds(60)
         while try await !holds() {
@@ -24,7 +24,7 @@ enum Storage {
 
     static func text(_ path: String) throws -> String { try String(contentsOfFile: path, encoding: .utf8) }
 
-    /// Runs a command of `mneme` to its end.
+    /// Runs a `mneme` command to completion.
     static func command(_ words: [String], in directory: String) async throws -> SingleNode.Ending {
         let output = "\(directory)/\(UUID().uuidString).log"
         let child = try ChildProcess(executable: RealCluster.executable, arguments: words, outputPath: output)
@@ -35,43 +35,43 @@ enum Storage {
 }
 
 extension MemoryClient {
-    func fetched(_ target: String, from place: Int = 0) async throws -> HTTPResponse {
-        try await sendOnce(ClientRequest(method: "GET", target: target), to: place, timeoutMilliseconds: 20_000)
+    func fetched(_ target: String, from index: Int = 0) async throws -> HTTPResponse {
+        try await sendOnce(ClientRequest(method: "GET", target: target), to: index, timeoutMilliseconds: 20_000)
             .response
     }
 
-    func putLarge(_ number: Int, key: Int? = nil, to place: Int = 0) async throws -> HTTPResponse {
+    func putLarge(_ number: Int, key: Int? = nil, to index: Int = 0) async throws -> HTTPResponse {
         let request = ClientRequest(
             method: "PUT", target: "/cluster/v1/registers/r\(key ?? number)", body: Storage.value(number))
-        return try await sendOnce(request, to: place, timeoutMilliseconds: 20_000).response
+        return try await sendOnce(request, to: index, timeoutMilliseconds: 20_000).response
     }
 
-    /// Writes registers of 60 KB. An election may come between, but no refusal for want of room.
-    nonisolated func writeLarge(_ numbers: Range<Int>, keyCount: Int = .max, to place: Int = 0) async throws {
+    /// Writes registers of 60 KB. Retries through elections, but fails if a write is rejected for lack of disk space.
+    nonisolated func writeLarge(_ numbers: Range<Int>, keyCount: Int = .max, to index: Int = 0) async throws {
         for number in numbers {
             try await Storage.until("register \(number) is written") {
-                let answer = try await putLarge(number, key: number % keyCount, to: place)
-                try #require(!answer.bodyText.contains("nearly full"), "\(number): \(answer.bodyText)")
-                return answer.status == 200
+                let reply = try await putLarge(number, key: number % keyCount, to: index)
+                try #require(!reply.bodyText.contains("nearly full"), "\(number): \(reply.bodyText)")
+                return reply.status == 200
             }
         }
     }
 
-    func expectLarge(_ numbers: Range<Int>, from place: Int = 0) async throws {
+    func expectLarge(_ numbers: Range<Int>, from index: Int = 0) async throws {
         for number in numbers {
-            let answer = try await fetched("/cluster/v1/registers/r\(number)", from: place)
-            let isRight = answer.bodyBytes == Storage.value(number)
-            try #require(isRight, "\(number): \(answer.bodyText.prefix(200))")
+            let reply = try await fetched("/cluster/v1/registers/r\(number)", from: index)
+            let isRight = reply.bodyBytes == Storage.value(number)
+            try #require(isRight, "\(number): \(reply.bodyText.prefix(200))")
         }
     }
 
-    func storage(of place: Int = 0) async throws -> JSONValue {
-        try await status(of: place).document["storage"] ?? .null
+    func storage(of index: Int = 0) async throws -> JSONValue {
+        try await status(of: index).document["storage"] ?? .null
     }
 }
 
 extension SmallDisk {
-    /// Takes what is free, as another program would.
+    /// Fills the remaining free space, as another program might.
     func crowd() throws {
         let descriptor = open("\(path)/ballast", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
         try #require(descriptor >= 0)
@@ -80,7 +80,7 @@ extension SmallDisk {
         while write(descriptor, zeros, zeros.count) > 0 {}
     }
 
-    /// Runs three nodes whose data directories are links to mount points of this size.
+    /// Runs three nodes whose data directories are symlinks to mount points of the given size.
     static func withCluster(mebibytes: Int, _ body: (RealCluster, [SmallDisk]) async throws -> Void) async throws {
         let disks = try (0..<3).map { _ in try mountBlocking(mebibytes: mebibytes) }
         defer { for disk in disks { #expect(throws: Never.self) { try disk.remove() } } }

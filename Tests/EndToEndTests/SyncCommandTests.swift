@@ -9,7 +9,7 @@ import Testing
 @testable import Import
 @testable import LegacyPeer
 
-/// `mneme sync` and `mneme sync-daemon` as programs: flags, words and exit codes.
+/// `mneme sync` and `mneme sync-daemon` as processes: flags, messages and exit codes.
 @Suite(.serialized) struct SyncCommandTests {
     private static func run(_ arguments: [String], _ directory: TemporaryDirectory) async throws -> (ChildExit?, String)
     {
@@ -20,7 +20,7 @@ import Testing
         return (exit, try String(contentsOfFile: output, encoding: .utf8))
     }
 
-    @Test func `wrong flags end with the words and codes of the old release`() async throws {
+    @Test func `invalid flags give the messages and exit codes of v0.6.3`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-sync-test")
         let state = ["--state", directory.path + "/s"]
         let cases: [(arguments: [String], code: Int32, words: String)] = [
@@ -43,7 +43,7 @@ import Testing
         try directory.remove()
     }
 
-    @Test func `the daemon goes on while a peer fails, and ends with 0 at a signal`() async throws {
+    @Test func `the daemon continues while a peer fails, and exits with 0 on SIGTERM`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-sync-test")
         try await SyncFixture.run { fixture in
             let hung = try await SyncFixture.started()
@@ -58,7 +58,7 @@ import Testing
                     directory.path + "/state", "--endpoints", "\(fixture.real.client.endpoints[0])",
                 ], outputPath: output)
             try await fixture.real.until("the row is there") { fixture.peer.titles == ["ours"] }
-            // The row arrives in the middle of a cycle, and the daemon speaks at its end.
+            // The row arrives during a cycle, but the daemon logs only when the cycle ends.
             try await fixture.real.until("the daemon says that the peer works again") {
                 try String(contentsOfFile: output, encoding: .utf8).contains("works again")
             }
@@ -71,10 +71,10 @@ import Testing
         try directory.remove()
     }
 
-    @Test func `a server whose certificate nobody vouches for gets nothing, unless that was asked for`() async throws {
+    @Test func `a server with an untrusted certificate gets no data unless verification is off`() async throws {
         let made = try await TestCertificates.made()
         let directory = try TemporaryDirectory(prefix: "mneme-sync-test")
-        // A node of ours speaks the same protocol, and TLS, which the model does not.
+        // The peer is a Mneme node, because it speaks the same protocol and, unlike the v0.6.3 model, supports TLS.
         let node = try await SingleNode.start(
             data: directory.path + "/data", output: directory.path + "/node.log",
             ["--tls-cert", made.server.certificate, "--tls-key", made.server.key, "--segment-bytes", "16777216"])
@@ -98,7 +98,7 @@ import Testing
             let error = await #expect(throws: ToolError.self) { try await cycle { _ in } }
             #expect(error?.description.contains("certificate") == true, "\(String(describing: error))")
             #expect(try await cycle { $0.authorityFile = made.authority }.pushed == 1)
-            // It has the row by now, and shows it to whoever does not ask who it is.
+            // The peer has the row by now, so a client that skips verification pulls it.
             #expect(try await cycle { $0.verifiesServers = false }.pulled == 1)
         }
         await node.stop()

@@ -8,11 +8,11 @@ import Testing
 @testable import Import
 @testable import LegacyPeer
 
-/// What v0.6.3 loses between two stores, and `mneme sync-daemon` does not.
+/// Cases in which a sync by v0.6.3 loses rows and `mneme sync-daemon` does not.
 @Suite(.serialized) struct SyncDaemonTests {
     private let early = "2026-01-01T00:00:00+00:00"
 
-    @Test func `rows of one time all come over, in both directions, however small a page is`() async throws {
+    @Test func `rows with one timestamp all sync in both directions, however small the page is`() async throws {
         try await SyncFixture.run { fixture in
             for number in 0..<7 { try fixture.peer.hold("p\(number)", "theirs \(number)", at: early) }
             try fixture.peer.hold("later", "theirs later", at: "2026-01-01T00:00:01+00:00")
@@ -28,7 +28,7 @@ import Testing
         }
     }
 
-    @Test func `rows that a side refuses hold up none of the others`() async throws {
+    @Test func `rejected rows do not block the other rows`() async throws {
         try await SyncFixture.run { fixture in
             for number in 0..<5 { try fixture.peer.hold("bad\(number)", "\u{1} \(number)", at: early) }
             try fixture.peer.hold("odd", "from the curator", at: early) { $0.source = "curator" }
@@ -41,7 +41,7 @@ import Testing
         }
     }
 
-    @Test func `a clock that ran ahead hides nothing`() async throws {
+    @Test func `a row from a clock that ran ahead does not hide later rows`() async throws {
         try await SyncFixture.run { fixture in
             var sync = try fixture.start()
             fixture.peer.setClockOffset(.seconds(3600))
@@ -54,9 +54,7 @@ import Testing
         }
     }
 
-    @Test func `a first push hides nothing that a slower clock writes, and an old row is found by reading all`()
-        async throws
-    {
+    @Test func `a first push does not hide rows from a slower clock, and a full pass finds old rows`() async throws {
         try await SyncFixture.run { fixture in
             _ = try await fixture.real.store("first", through: 0)
             var sync = try fixture.start()
@@ -69,16 +67,16 @@ import Testing
             var patient = try fixture.start(wholePause: .zero)
             #expect(try await patient.cycle().pulled == 1)
             try fixture.peer.hold("older", "imported too", at: early)
-            // It takes twenty times as long as the last reading until the next one of everything.
-            try await fixture.real.until("everything is read again") { try await patient.cycle().pulled == 1 }
+            // The pause between full passes is twenty times the duration of the last one.
+            try await fixture.real.until("the next full pass runs") { try await patient.cycle().pulled == 1 }
             #expect(try await fixture.titles() == ["first", "slow", "imported", "imported too"])
         }
     }
 
-    @Test func `no row goes back to where it came from, and none goes twice`() async throws {
+    @Test func `no row is sent back to its origin or sent twice`() async throws {
         try await SyncFixture.run { fixture in
             try fixture.peer.hold("p", "theirs", at: early) { $0.priority = 9 }
-            // Neither store lets the other's text win over its own.
+            // With equal timestamps, each store keeps its own content.
             try fixture.peer.hold("tie", "tie", at: early)
             let tie = PeerMemory(id: "tie", title: "tie", content: "another", at: early, tier: .long)
             try await fixture.ask(
@@ -106,7 +104,7 @@ import Testing
         }
     }
 
-    @Test func `what was deleted stays deleted on its side after a restart, also where ids differ`() async throws {
+    @Test func `a deleted row stays deleted on its side after a restart, even if the ids differ`() async throws {
         try await SyncFixture.run { fixture in
             try fixture.peer.hold("theirs", "twin", at: early) { $0.namespace = "end-to-end" }
             let twin = try await fixture.real.store("twin", through: 0)
@@ -125,9 +123,7 @@ import Testing
         }
     }
 
-    @Test func `progress belongs to the address of a peer, and an old row of one reaches the others at once`()
-        async throws
-    {
+    @Test func `progress is kept per peer address, and one peer's old row reaches the others at once`() async throws {
         try await SyncFixture.run { fixture in
             let other = try await SyncFixture.started()
             try other.hold("o", "of the other", at: early)
@@ -135,7 +131,7 @@ import Testing
             _ = try await fixture.real.store("ours", through: 0)
             var alone = try fixture.start()
             _ = try await alone.cycle()
-            // Another order, another peer: what the first one has seen says nothing about the other.
+            // Restarts with a new peer listed first. The progress of the original peer must not apply to it.
             var both = try fixture.start([other, fixture.peer])
             #expect(try await both[1].cycle().pushed == 0)
             #expect(try await both[0].cycle().pulled == 1)
@@ -146,7 +142,7 @@ import Testing
         }
     }
 
-    @Test func `a renamed memory has its new name there too, and keeps its links`() async throws {
+    @Test func `a rename reaches the peer and keeps the memory's links`() async throws {
         try await SyncFixture.run { fixture in
             let memory = try await fixture.real.store("before", through: 0)
             let friend = try await fixture.real.store("friend", through: 0)

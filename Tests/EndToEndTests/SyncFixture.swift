@@ -8,9 +8,9 @@ import Testing
 @testable import Import
 @testable import LegacyPeer
 
-/// One real node and one model of a v0.6.3 node, and between them a sync whose cycles happen when a test says so.
+/// One real node, one model of a v0.6.3 node, and a sync between them whose cycles the test triggers.
 ///
-/// The fixture waits for answers, never for a fixed time.
+/// The fixture waits for responses, never for a fixed time.
 struct SyncFixture {
     let real: RealCluster
     let peer: FormerPeer
@@ -38,8 +38,8 @@ struct SyncFixture {
         return peer
     }
 
-    /// What a daemon does with its peers, from its start on; progress is that of the state file.
-    /// - Parameter wholePause: an hour, unless the test is about reading everything again.
+    /// Creates the per-peer syncs of a newly started daemon, which resumes from the state file.
+    /// - Parameter wholePause: The pause between full passes. It is an hour unless the test is about them.
     func start(
         _ peers: [FormerPeer], batchSize: Int = 500, wholePause: Duration = .seconds(3600)
     ) throws -> [PeerSync] {
@@ -56,27 +56,27 @@ struct SyncFixture {
     }
 
     func titles() async throws -> Set<String> {
-        let answer = try await real.client.send(ClientRequest(method: "GET", target: "/api/v1/export")).response
-        let rows = try JSONValue.parse(answer.bodyBytes)["memories"]?.arrayValue ?? []
+        let reply = try await real.client.send(ClientRequest(method: "GET", target: "/api/v1/export")).response
+        let rows = try JSONValue.parse(reply.bodyBytes)["memories"]?.arrayValue ?? []
         return Set(rows.compactMap { $0["title"]?.stringValue })
     }
 
     func memory(_ id: String) async throws -> MemoryRecord? { try await real.client.memory(id: id)?.memory }
 
-    /// Any request to the node, which has to succeed.
+    /// Sends a request to the node and expects success.
     @discardableResult
     func ask(_ method: String, _ target: String, _ body: JSONValue? = nil) async throws -> JSONValue {
         let request = ClientRequest(
             method: method, target: target, body: body?.encoded(),
             idempotencyKey: method == "GET" ? nil : IdempotencyKey.random())
-        let answer = try await real.client.send(request).response
-        #expect((200..<300).contains(answer.status), "\(method) \(target): \(answer.bodyText)")
-        return try JSONValue.parse(answer.bodyBytes)
+        let reply = try await real.client.send(request).response
+        #expect((200..<300).contains(reply.status), "\(method) \(target): \(reply.bodyText)")
+        return try JSONValue.parse(reply.bodyBytes)
     }
 }
 
 extension FormerPeer {
-    /// A row as it may stand in an old database, whether its API would take it or not.
+    /// Inserts a row directly, as an old database might contain it, even if the v0.6.3 API would reject it.
     func hold(_ id: String, _ title: String, at time: String, _ change: (inout PeerMemory) -> Void = { _ in }) throws {
         var memory = PeerMemory(id: id, title: title, content: "content of \(title)", at: time, tier: .long)
         change(&memory)

@@ -4,17 +4,17 @@ import Foundation
 import TestCertificates
 import Testing
 
-/// `mneme serve` with a certificate and an allowlist, as `curl` sees it.
+/// `mneme serve` with a certificate and a client allowlist, tested with `curl`.
 @Suite(.serialized) struct TLSEndToEndTests {
     private func withDirectory(_ body: (String) async throws -> Void) async throws {
         let root = FileManager.default.temporaryDirectory.appending(path: "mneme-tls-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: root, withIntermediateDirectories: true)
-        // What cannot be removed is in the system's directory for such things.
+        // A failed removal only leaves files in the system's temporary directory.
         defer { try? FileManager.default.removeItem(at: root) }
         try await body(root.path)
     }
 
-    @Test func `a node speaks TLS to those on its list, and to nobody else`() async throws {
+    @Test func `a node accepts TLS clients only if they are on its allowlist`() async throws {
         let made = try await TestCertificates.made()
         let list = try await made.write("# curl\r\n\(made.fingerprint(of: made.client))\r\n", to: "clients.list")
         try await withDirectory { root in
@@ -42,9 +42,7 @@ import Testing
         }
     }
 
-    @Test func `a machine without certificates of authorities runs a node, whose https webhooks fail with the reason`()
-        async throws
-    {
+    @Test func `a node runs without system CA certificates, and its https webhooks fail with a reason`() async throws {
         let made = try await TestCertificates.made()
         try await withDirectory { root in
             let subscriber = try await SingleNode.start(
@@ -77,7 +75,7 @@ import Testing
         }
     }
 
-    @Test func `files that do not fit keep a node from starting, and nothing is written`() async throws {
+    @Test func `a mismatched certificate and key prevent a start, and nothing is written`() async throws {
         let made = try await TestCertificates.made()
         try await withDirectory { root in
             let ending = try await SingleNode.refused(

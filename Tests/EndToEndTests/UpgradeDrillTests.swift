@@ -3,8 +3,10 @@ import Foundation
 import Posix
 import Testing
 
-/// The drill that brings a cluster to another build, with real processes. The other build is this one behind a script, so
-/// what is proven here is the drill: every node ends up on the other executable, and the same one twice is refused.
+/// The upgrade drill with real processes.
+///
+/// The old build is this build behind a wrapper script, so these tests cover only the drill itself: every node ends up
+/// on the other executable, and passing the same executable twice is rejected.
 @Suite(.serialized) struct UpgradeDrillTests {
     private func run(_ words: [String], output: String) async throws -> (exit: ChildExit?, text: String) {
         let child = try ChildProcess(
@@ -17,7 +19,7 @@ import Testing
         return (exit, try String(contentsOfFile: output, encoding: .utf8))
     }
 
-    @Test func `all nodes move to the new build under load, one goes back once, and nothing is lost`() async throws {
+    @Test func `all nodes upgrade under load, one is rolled back once, and no write is lost`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-upgrade-test")
         let before = directory.path + "/mneme"
         try "#!/bin/sh\nexec \(RealCluster.executable) \"$@\"\n".write(
@@ -32,7 +34,7 @@ import Testing
         try directory.remove()
     }
 
-    @Test func `the same build twice, and a file that cannot be run, are refused`() async throws {
+    @Test func `the same build twice and a file that is not executable are rejected`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-upgrade-test")
         let same = try await run(["--from", RealCluster.executable], output: directory.path + "/same.log")
         #expect(same.exit == .code(1) && same.text.contains("is the same build as"), "\(same.text)")

@@ -6,11 +6,10 @@ import Foundation
 import Posix
 import Testing
 
-/// `mneme cluster verify` against real nodes: equal under load, and a row that somebody changed behind a node's back named.
+/// `mneme cluster verify` against real nodes. It finds them equal under load and identifies a row that was modified
+/// externally.
 @Suite(.serialized) struct VerifyTests {
-    @Test func `nodes are equal at one index while clients write; a changed row is found by table and key`()
-        async throws
-    {
+    @Test func `nodes compare equal under load, and a modified row is reported by table and key`() async throws {
         try await RealCluster.run(nodes: 3) { real in
             var last: AcknowledgedMemory?
             try await withThrowingTaskGroup(of: Void.self) { group in
@@ -31,12 +30,12 @@ import Testing
             let whole = try await DigestComparison(real.cluster.endpoints).run(content: true)
             #expect(whole.isEqual && whole.tablesCompared == 42, "\(whole)")
 
-            // A third hand on the file of one node.
-            let place = 2
-            _ = await real.cluster.stopped(place)
-            try real.damage(place, sql: "UPDATE memories SET content = 'forged' WHERE id = '\(last?.id ?? "")'")
-            _ = try real.cluster.start(place)
-            try await real.untilServing([place])
+            // Modifies one node's database file externally.
+            let index = 2
+            _ = await real.cluster.stopped(index)
+            try real.damage(index, sql: "UPDATE memories SET content = 'forged' WHERE id = '\(last?.id ?? "")'")
+            _ = try real.cluster.start(index)
+            try await real.untilServing([index])
             let damaged = try await DigestComparison(real.cluster.endpoints).run(content: true)
             #expect(!damaged.isEqual)
             #expect(
@@ -49,17 +48,17 @@ import Testing
 }
 
 extension LocalCluster {
-    /// Told to stop in order, and seen to have ended.
-    func stopped(_ place: Int) async -> ChildExit? {
-        child(place)?.send(SIGTERM)
-        return await exited(place, within: .seconds(20))
+    /// Sends SIGTERM and waits for the node to exit.
+    func stopped(_ index: Int) async -> ChildExit? {
+        child(index)?.send(SIGTERM)
+        return await exited(index, within: .seconds(20))
     }
 }
 
 extension RealCluster {
-    /// Changes a stopped node's database behind its back.
-    func damage(_ place: Int, sql: String) throws {
-        let store = cluster.layout.members[place].dataDirectory + "/store"
+    /// Modifies the database of a stopped node directly.
+    func damage(_ index: Int, sql: String) throws {
+        let store = cluster.layout.members[index].dataDirectory + "/store"
         let generation = try #require(
             try FileManager.default.contentsOfDirectory(atPath: store).first { $0.hasPrefix("generation-") })
         var database: OpaquePointer?

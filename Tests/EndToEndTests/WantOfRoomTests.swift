@@ -3,13 +3,13 @@ import ClusterTools
 import Foundation
 import Testing
 
-/// A node that lacks room names that as the cause, and only where it is one.
+/// A node reports a lack of disk space when, and only when, that is the cause.
 @Suite(.serialized) struct WantOfRoomTests {
-    @Test func `a limit on the size of files is named`() async throws {
-        try await Yard.run { yard in
-            // The first stops the database, and the second the log.
+    @Test func `a file size limit is reported as the cause`() async throws {
+        try await Yard.run { fixture in
+            // The first limit is hit by the database and the second by the log.
             for (node, blocks) in [40, 4_000].enumerated() {
-                let process = try yard.serve(node, before: "ulimit -f \(blocks); exec")
+                let process = try fixture.serve(node, before: "ulimit -f \(blocks); exec")
                 #expect(await process.ended() == .code(1))
                 #expect(process.text.contains("ulimit -f"), "\(process.text)")
             }
@@ -17,13 +17,13 @@ import Testing
     }
 
     @Test(.enabled(if: SmallDisk.isPossible, SmallDisk.reason))
-    func `a read that waits for a follower without room says so`() async throws {
+    func `a read on a follower that is low on disk space reports that as the cause`() async throws {
         try await SmallDisk.withCluster(mebibytes: 80) { real, disks in
             let leader = try await real.leader()
             let low = (leader + 1) % 3
             try await real.client.writeLarge(0..<1, to: low)
             try disks[low].resize(mebibytes: 18)
-            try await Storage.until("it is low") {
+            try await Storage.until("the follower is low on disk space") {
                 try await real.client.storage(of: low)["problems"]?.text.contains("nearly full") == true
             }
             try await real.client.writeLarge(1..<3, to: leader)
@@ -34,7 +34,7 @@ import Testing
     }
 
     @Test(.enabled(if: SmallDisk.isPossible, SmallDisk.reason))
-    func `a cluster of one does not ask for the room of a snapshot`() async throws {
+    func `a single-node cluster does not require space for a snapshot`() async throws {
         try await SmallDisk.with(mebibytes: 14) { disk, outputs in
             let node = try await SingleNode.start(data: disk.path, output: outputs + "/node.log", [])
             await node.stop()

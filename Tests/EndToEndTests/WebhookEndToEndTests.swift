@@ -6,14 +6,12 @@ import JSON
 import Synchronization
 import Testing
 
-/// Deliveries of real processes to a real listener, through the death of the leader that makes them.
+/// Webhook deliveries from real processes to a real listener while the delivering leader is killed.
 @Suite(.serialized) struct WebhookEndToEndTests {
     private static let secret = "correct horse"
 
-    @Test func `every acknowledged store is told at least once and signed, though the leader is killed in the middle`()
-        async throws
-    {
-        // The thirtieth is on its way, read and not answered, when its sender is killed.
+    @Test func `every acknowledged store is delivered at least once and signed despite a leader kill`() async throws {
+        // The thirtieth delivery has been read but not answered when its sender is killed.
         let receiver = try HookReceiver(holdsBackAt: 30)
         defer { receiver.stop() }
         try await RealCluster.run(nodes: 3) { real in
@@ -27,7 +25,7 @@ import Testing
 
             var acknowledged: [AcknowledgedMemory] = []
             for number in 0..<60 { acknowledged.append(try await real.store("before \(number)", through: number % 3)) }
-            try await real.until("the leader is in the middle") { receiver.requests.count == 30 }
+            try await real.until("the leader has sent 30 deliveries") { receiver.requests.count == 30 }
             let old = try await real.leader()
             try await real.cluster.kill(old)
             receiver.goOn()
@@ -35,10 +33,10 @@ import Testing
                 acknowledged.append(try await real.store("after \(number)", through: (old + 1 + number % 2) % 3))
             }
             let wanted = Set(acknowledged.map(\.id))
-            try await real.until("everything is told") {
+            try await real.until("every store is delivered") {
                 try wanted.isSubset(of: receiver.requests.map { try Self.memoryID($0) })
             }
-            // Repetitions carry the number of the delivery that they repeat.
+            // A repeated delivery keeps its delivery number.
             var numbers: [String: Set<String>] = [:]
             for request in receiver.requests {
                 Self.expectSigned(request)
@@ -48,12 +46,14 @@ import Testing
             #expect(numbers.values.allSatisfy { $0.count == 1 && $0 != [""] })
             #expect(Set(numbers.values.flatMap(\.self)).count == wanted.count)
             let held = receiver.requests[29].headers["x-mneme-delivery"]
-            #expect(receiver.requests.count { $0.headers["x-mneme-delivery"] == held } >= 2, "nobody saw it answered")
+            #expect(
+                receiver.requests.count { $0.headers["x-mneme-delivery"] == held } >= 2,
+                "the unanswered delivery is repeated")
 
-            // The log was told of each once, whoever sent it and however often.
-            try await real.until("everything is settled") {
-                let answer = try await real.client.send(ClientRequest(method: "GET", target: "/api/v1/subscriptions"))
-                let rows = try JSONValue.parse(answer.response.bodyText)["subscriptions"]?.arrayValue
+            // The log counts each delivery once, regardless of which node sent it and how often.
+            try await real.until("every delivery is recorded") {
+                let reply = try await real.client.send(ClientRequest(method: "GET", target: "/api/v1/subscriptions"))
+                let rows = try JSONValue.parse(reply.response.bodyText)["subscriptions"]?.arrayValue
                 let row = try #require(rows?.first)
                 #expect(row["failure_count"] == 0)
                 return row["dispatch_count"]?.integerValue == wanted.count
@@ -72,7 +72,7 @@ import Testing
         #expect(request.headers["x-ai-memory-signature"] == "sha256=\(text)", "\(request)")
     }
 
-    @Test func `the hash that signatures are checked with is that of the standards`() {
+    @Test func `the test's SHA-256 and HMAC match the standard test vectors`() {
         let text = { (bytes: [UInt8]) in bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() }
         // FIPS 180-4, "abc"; RFC 4231, test case 2.
         #expect(
@@ -84,12 +84,12 @@ import Testing
     }
 }
 
-/// A listener that keeps every request and answers 200, one of them only when it is told to.
+/// A listener that records every request and responds with 200. It delays one response until `resume()` is called.
 ///
-/// It runs on its own thread and waits for a client only until its deadline.
+/// It runs on its own thread, and reads from clients with a timeout.
 private final class HookReceiver: Sendable {
     struct Request: Sendable {
-        /// Names in lower case.
+        /// Header names are lowercased.
         var headers: [String: String]
         var body: String
     }
@@ -137,16 +137,16 @@ private final class HookReceiver: Sendable {
                     return kept.count
                 }
                 if count == holdsBackAt { _ = going.wait(timeout: .now() + 30) }
-                let answer = Array("HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n".utf8)
-                // The sender may be dead by now, which is what the test is about.
-                _ = send(connection, answer, answer.count, Int32(MSG_NOSIGNAL))
+                let reply = Array("HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n".utf8)
+                // The send may fail, because the test kills the sender on purpose.
+                _ = send(connection, reply, reply.count, Int32(MSG_NOSIGNAL))
             }
             close(connection)
         }
         close(listener)
     }
 
-    /// nil: the client went away in the middle.
+    /// Reads one request. Returns nil if the client disconnects before it is complete.
     private func read(_ connection: Int32) -> Request? {
         var bytes: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 4_096)
@@ -173,7 +173,8 @@ private final class HookReceiver: Sendable {
     }
 }
 
-/// SHA-256 (FIPS 180-4) and HMAC (RFC 2104), written down once more: a signature is not checked with the code that made it.
+/// An independent implementation of SHA-256 (FIPS 180-4) and HMAC (RFC 2104), so that signatures are not verified by
+/// the code that created them.
 private enum PlainSHA256 {
     /// The first 32 bits of the fractional parts of square (`power` 2) or cube roots of the first primes.
     private static func constants(_ count: Int, power: Int) -> [UInt32] {
@@ -207,29 +208,29 @@ private enum PlainSHA256 {
         bytes += (0..<8).map { UInt8(truncatingIfNeeded: (UInt64(message.count) * 8) >> UInt64(56 - 8 * $0)) }
         var hash = start
         for block in stride(from: 0, to: bytes.count, by: 64) {
-            for (place, value) in compressed(Array(bytes[block..<block + 64]), hash).enumerated() {
-                hash[place] &+= value
+            for (index, value) in compressed(Array(bytes[block..<block + 64]), hash).enumerated() {
+                hash[index] &+= value
             }
         }
         return hash.flatMap { word in (0..<4).map { UInt8(truncatingIfNeeded: word >> UInt32(24 - 8 * $0)) } }
     }
 
     private static func compressed(_ block: [UInt8], _ hash: [UInt32]) -> [UInt32] {
-        func turned(_ word: UInt32, _ count: UInt32) -> UInt32 { word >> count | word << (32 - count) }
-        var words = (0..<16).map { place in (0..<4).reduce(UInt32(0)) { $0 << 8 | UInt32(block[place * 4 + $1]) } }
-        for place in 16..<64 {
-            let (early, late) = (words[place - 15], words[place - 2])
-            let first = turned(early, 7) ^ turned(early, 18) ^ early >> 3
-            let second = turned(late, 17) ^ turned(late, 19) ^ late >> 10
-            words.append(words[place - 16] &+ first &+ words[place - 7] &+ second)
+        func rotated(_ word: UInt32, _ count: UInt32) -> UInt32 { word >> count | word << (32 - count) }
+        var words = (0..<16).map { index in (0..<4).reduce(UInt32(0)) { $0 << 8 | UInt32(block[index * 4 + $1]) } }
+        for index in 16..<64 {
+            let (early, late) = (words[index - 15], words[index - 2])
+            let first = rotated(early, 7) ^ rotated(early, 18) ^ early >> 3
+            let second = rotated(late, 17) ^ rotated(late, 19) ^ late >> 10
+            words.append(words[index - 16] &+ first &+ words[index - 7] &+ second)
         }
         var state = hash
-        for place in 0..<64 {
+        for index in 0..<64 {
             let (a, b, c, e, f, g) = (state[0], state[1], state[2], state[4], state[5], state[6])
             let choice = (e & f) ^ (~e & g)
-            let sumE = turned(e, 6) ^ turned(e, 11) ^ turned(e, 25)
-            let first = state[7] &+ sumE &+ choice &+ rounds[place] &+ words[place]
-            let second = (turned(a, 2) ^ turned(a, 13) ^ turned(a, 22)) &+ ((a & b) ^ (a & c) ^ (b & c))
+            let sumE = rotated(e, 6) ^ rotated(e, 11) ^ rotated(e, 25)
+            let first = state[7] &+ sumE &+ choice &+ rounds[index] &+ words[index]
+            let second = (rotated(a, 2) ^ rotated(a, 13) ^ rotated(a, 22)) &+ ((a & b) ^ (a & c) ^ (b & c))
             state = [first &+ second, a, b, c, state[3] &+ first, e, f, g]
         }
         return state

@@ -4,7 +4,8 @@ import Foundation
 import Posix
 import Testing
 
-/// Processes that a test starts through a shell, so that it can say where their output leads. None outlives the test.
+/// A temporary directory and free ports for `mneme` processes. They are started through a shell, so that a test can
+/// redirect their output, and are killed when the test ends.
 final class Yard {
     struct Process {
         var child: ChildProcess
@@ -25,10 +26,10 @@ final class Yard {
 
     static func run(_ body: (Yard) async throws -> Void) async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-yard")
-        let yard = try Yard(path: directory.path)
+        let fixture = try Yard(path: directory.path)
         var failure: (any Error)?
-        do { try await body(yard) } catch { failure = error }
-        for child in yard.children where child.send(SIGKILL) { _ = await child.exited(within: .seconds(10)) }
+        do { try await body(fixture) } catch { failure = error }
+        for child in fixture.children where child.send(SIGKILL) { _ = await child.exited(within: .seconds(10)) }
         try directory.remove()
         if let failure { throw failure }
     }
@@ -44,7 +45,7 @@ final class Yard {
             options: ClientOptions(givesUpWhenNobodyListens: false))
     }
 
-    /// - Parameter before: what the shell reads in front of the executable.
+    /// - Parameter before: Shell text to put in front of the executable.
     func mneme(_ words: String, before: String = "exec") throws -> Process {
         let output = "\(path)/\(children.count).log"
         let child = try ChildProcess(

@@ -9,11 +9,9 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
-/// A peer that the log has never heard of.
+/// Replication to a peer that has no recorded progress in the log.
 struct NewPeerTests {
-    @Test func `a new peer is told what was deleted since the election, and no older deletion`()
-        async throws
-    {
+    @Test func `a new peer receives the deletions since the election but no older ones`() async throws {
         let contract = try Contract()
         var ids: [String] = []
         for title in ["deleted", "archived", "kept", "old"] {
@@ -21,9 +19,9 @@ struct NewPeerTests {
         }
         #expect(await contract.send("DELETE", "/api/v1/memories/\(ids[3])").status == 200)
         let elected = contract.service.index + 1
-        let heard = Mutex("")
+        let received = Mutex("")
         let peer: HTTPServer.Handler = { request in
-            heard.withLock { $0 += String(decoding: request.body, as: UTF8.self) }
+            received.withLock { $0 += String(decoding: request.body, as: UTF8.self) }
             return .json(200, Array(#"{"applied":1,"noop":0,"skipped":0}"#.utf8))
         }
         try await withListener(handler: peer) { port, _ in
@@ -38,9 +36,9 @@ struct NewPeerTests {
             #expect(await contract.send("POST", "/api/v1/archive", json: #"{"ids":["\#(ids[1])"]}"#).status == 200)
             async let _ = federation.run()
             for part in [#""deletions":["\#(ids[0])"]"#, #""archives":["\#(ids[1])"]"#, #""title":"kept""#] {
-                try await waitUntil("the peer hears \(part)") { heard.withLock { $0.contains(part) } }
+                try await waitUntil("the peer receives \(part)") { received.withLock { $0.contains(part) } }
             }
-            #expect(heard.withLock { !$0.contains(ids[3]) })
+            #expect(received.withLock { !$0.contains(ids[3]) })
         }
     }
 }

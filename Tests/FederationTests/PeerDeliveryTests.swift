@@ -1,5 +1,4 @@
 import JSON
-/// What one peer makes of the items it is sent, with a peer that is a function.
 import MnemeHTTPClient
 import NIOCore
 import StateMachine
@@ -8,6 +7,7 @@ import Testing
 
 @testable import Federation
 
+/// Delivery of items to one peer, which is simulated by a closure.
 @Suite struct PeerDeliveryTests {
     private static func response(
         _ status: Int, _ body: String = #"{"applied":0}"#, headers: String = ""
@@ -26,7 +26,7 @@ import Testing
     }
 
     @Test(arguments: [400, 409, 413, 422])
-    func `an item that is refused for good is parked by name, and all others arrive`(status: Int) async throws {
+    func `a permanently rejected item is dead-lettered and all others arrive`(status: Int) async throws {
         let taken = Mutex<Set<String>>([])
         let delivery = Self.delivery { body, _, _ in
             let text = String(decoding: body, as: UTF8.self)
@@ -35,12 +35,12 @@ import Testing
             taken.withLock { $0.formUnion(sent) }
             return Self.response(200)
         }
-        let parked = try await delivery.deliver(Self.items(600))
-        #expect(parked.map(\.id) == ["m7"] && parked.first?.reason.contains("no m7 please") == true)
+        let deadLetters = try await delivery.deliver(Self.items(600))
+        #expect(deadLetters.map(\.id) == ["m7"] && deadLetters.first?.reason.contains("no m7 please") == true)
         #expect(taken.withLock { $0.count } == 599)
     }
 
-    @Test func `one text that something on the way forbids does not keep the others back`() async throws {
+    @Test func `a 403 for one item does not block the others`() async throws {
         let delivery = Self.delivery { body, _, _ in
             String(decoding: body, as: UTF8.self).contains("\"m7\"") ? Self.response(403, "no") : Self.response(200)
         }
@@ -51,40 +51,40 @@ import Testing
 
     @Test func `an item whose id is missing from the ids of a response is rejected`() async throws {
         let delivery = Self.delivery { _, _, _ in Self.response(200, #"{"applied":0,"ids":["m0","m2"]}"#) }
-        let parked = try await delivery.deliver(Self.items(3))
-        #expect(parked.map(\.id) == ["m1"] && parked.allSatisfy { $0.reason.hasPrefix(ParkedItem.rejection) })
+        let deadLetters = try await delivery.deliver(Self.items(3))
+        #expect(deadLetters.map(\.id) == ["m1"] && deadLetters.allSatisfy { $0.reason.hasPrefix(ParkedItem.rejection) })
     }
 
-    @Test func `the timeout of a push grows until a slow peer can answer`() async throws {
+    @Test func `the push timeout grows until a slow peer can respond`() async throws {
         let client = PeerClient(quorumTimeoutMilliseconds: 1_000) { request async throws(ExchangeError) in
             guard request.timeoutMilliseconds > 20_000 else { throw .timedOut(afterMilliseconds: 0) }
             return Self.response(200)
         }
         var attempts = 1
-        // Timeouts are what is counted.
+        // The errors are the timeouts that this loop counts.
         while attempts < 10, (try? await client.push([], key: nil, itemsCount: 0)) == nil { attempts += 1 }
         #expect(attempts == 4)
     }
 
     @Test(arguments: ["<html>welcome</html>", "", "{}", "[]"])
-    func `the page of another server is no acknowledgement`(body: String) async throws {
+    func `a 200 with an unexpected body is not an acknowledgement`(body: String) async throws {
         let delivery = Self.delivery { _, _, _ in Self.response(200, body) }
         await #expect(throws: PeerFailure.self) { try await delivery.deliver(Self.items(1)) }
     }
 
     @Test(arguments: ["9223372036854775807", "-5", "3000000000", "soon", "2"])
-    func `a peer cannot ask for a pause that ends everything`(text: String) async throws {
+    func `a peer's Retry-After is limited to 60 seconds`(text: String) async throws {
         let delivery = Self.delivery { _, _, _ in Self.response(503, headers: "Retry-After: \(text)\r\n") }
         do {
             _ = try await delivery.deliver(Self.items(1))
-            Issue.record("a 503 was taken for an answer")
+            Issue.record("a 503 was treated as success")
         } catch {
             #expect((0...60).contains(error.pauseSeconds ?? 0), "\(error.pauseSeconds ?? 0)")
         }
     }
 
-    @Test func `a peer that lacks an archived memory gets it first, and nothing is parked`() async throws {
-        let heard = Mutex<[String]>([])
+    @Test func `a peer that lacks an archived memory gets it first, and nothing is dead-lettered`() async throws {
+        let received = Mutex<[String]>([])
         let archived = Change(number: 1, kind: .archived, id: "m")
         let row = PushItem(.memories, archived, id: "m", json: Array(#"{"id":"m"}"#.utf8))
         let delivery = PeerDelivery(
@@ -92,14 +92,14 @@ import Testing
             post: { body, _, _ in
                 let text = String(decoding: body, as: UTF8.self)
                 let isLacking = !text.contains(#""memories":[{"id":"m"}]"#)
-                heard.withLock { $0.append(isLacking ? "archive" : "memory and archive") }
+                received.withLock { $0.append(isLacking ? "archive" : "memory and archive") }
                 return Self.response(200, #"{"applied":0,"noop":\#(isLacking ? 1 : 0)}"#)
             }, related: { $0.list == .archives ? [row] : [] })
         #expect(try await delivery.deliver([.text(.archives, archived, "m")]).isEmpty)
-        #expect(heard.withLock { $0 } == ["archive", "memory and archive"])
+        #expect(received.withLock { $0 } == ["archive", "memory and archive"])
     }
 
-    @Test func `who is no longer to tell stops between two pushes`() async throws {
+    @Test func `a cancelled delivery stops between two pushes`() async throws {
         let count = Mutex(0)
         let delivery = Self.delivery { _, _, _ in
             count.withLock { $0 += 1 }
@@ -109,7 +109,7 @@ import Testing
         await Task {
             do {
                 _ = try await delivery.deliver(Self.items(2_000))
-                Issue.record("the delivery was called whole")
+                Issue.record("a cancelled delivery was reported as complete")
             } catch {}
         }.value
         #expect(count.withLock { $0 } == 1)

@@ -4,10 +4,10 @@ import Testing
 @testable import Federation
 @testable import TestSupport
 
-/// The items for a page of changes that later changes have overtaken.
+/// The push items for a page of changes that later changes have superseded.
 @Suite struct PushItemTests {
     @Test(arguments: [PushList.deletions, .archives])
-    func `a rename frees its title at the peer although the memory has gone since`(list: PushList) async throws {
+    func `a rename frees its title at the peer even if the memory is gone`(list: PushList) async throws {
         let contract = try Contract()
         let id = try await contract.create(#"{"title":"blue","content":"c"}"#)
         #expect(await contract.send("PUT", "/api/v1/memories/\(id)", json: #"{"title":"red"}"#).status == 200)

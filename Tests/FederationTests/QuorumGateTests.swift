@@ -6,7 +6,7 @@ import Testing
 
 /// Which peers count as having a write.
 @Suite struct QuorumGateTests {
-    @Test func `a write from before the stream of changes counts at a peer only when its copy is done`() async throws {
+    @Test func `a write from before the change stream counts only after the peer's full copy is done`() async throws {
         let peer = try PeerURL(parsing: "http://127.0.0.1:1")
         var options = FederationOptions(quorumWrites: 2, peers: [peer], hostName: "test")
         options.quorumTimeoutMilliseconds = 10
@@ -18,7 +18,7 @@ import Testing
         #expect(await gate.wait(forIndex: 2).got == 2)
     }
 
-    @Test func `a peer that answered a write with an error does not count for that write`() async throws {
+    @Test func `a peer that rejected a write does not count for that write`() async throws {
         let peer = try PeerURL(parsing: "http://127.0.0.1:1")
         let options = FederationOptions(quorumWrites: 2, peers: [peer], hostName: "test")
         let watch = StandingWatch(loops: MultiThreadedEventLoopGroup.singleton)

@@ -6,7 +6,7 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
-/// `POST /sync/push` and `GET /sync/since` as nodes of v0.6.3 use them (federation §1; http-api §14).
+/// `POST /sync/push` and `GET /sync/since` as v0.6.3 nodes use them (federation §1; http-api §14).
 @Suite struct SyncRouteTests {
     private static func memory(
         _ id: String, title: String? = nil, at: String = "2026-01-01T10:00:00.250+00:00", extra: String = ""
@@ -24,7 +24,7 @@ import Testing
             "POST", "/api/v1/sync/push", headers: headers, json: #"{"sender_agent_id":"host:node-a",\#(fields)}"#)
     }
 
-    @Test("a push answers with every counter and the sender's clock, under the name the header gives")
+    @Test("a push returns every counter and the sender's clock for the agent in X-Agent-Id")
     func answer() async throws {
         let contract = try Contract()
         let response = await Self.push(
@@ -43,7 +43,7 @@ import Testing
         #expect(anonymous.json["receiver_agent_id"]?.stringValue?.hasPrefix("anonymous:req-") == true)
     }
 
-    @Test("one key of v0.6.3 for every change of a memory: each push takes effect, whatever the key's bytes")
+    @Test("a push takes effect with any idempotency key, because v0.6.3 reuses one key per memory")
     func idempotencyKeys() async throws {
         let contract = try Contract()
         let keys = ["m", "a\u{2192}b", String(repeating: "k", count: 4_000), ""]
@@ -55,7 +55,7 @@ import Testing
         }
     }
 
-    @Test("what is refused as a whole, in the order of the contract")
+    @Test("invalid pushes are rejected as a whole, with the checks in the contract's order")
     func refusals() async throws {
         let contract = try Contract()
         func status(_ json: String, headers: [(String, String)] = []) async -> (Int, String) {
@@ -79,10 +79,10 @@ import Testing
         #expect(found.0 == 400 && found.1.hasPrefix("invalid x-agent-id: "))
         let bare = await contract.send("POST", "/api/v1/sync/push", bytes: Array("{}".utf8))
         #expect(bare.status == 415)
-        #expect(await contract.send("GET", "/api/v1/memories/m").status == 404, "nothing of a refused push is taken")
+        #expect(await contract.send("GET", "/api/v1/memories/m").status == 404, "no part of a rejected push is applied")
     }
 
-    @Test("an item with an invalid value is skipped, the others are taken")
+    @Test("an item with an invalid value is skipped and the others are applied")
     func skipped() async throws {
         let contract = try Contract()
         let odd = Self.memory("odd").replacing(#""source":"api""#, with: #""source":"curator""#)
@@ -96,7 +96,7 @@ import Testing
         #expect(response.json["skipped"] == 4 && response.json["applied"] == 1, "\(response.text)")
     }
 
-    @Test("a dry run counts and changes nothing")
+    @Test("a dry run returns counts and changes nothing")
     func dryRun() async throws {
         let contract = try Contract()
         let response = await Self.push(
@@ -106,7 +106,7 @@ import Testing
         #expect(await contract.send("GET", "/api/v1/memories/m").status == 404)
     }
 
-    @Test("several pending actions in one push, decided by the next: each is carried out")
+    @Test("pending actions from one push are each decided by the next push")
     func pendings() async throws {
         let contract = try Contract()
         func pending(_ number: Int) -> String {
@@ -132,7 +132,7 @@ import Testing
         #expect(open.map { $0["id"] } == ["p3"])
     }
 
-    @Test("since: later than the time given, oldest first, whole groups of one time, all scopes and lives")
+    @Test("since returns later rows, oldest first, and never splits a group of equal timestamps")
     func since() async throws {
         let contract = try Contract()
         let rows = (0..<6).map { Self.memory("m\($0)", at: "2026-01-01T10:00:0\($0 / 2)+00:00") }
@@ -150,7 +150,7 @@ import Testing
         #expect(await contract.send("GET", "/api/v1/sync/since?limit=-1").status == 400)
     }
 
-    @Test("what only nodes like this one say: links that went or ended, and the names of entities")
+    @Test("Mneme's extra lists apply link removals, link expiries and entity aliases")
     func ownLists() async throws {
         let contract = try Contract()
         _ = await Self.push(
@@ -175,7 +175,7 @@ import Testing
         #expect(timeline.first?["valid_until"] == "2026-01-02T00:00:00+00:00", "\(timeline)")
     }
 
-    @Test("since shows no source that v0.6.3 would skip the row for")
+    @Test("since never returns a source value that would make v0.6.3 skip the row")
     func sinceSources() async throws {
         let contract = try Contract()
         let odd = Self.memory("odd").replacing(#""source":"api""#, with: #""source":"curator""#)

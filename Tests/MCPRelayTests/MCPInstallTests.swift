@@ -7,7 +7,7 @@ import Testing
 
 @testable import MCPRelay
 
-/// Configuration files as people keep them get one entry more, and are the same again without it.
+/// Installing adds one entry to a hand-edited configuration file, and uninstalling restores the original bytes.
 struct MCPInstallTests {
     private let entry = ServerEntry(
         executable: #"/opt/my "tools"/mneme"#, ["XDG_DATA_HOME": "/data", "TOKEN": "/secret"])
@@ -16,7 +16,7 @@ struct MCPInstallTests {
         String(decoding: try ClientFile(client, path: "/file").edited(Array(text.utf8), entry), as: UTF8.self)
     }
 
-    @Test func `installing twice changes nothing more, and uninstalling gives back every byte`() throws {
+    @Test func `installing is idempotent, and uninstalling restores every byte`() throws {
         let files: [(AgentClient, String)] = [
             (.claude, #"{"projects":{"/a":{"mcpServers":{"mneme":1}}},"cut":"\ud83d","mcpServers":{}}"#),
             (.cursor, "\u{feff}{\r\n\t\"mcpServers\": {\r\n\t\t\"x\": {\"url\": \"http://a/*\"}\r\n\t}\r\n}"),
@@ -34,7 +34,7 @@ struct MCPInstallTests {
         }
     }
 
-    @Test func `installing again keeps what people have added to the entry`() throws {
+    @Test func `reinstalling keeps the user's additions to the entry`() throws {
         let table = "[mcp_servers.mneme]\ncommand = 'old'\noff = ['forget']\n"
         let files: [(AgentClient, String)] = [
             (.cursor, #"{"mcpServers":{"mneme":{"command":"old","off":["forget"],"env":{"E":"a,b"}}}}"#),
@@ -49,14 +49,14 @@ struct MCPInstallTests {
         }
     }
 
-    @Test func `an entry that the client wrote goes whole, wherever it stands`() throws {
+    @Test func `uninstalling removes all of an entry that the client wrote, wherever it is`() throws {
         #expect(
             try edited(.claude, #"{"mcpServers":{"a":1, "mneme":{"args":["}"]}}}"#, nil) == #"{"mcpServers":{"a":1}}"#)
         let tables = "[mcp_servers.\"mneme\"]\na = 1\n[mcp_servers.mneme.env]\nb = 2\n# next\n[other]\n"
         #expect(try edited(.codex, tables, nil) == "# next\n[other]\n")
     }
 
-    @Test func `a file that cannot be read is refused with its place`() {
+    @Test func `a file that cannot be parsed is rejected with the line number`() {
         let files: [(AgentClient, String)] = [
             (.cursor, "{\n\"a\" 1}"), (.codex, "\na = \"b\n"), (.codex, "[mcp_servers]\nmneme = {}"),
         ]
@@ -66,21 +66,21 @@ struct MCPInstallTests {
         }
     }
 
-    @Test func `a damaged file is refused, or edited into one that is read again`() throws {
-        var dice = Dice(seed: 7)
+    @Test func `a damaged file is either rejected or edited into one that parses again`() throws {
+        var random = Dice(seed: 7)
         for _ in 0..<1_500 {
             var text = Array(#"{"a":[1,"\""],"mcpServers":{"b":{},"mneme":{"c":1}}}"#)
             text.replaceSubrange(
-                dice.pick(text.indices.map { $0..<$0 + 1 }),
-                with: dice.pick(["", ",", "}", "\"", "//\n", "/*", "\\", ",,", "[", "'"]))
-            let (client, wanted) = (dice.pick(AgentClient.allCases), dice.pick([entry, nil]))
+                random.pick(text.indices.map { $0..<$0 + 1 }),
+                with: random.pick(["", ",", "}", "\"", "//\n", "/*", "\\", ",,", "[", "'"]))
+            let (client, wanted) = (random.pick(AgentClient.allCases), random.pick([entry, nil]))
             let once: String
             do { once = try edited(client, String(text), wanted) } catch is ToolError { continue }
             #expect(try edited(client, once, wanted) == once)
         }
     }
 
-    @Test func `a linked file stays linked and keeps its mode`() throws {
+    @Test func `a symlinked file stays a symlink and keeps its mode`() throws {
         let (directory, files) = (try TemporaryDirectory(prefix: "mneme-install"), FileManager.default)
         let (real, link) = (directory.path + "/real", directory.path + "/link")
         #expect(files.createFile(atPath: real, contents: Data(), attributes: [.posixPermissions: 0o640]))
@@ -97,14 +97,14 @@ struct MCPInstallTests {
 
 struct LineCutterTests {
     @Test func `lines are the same however their bytes arrive`() {
-        var dice = Dice(seed: 3)
+        var random = Dice(seed: 3)
         for _ in 0..<200 {
-            var (cutter, lines, rest) = (
+            var (splitter, lines, rest) = (
                 LineCutter(bytesMax: 4), [LineCutter.Line](), Array("a\n \r\n\nbbbbb\ncccc\n".utf8)[...]
             )
             while !rest.isEmpty {
-                let count = dice.pick([1, 2, 3, 9])
-                lines += cutter.take(rest.prefix(count))
+                let count = random.pick([1, 2, 3, 9])
+                lines += splitter.take(rest.prefix(count))
                 rest = rest.dropFirst(count)
             }
             #expect(lines == [.whole([0x61]), .tooLong, .whole(Array("cccc".utf8))])

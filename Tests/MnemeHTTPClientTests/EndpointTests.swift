@@ -1,11 +1,11 @@
 import Client
 import Testing
 
-/// The text forms of endpoints.
-@Suite("Endpoints are read with clear errors")
+/// Parsing and printing of endpoints.
+@Suite("Endpoints are parsed with clear errors")
 struct EndpointTests {
     @Test(
-        "every accepted form",
+        "every valid form is accepted",
         arguments: [
             ("127.0.0.1:9077", "127.0.0.1", 9077), ("http://node-1.example:80", "node-1.example", 80),
             ("http://localhost:9077/", "localhost", 9077), ("[::1]:9077", "::1", 9077),
@@ -16,7 +16,7 @@ struct EndpointTests {
     }
 
     @Test(
-        "every refused form names the text and the reason",
+        "an invalid endpoint is rejected with its text and the reason",
         arguments: [
             ("", "it is empty"), ("localhost", "the port is missing"), (":9077", "the host is missing"),
             ("localhost:", "the port must be a number"), ("localhost:0", "from 1 to 65535"),
@@ -33,7 +33,7 @@ struct EndpointTests {
         #expect(error?.text == text)
     }
 
-    @Test func `a list keeps its order and refuses repetition and emptiness`() throws {
+    @Test func `a list keeps its order, and duplicates and empty lists are rejected`() throws {
         let mixed = "a:1,http://b:2,https://c:3"
         #expect(try Endpoint.list(parsing: mixed, trust: nil).map(\.trust) == [nil, nil, .system])
         let own = ClientTrust.directory("d")

@@ -9,7 +9,7 @@ import Testing
 /// One connection against a scripted node.
 ///
 /// These tests are about timeouts, so they wait for events and never for a fixed time.
-@Suite("One connection pairs every request with its answer or a failure", .timeLimit(.minutes(1)))
+@Suite("A connection completes every request with its response or an error", .timeLimit(.minutes(1)))
 struct HTTPConnectionTests {
     private func connect(_ endpoint: Endpoint, limits: HTTPConnection.Limits = .init()) async throws -> HTTPConnection {
         try await HTTPConnection.connect(
@@ -20,7 +20,7 @@ struct HTTPConnectionTests {
         try ClientRequest(method: "GET", target: target).prepared(for: endpoint)
     }
 
-    @Test func `requests at the same time share one connection and get their own answers`() async throws {
+    @Test func `concurrent requests share one connection and get their own responses`() async throws {
         let node = try ScriptedNode { .json(200, "{\"path\":\"\($0.target)\"}") }
         defer { node.stop() }
         let connection = try await connect(node.endpoint)
@@ -35,7 +35,7 @@ struct HTTPConnectionTests {
         #expect(node.requests.count == 50)
     }
 
-    @Test func `silence ends in a timeout, and what waited behind it is known to be unsent`() async throws {
+    @Test func `a request without a response times out, and queued requests fail as unsent`() async throws {
         let node = try ScriptedNode { _ in .silence }
         defer { node.stop() }
         let connection = try await connect(node.endpoint)
@@ -46,7 +46,7 @@ struct HTTPConnectionTests {
         #expect(node.requests.count == 1)
     }
 
-    @Test func `a connection that ends inside an answer is a failure after sending`() async throws {
+    @Test func `a connection that closes during a response fails the request as sent`() async throws {
         let node = try ScriptedNode { _ in .rawThenClose("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf") }
         defer { node.stop() }
         let connection = try await connect(node.endpoint)
@@ -56,7 +56,7 @@ struct HTTPConnectionTests {
         }
     }
 
-    @Test func `an answer that says close is the last one`() async throws {
+    @Test func `a response with Connection: close is the last one`() async throws {
         let node = try ScriptedNode { _ in .raw("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 2\r\n\r\nok") }
         defer { node.stop() }
         let connection = try await connect(node.endpoint)
@@ -67,7 +67,7 @@ struct HTTPConnectionTests {
         }
     }
 
-    @Test func `an answer nobody asked for ends the connection`() async throws {
+    @Test func `an unsolicited response closes the connection`() async throws {
         let twice = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
         let node = try ScriptedNode { _ in .raw(twice + twice) }
         defer { node.stop() }
@@ -79,7 +79,7 @@ struct HTTPConnectionTests {
         }
     }
 
-    @Test func `an answer larger than the bound is refused`() async throws {
+    @Test func `a response larger than the limit is rejected`() async throws {
         let node = try ScriptedNode { _ in .json(200, String(repeating: " ", count: 101)) }
         defer { node.stop() }
         let connection = try await connect(node.endpoint, limits: .init(responseBytesMax: 100))
@@ -104,7 +104,7 @@ struct HTTPConnectionTests {
         await #expect(throws: ExchangeError.closed(afterSending: false)) { try await queued.get() }
     }
 
-    @Test func `nobody listening is a failure to connect`() async throws {
+    @Test func `a refused connection is reported as a failure to connect`() async throws {
         let endpoint = try ScriptedNode.deadEndpoint()
         await #expect(throws: ExchangeError.connectFailed("connection refused")) { try await connect(endpoint) }
     }

@@ -23,7 +23,7 @@ import Testing
         "", "a:80", "ftp://a", "http:/a", "http://", "http://u@a", "http://:1", "http://a:", "http://a:0",
         "http://a:65536", "http://::1", "http://[::1", "http://[::1]x", "http://a b",
     ])
-    func `anything else is rejected`(text: String) {
+    func `an invalid URL is rejected`(text: String) {
         #expect(throws: HTTPURL.Problem.self) { try HTTPURL(parsing: text) }
     }
 }

@@ -63,7 +63,9 @@ import Testing
     }
 
     @Test(arguments: [("/a b", "K", "v"), ("/\r\n", "K", "v"), ("/", "K\n", "v"), ("/", "K", "v\r\nX: y")])
-    func `a field that would break its line is never sent`(target: String, name: String, value: String) throws {
+    func `a target or header that would corrupt its line is never sent`(
+        target: String, name: String, value: String
+    ) throws {
         let request = HTTPRequest(method: "GET", target: target, host: "h", headers: [(name, value)])
         let (outcomes, sent) = try run([], requests: [request])
         let error = #expect(throws: ExchangeError.self) { try outcomes.first?.get() }
@@ -96,7 +98,7 @@ import Testing
     @Test(arguments: [
         "Transfer-Encoding: gzip, chunked", "Content-Length: 9", "X: " + String(repeating: "x", count: 70_000),
     ])
-    func `a caller that reads only the head gets the status and ends the connection`(field: String) throws {
+    func `reading only the head returns the status and closes the connection`(field: String) throws {
         var limits = HTTPConnection.Limits(responseBytesMax: 0)
         limits.readsBody = false
         let (outcomes, sent) = try run(
@@ -136,9 +138,9 @@ import Testing
         var isLast = false
         do {
             while !isLast {
-                let piece = try await stream.next(within: .seconds(20))
-                body += piece.response?.bodyText ?? ""
-                isLast = piece.isLast
+                let chunk = try await stream.next(within: .seconds(20))
+                body += chunk.response?.bodyText ?? ""
+                isLast = chunk.isLast
             }
         } catch {
             #expect(error as? ExchangeError == .closed(afterSending: true))

@@ -10,7 +10,7 @@ import TextFormats
 @testable import ModelHub
 @testable import TestSupport
 
-/// Fetching a model from a hub that is scripted: whole, in parts, by detours, and wrong.
+/// Fetching a model from a scripted hub: full and resumed downloads, redirects and errors.
 @Suite struct ModelHubTests {
     private static let content = String(repeating: "0123456789", count: 10)
 
@@ -22,7 +22,7 @@ import TextFormats
         return model
     }()
 
-    /// Answers as a file server does, but with no more than `bytesMax` at a time.
+    /// Responds like a file server with range support, but sends at most `bytesMax` bytes per response.
     private static func serve(
         _ request: ScriptedNode.Request, _ text: String = content, bytesMax: Int = .max
     ) -> ScriptedNode.Reply {
@@ -57,79 +57,79 @@ import TextFormats
         defer { server.stop() }
         var hub = try ModelHub(environment: ["HF_ENDPOINT": " \(server.endpoint.url)/mirror/\n"])
         hub.options.pause = .zero
-        var stage = Stage(hub: hub, server: server, folder: directory.path)
-        try await body(&stage)
+        var fixture = Stage(hub: hub, server: server, folder: directory.path)
+        try await body(&fixture)
         try directory.remove()
     }
 
-    @Test func `files come by redirects, the weights last, and a second fetch asks nothing`() async throws {
+    @Test func `a fetch follows redirects and gets the weights last, and a second one sends nothing`() async throws {
         try await Self.run { request in
             if request.target == "/store?signature=a%2Fb" { return Self.serve(request) }
             let next =
                 request.target == "/hop/one"
                 ? "http://\(request.headers["host"] ?? "")/store?signature=a%2Fb" : "/hop/one"
             return .json(302, "", headers: ["Location: \(next)"])
-        } body: { stage in
-            stage.folder += "/new folder"
-            #expect(stage.presence == .absent)
+        } body: { fixture in
+            fixture.folder += "/new folder"
+            #expect(fixture.presence == .absent)
             var events: [ModelHub.Event] = []
-            try await stage.hub.fetch(Self.model, into: stage.folder) { events.append($0) }
-            #expect(stage.isComplete && stage.presence == .present)
+            try await fixture.hub.fetch(Self.model, into: fixture.folder) { events.append($0) }
+            #expect(fixture.isComplete && fixture.presence == .present)
             #expect(events.last == .progress(Self.model.weights, byteCount: 100))
             #expect(
-                stage.server.requests[0].target
+                fixture.server.requests[0].target
                     == "/mirror/intfloat/e5-small-v2/resolve/\(Self.model.revision)/vocab.txt")
-            #expect(try FileManager.default.contentsOfDirectory(atPath: stage.folder).count == 2)
-            let isNew = try await stage.fetch()
-            #expect(!isNew && stage.server.requests.count == 6)
+            #expect(try FileManager.default.contentsOfDirectory(atPath: fixture.folder).count == 2)
+            let isNew = try await fixture.fetch()
+            #expect(!isNew && fixture.server.requests.count == 6)
         }
     }
 
-    @Test func `a fetch goes on from an earlier run, and for as long as each try gets further`() async throws {
+    @Test func `a fetch resumes a partial download and retries while each attempt makes progress`() async throws {
         try await Self.run {
             Self.serve($0, bytesMax: 15)
-        } body: { stage in
-            try stage.put("vocab.txt", Self.content)
-            try stage.put("model.safetensors.partial", "0123456789")
-            #expect(stage.presence == .partial)
-            _ = try await stage.fetch()
-            #expect(stage.isComplete && stage.ranges == [10, 25, 40, 55, 70, 85].map { "bytes=\($0)-" })
+        } body: { fixture in
+            try fixture.put("vocab.txt", Self.content)
+            try fixture.put("model.safetensors.partial", "0123456789")
+            #expect(fixture.presence == .partial)
+            _ = try await fixture.fetch()
+            #expect(fixture.isComplete && fixture.ranges == [10, 25, 40, 55, 70, 85].map { "bytes=\($0)-" })
         }
     }
 
-    @Test func `a mirror that knows only the main branch will do`() async throws {
+    @Test func `a mirror that serves only the main branch works`() async throws {
         try await Self.run { request in
             if request.target == "/missing" { return .json(404, "") }
             return request.target.contains("/main/")
                 ? Self.serve(request) : .json(307, "", headers: ["Location: /missing"])
-        } body: { stage in
-            _ = try await stage.fetch()
-            #expect(stage.isComplete && stage.server.requests.count == 6)
+        } body: { fixture in
+            _ = try await fixture.fetch()
+            #expect(fixture.isComplete && fixture.server.requests.count == 6)
         }
     }
 
-    @Test func `a connection that breaks within the body is made again`() async throws {
+    @Test func `a download is retried if the connection breaks during the body`() async throws {
         try await Self.run {
             $0.connection > 1 ? Self.serve($0) : .rawThenClose("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n0123")
-        } body: { stage in
-            _ = try await stage.fetch()
-            #expect(stage.isComplete && stage.server.requests.count == 3)
+        } body: { fixture in
+            _ = try await fixture.fetch()
+            #expect(fixture.isComplete && fixture.server.requests.count == 3)
         }
     }
 
     @Test(arguments: [true, false])
-    func `wrong left-overs are dropped, and a file in the way is kept`(knowsRanges: Bool) async throws {
+    func `invalid partial files are dropped, and an existing file is backed up`(knowsRanges: Bool) async throws {
         try await Self.run {
             knowsRanges ? Self.serve($0) : .json(200, Self.content)
-        } body: { stage in
-            try stage.put("vocab.txt.partial", "wrong")
-            try stage.put("model.safetensors.partial", Self.content + "too long")
-            try stage.put("model.safetensors", "my own")
-            #expect(stage.presence == .different)
-            _ = try await stage.fetch()
-            #expect(stage.isComplete)
+        } body: { fixture in
+            try fixture.put("vocab.txt.partial", "wrong")
+            try fixture.put("model.safetensors.partial", Self.content + "too long")
+            try fixture.put("model.safetensors", "my own")
+            #expect(fixture.presence == .different)
+            _ = try await fixture.fetch()
+            #expect(fixture.isComplete)
             #expect(
-                try String(contentsOfFile: stage.folder + "/model.safetensors.replaced", encoding: .utf8) == "my own")
+                try String(contentsOfFile: fixture.folder + "/model.safetensors.replaced", encoding: .utf8) == "my own")
         }
     }
 
@@ -141,44 +141,44 @@ import TextFormats
         (.json(302, "", headers: ["Location: /again"]), "more than 8 times", 9),
         (.json(302, "", headers: ["Location: gopher:nothing"]), "no http or https", 1),
     ])
-    func `what goes wrong is named with a way out, and no file is put in place`(
+    func `a failure is reported with a remedy, and no file is installed`(
         reply: ScriptedNode.Reply, reason: String, requestCount: Int
     ) async throws {
         try await Self.run { _ in
             reply
-        } body: { stage in
-            let failure = await stage.failure()
+        } body: { fixture in
+            let failure = await fixture.failure()
             #expect(failure.contains(reason), "\(failure)")
             #expect(failure.hasSuffix("/model.safetensors"))
-            #expect(stage.server.requests.count == requestCount)
-            let names = try FileManager.default.contentsOfDirectory(atPath: stage.folder)
+            #expect(fixture.server.requests.count == requestCount)
+            let names = try FileManager.default.contentsOfDirectory(atPath: fixture.folder)
             #expect(names == ["vocab.txt.partial"])
         }
     }
 
-    @Test func `a silent server is given up`() async throws {
+    @Test func `a fetch from a silent server times out`() async throws {
         try await Self.run { _ in
             .silence
-        } body: { stage in
-            stage.hub.options.silenceMillisecondsMax = 10
-            let failure = await stage.failure()
+        } body: { fixture in
+            fixture.hub.options.silenceMillisecondsMax = 10
+            let failure = await fixture.failure()
             #expect(failure.contains("no answer within 10 ms"))
         }
     }
 
-    @Test func `two fetches do not write into one folder`() async throws {
+    @Test func `two fetches cannot write into the same folder`() async throws {
         try await Self.run {
             Self.serve($0)
-        } body: { stage in
-            let other = open(stage.folder, O_RDONLY | O_CLOEXEC)
+        } body: { fixture in
+            let other = open(fixture.folder, O_RDONLY | O_CLOEXEC)
             defer { close(other) }
             try #require(flock(other, LOCK_EX) == 0)
-            let failure = await stage.failure()
-            #expect(failure.contains("another fetch") && stage.server.requests.isEmpty)
+            let failure = await fixture.failure()
+            #expect(failure.contains("another fetch") && fixture.server.requests.isEmpty)
         }
     }
 
-    @Test func `addresses are read as people and servers write them`() throws {
+    @Test func `HF_ENDPOINT values and redirect locations are parsed and validated`() throws {
         let plain = try ModelHub(environment: ["HF_ENDPOINT": "mirror.example/"])
         #expect(plain.url(of: Self.model.weights, in: Self.model).hasPrefix("https://mirror.example/intfloat/"))
         for text in ["ftp://mirror.example", "https://me:secret@mirror.example", "https://mirror.example?x=1"] {

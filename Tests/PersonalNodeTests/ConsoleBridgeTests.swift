@@ -5,9 +5,9 @@ import Testing
 @testable import PersonalNode
 @testable import TestSupport
 
-/// The bridge passes on what has its secret, and nothing else.
+/// The console bridge forwards only requests that carry its secret.
 struct ConsoleBridgeTests {
-    @Test func `only a request with the secret reaches the node, with its condition and the node's key`() async throws {
+    @Test func `only a request with the secret is forwarded, with its If-Match and the node's key`() async throws {
         let echo: HTTPServer.Handler = { request in
             let parts = [
                 request.method, request.path, request.rawQuery, request.headers["if-match"],
@@ -27,9 +27,9 @@ struct ConsoleBridgeTests {
                 #expect(await bridge.respond(to: request).status == 401)
             }
             request.headers["x-api-key"] = bridge.secret
-            let answer = await bridge.respond(to: request)
-            #expect(answer.status == 409 && answer.headers["etag"] == "\"8\"")
-            #expect(answer.text == #"PUT /a b=c "7" own {}"#)
+            let reply = await bridge.respond(to: request)
+            #expect(reply.status == 409 && reply.headers["etag"] == "\"8\"")
+            #expect(reply.text == #"PUT /a b=c "7" own {}"#)
             request.headers["origin"] = "http://other.example"
             #expect(await bridge.respond(to: request).status == 403)
         }

@@ -5,10 +5,10 @@ import Testing
 @testable import TestSupport
 @testable import Webhooks
 
-/// Where a webhook may go, which port and which server name it means, and the addresses that reach private machines by
-/// another spelling.
+/// Webhook URL validation: allowed destinations, parsing of port and host, and alternative notations for private
+/// addresses.
 @Suite struct WebhookAddressTests {
-    @Test("a name that stands for a private machine is not connected to, nor is loopback under another name")
+    @Test("a host name that resolves to a private or loopback address is rejected")
     func refusals() throws {
         #expect(WebhookURL.refusal(of: [10, 0, 0, 1], allowsLoopback: false) == "private")
         #expect(WebhookURL.refusal(of: [127, 0, 0, 1], allowsLoopback: false) == "loopback")
@@ -25,7 +25,7 @@ import Testing
     }
 
     @Test(
-        "IPv4 inside IPv6 and site-local addresses are refused, as they are written and as a name may stand for them",
+        "IPv4-in-IPv6 and site-local addresses are rejected, both as literals and when resolved",
         arguments: [
             ("[::7f00:1]", "IPv4-compatible"), ("[::10.0.0.1]", "IPv4-compatible"), ("[::2]", "IPv4-compatible"),
             ("[::8.8.8.8]", "IPv4-compatible"), ("[::ffff:0:10.0.0.1]", "IPv4-translated"),
@@ -42,7 +42,7 @@ import Testing
     }
 
     @Test(
-        "addresses that belong to no machine of the internet are refused: benchmarks, examples, protocols",
+        "addresses reserved for benchmarks, documentation and protocols are rejected",
         arguments: [
             ("198.18.0.1", "test network"), ("198.19.255.255", "test network"), ("192.0.2.9", "test network"),
             ("198.51.100.1", "test network"), ("203.0.113.200", "test network"), ("192.0.0.8", "reserved"),
@@ -59,14 +59,14 @@ import Testing
     }
 
     @Test(
-        "the neighbours of those networks are addresses like any other",
+        "addresses adjacent to the reserved networks are accepted",
         arguments: [
             "198.17.255.255", "198.20.0.0", "192.0.1.1", "192.0.3.1", "198.51.99.1", "203.0.112.1", "192.88.98.1",
             "[2001:200::1]", "[2001:db7::1]", "[3fff:1000::1]", "[2a00:1450::1]",
         ])
     func neighbours(_ host: String) { #expect(WebhookURL.problem("https://\(host)/") == nil) }
 
-    @Test("loopback and global addresses of IPv6 stay what they are")
+    @Test("IPv6 loopback and global addresses are accepted")
     func allowedIPv6() {
         #expect(WebhookURL.problem("http://[::1]/") == nil)
         #expect(WebhookURL.problem("https://[2606:4700::1111]/") == nil)
@@ -74,7 +74,7 @@ import Testing
     }
 
     @Test(
-        "the port is the one behind the host, never a part of the address",
+        "the port is read after the host, never from inside an IPv6 address or the path",
         arguments: [
             ("http://[::1]", 80), ("https://[::1]/", 443), ("https://[2606:4700::1111]/x:9", 443),
             ("http://[::1]:8080/", 8_080), ("https://[2606:4700::1111]:8443", 8_443),
@@ -85,7 +85,7 @@ import Testing
         #expect(try WebhookTarget(url: url).port == port)
     }
 
-    @Test("the parts of an address")
+    @Test("a URL is split into host, port, path and scheme")
     func parts() throws {
         let target = try WebhookTarget(url: "https://Example.com:8443/a?b=c#d")
         #expect(target.host == "example.com" && target.port == 8_443 && target.path == "/a?b=c" && target.isTLS)
@@ -95,7 +95,7 @@ import Testing
         #expect(address?.port == 80 && address?.ipAddress == "::1")
     }
 
-    @Test("a subscription to a namespace in any letters is made; an address that a client gives is still checked")
+    @Test("a subscription accepts a non-ASCII namespace, but a client's URL is still validated")
     func namespaceOnly() async throws {
         let contract = try Contract()
         let made = await contract.send(

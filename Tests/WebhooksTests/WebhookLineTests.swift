@@ -4,7 +4,7 @@ import Testing
 @testable import TestSupport
 @testable import Webhooks
 
-/// What one subscriber is told and when: pauses, refusals, an event that is at fault itself, and what is lost.
+/// Delivery to one subscriber: backoff, rejections, poison events and gaps in the change stream.
 @Suite struct WebhookLineTests {
     private static let second: UInt64 = 1_000_000_000
 
@@ -15,10 +15,10 @@ import Testing
         return line
     }
 
-    /// Attempts, each as soon as it may be made, until nothing waits or so many were made.
-    /// - Returns: the numbers in order, and when each was tried, in seconds.
+    /// Makes each attempt as soon as it is due, until the queue is empty or `attempts` is reached.
+    /// - Returns: The delivery number and the time in seconds of each attempt, in order.
     private static func run(
-        _ line: inout WebhookLine, attempts: Int, _ answer: (Int64) -> WebhookAnswer
+        _ line: inout WebhookLine, attempts: Int, _ respond: (Int64) -> WebhookAnswer
     ) -> [(number: Int64, second: UInt64)] {
         var made: [(Int64, UInt64)] = []
         var now: UInt64 = 0
@@ -28,25 +28,25 @@ import Testing
                 continue
             }
             made.append((item.delivery.number, now / second))
-            _ = line.ended(item, answer(item.delivery.number), nowNanoseconds: now) { $0 }
+            _ = line.ended(item, respond(item.delivery.number), nowNanoseconds: now) { $0 }
         }
         return made
     }
 
-    @Test("while a subscriber is away nothing is given up, and the pauses grow to five minutes")
+    @Test("no event is dropped while a subscriber is down, and the backoff grows to five minutes")
     func away() {
         var line = Self.line(events: 3)
         let made = Self.run(&line, attempts: 60) { _ in .failed(reason: "no connection") }
         #expect(made.prefix(4).map(\.second) == [0, 2, 6, 14])
         #expect(made[59].second - made[58].second == 300)
         #expect(line.waiting.count == 3 && line.news?.parked == [])
-        // Back again, it gets all of them in order, the first with its next attempt.
+        // Once the subscriber is back, it receives all events.
         let rest = Self.run(&line, attempts: 9) { _ in .taken }
         #expect(rest.map(\.number).sorted() == [1, 2, 3] && line.waiting.isEmpty)
         #expect(line.news?.told == 3 && line.news?.deliveredCount == 3)
     }
 
-    @Test("an event that fails for ever is parked only when one behind it was taken, and the rest goes on")
+    @Test("an event that always fails is dead-lettered only after a later one succeeds")
     func poisoned() {
         var line = Self.line(events: 4)
         let made = Self.run(&line, attempts: 99) { $0 == 1 ? .failed(reason: "answered 500") : .taken }
@@ -55,7 +55,7 @@ import Testing
         #expect(line.news?.deliveredCount == 3 && line.news?.told == 4)
     }
 
-    @Test("a refusal parks at once; a pause that the subscriber asks for is kept, up to an hour")
+    @Test("a rejection is dead-lettered at once, and Retry-After is honoured up to an hour")
     func refused() {
         var line = Self.line(events: 2)
         var made = Self.run(&line, attempts: 1) { _ in WebhookAnswer(status: 410) }
@@ -66,7 +66,7 @@ import Testing
         #expect(made.last.map { $0.second - made[0].second } == 3_600)
     }
 
-    @Test("statuses that pass are failures, all other answers but 2xx are refusals")
+    @Test("transient statuses are retried, and all other non-2xx statuses are rejections")
     func statuses() {
         for status in [408, 425, 429, 500, 502, 503, 599, 101] {
             #expect(WebhookAnswer(status: status) == .failed(reason: "answered \(status)"))
@@ -77,7 +77,7 @@ import Testing
         #expect([200, 202, 204].allSatisfy { WebhookAnswer(status: $0) == .taken })
     }
 
-    @Test("who was away longer than the stream is kept hears of it, and goes on with what is there")
+    @Test("a gap in the retained change stream is dead-lettered, and delivery continues after it")
     func gap() {
         var line = WebhookLine(.example("s"), told: 5)
         let change = Change(number: 900, kind: .stored, id: "m", other: "n")
@@ -86,7 +86,7 @@ import Testing
         #expect(line.news?.told == 899)
     }
 
-    @Test("what waits in the outbox of an earlier level comes first and is given up after three tries")
+    @Test("outbox entries from an earlier feature level go first and are dropped after three tries")
     func outbox() {
         var line = Self.line(events: 1)
         line.take(outbox: [.example(-9), .example(-8)])
@@ -99,7 +99,7 @@ import Testing
         #expect(line.unsettled.isEmpty)
     }
 
-    @Test("beyond the bound of what the log does not know nothing is begun")
+    @Test("delivery pauses when too many results are not yet recorded in the log")
     func unnoted() {
         var line = Self.line(events: 0)
         var count: Int64 = 0

@@ -4,11 +4,11 @@ import Testing
 @testable import TestSupport
 @testable import Webhooks
 
-/// Which subscription has its turn, and how far the stream of changes is read for each.
+/// Scheduling among subscriptions, and how far the change stream is read for each.
 @Suite struct WebhookQueueTests {
     private static let second: UInt64 = 1_000_000_000
 
-    /// Subscriptions that each want the namespace of their own name.
+    /// Returns a queue of subscriptions that each filter on the namespace with their own name.
     private static func queue(_ names: [String], cursors: [String: Int64] = [:]) -> WebhookQueue {
         var queue = WebhookQueue()
         queue.take(names.map { Subscription.example($0, namespace: $0) }, cursors: cursors)
@@ -26,7 +26,7 @@ import Testing
         return AnnouncementPage(changes: changes, end: number + Int64(changes.count), removedThrough: nil)
     }
 
-    @Test("one at a time for each subscription, in the order of the log, also behind another's backlog")
+    @Test("each subscription gets one delivery at a time, in log order, despite another's backlog")
     func order() {
         var queue = Self.queue(["a", "b"])
         queue.fill(0, Self.page([("a", 500), ("b", 2)]))
@@ -40,12 +40,12 @@ import Testing
         #expect(news.subscribers.map(\.told) == [0, 501] && news.subscribers.map(\.deliveredCount) == [0, 1])
         queue.wasTold(news)
         #expect(queue.news(countMax: 9).isEmpty)
-        // The rest of a backlog stays in the stream until there is room.
+        // The rest of a backlog stays in the change stream until the queue has capacity.
         #expect(queue.lines["a"]?.position == Int64(WebhookLine.waitingMax))
         #expect(queue.lines["b"]?.position == 502)
     }
 
-    @Test("places are bounded, and subscribers that fail leave some to the others")
+    @Test("concurrent deliveries are bounded, and failing subscribers leave slots for the others")
     func places() {
         let dead = (0..<40).map { "dead\($0)" }
         var queue = Self.queue(dead + ["live"])
@@ -53,7 +53,7 @@ import Testing
         let first = queue.next(nowNanoseconds: 0)
         #expect(first.count == WebhookQueue.runningMax && queue.runningCount == WebhookQueue.runningMax)
         for each in first { _ = queue.ended(each, .failed(reason: "no"), nowNanoseconds: 0) { _ in 0 } }
-        // The eight that have not had their turn yet come first.
+        // The eight subscriptions that have not had a turn yet go first.
         let second = queue.next(nowNanoseconds: 9 * Self.second)
         #expect(second.prefix(8).allSatisfy { !first.map(\.subscription.id).contains($0.subscription.id) })
         for each in second { _ = queue.ended(each, .failed(reason: "no"), nowNanoseconds: 9 * Self.second) { _ in 0 } }
@@ -78,7 +78,7 @@ import Testing
         #expect(served.count == 50 && served.values.allSatisfy { $0 <= 2 }, "\(served)")
     }
 
-    @Test("nothing is kept about a subscription that is gone, and what a cursor names is not told again")
+    @Test("a removed subscription leaves no state, and events up to a cursor are not sent again")
     func forgotten() {
         var queue = Self.queue(["a", "b"], cursors: ["a": 7])
         #expect(queue.lines["a"]?.position == 7 && queue.lines["b"]?.position == 0)
@@ -90,7 +90,7 @@ import Testing
         #expect(queue.runningCount == 0)
     }
 
-    @Test("what a new leadership does not know is dropped; what still runs keeps its place and has no consequence")
+    @Test("losing leadership drops all state, and running attempts keep their slot but are ignored")
     func leadership() {
         var queue = Self.queue(["a", "b", "c"])
         let page = Self.page([("a", 2), ("b", 1), ("c", 1)])

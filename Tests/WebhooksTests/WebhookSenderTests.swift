@@ -11,11 +11,11 @@ import Testing
 @testable import TestSupport
 @testable import Webhooks
 
-/// One attempt over a socket: answers, silence, names that do not resolve, and the deadline of it all.
+/// A single delivery attempt over a socket: responses, timeouts, name resolution and the overall deadline.
 @Suite struct WebhookSenderTests {
     private static let message = WebhookMessage(.example(), secretHash: [], nowNanoseconds: TestClock.start)
 
-    /// Blocks whoever looks up a name that begins with `stuck`, until it is told otherwise.
+    /// A fake resolver. Lookups of names that start with `stuck` block until `free()` is called.
     private final class Names: Sendable {
         private let release = DispatchSemaphore(value: 0)
         let asked = Mutex<[String]>([])
@@ -71,7 +71,7 @@ import Testing
         try await server.close()
     }
 
-    @Test("2xx is delivered; other answers, redirects, a closed connection and silence are not")
+    @Test("only 2xx counts as delivered, not other statuses, redirects, disconnects or timeouts")
     func answers() async throws {
         try await Self.withSender { sender, _ in
             try await Self.withServer { port, seen in
@@ -94,7 +94,7 @@ import Testing
         }
     }
 
-    @Test("over TLS it is delivered to whom the certificate names, and to nobody else")
+    @Test("a TLS delivery succeeds only if the server's certificate is trusted and valid")
     func overTLS() async throws {
         let made = try await TestCertificates.made()
         let client = try TLSContext.client(authorityFile: made.authority, certificateFile: nil, keyFile: nil)
@@ -112,7 +112,7 @@ import Testing
                 }
             }
         }
-        // The system has never heard of this authority.
+        // The system trust store does not contain this CA.
         let server = try TLSContext.server(
             certificateFile: made.server.certificate, keyFile: made.server.key, allowlist: nil)
         try await Self.withSender { sender, _ in
@@ -123,7 +123,7 @@ import Testing
         }
     }
 
-    @Test("a subscriber that listens on the second address of its name alone gets everything at the first attempt")
+    @Test("a subscriber that listens only on its second address is reached on the first attempt")
     func eachAddress() async throws {
         let both = Names([[UInt8](repeating: 0, count: 15) + [1], [127, 0, 0, 1]])
         try await Self.withSender(both) { sender, _ in
@@ -134,7 +134,7 @@ import Testing
         }
     }
 
-    @Test("nobody listens, and a name that stands for this machine without saying so")
+    @Test("a refused connection and a host name that resolves to loopback both fail")
     func refused() async throws {
         try await Self.withSender { sender, _ in
             var free = 0
@@ -145,24 +145,24 @@ import Testing
         }
     }
 
-    @Test("the deadline covers the lookup; an answer of the resolver that comes later is ignored")
+    @Test("the deadline includes the name lookup, and a late result is ignored")
     func lateName() async throws {
         let names = Names()
         try await Self.withServer { port, seen in
             try await Self.withSender(names, threads: 1, timeout: .milliseconds(500)) { sender, _ in
                 let stuck = await sender.send(Self.message, to: "https://stuck.example.com/").problem
                 #expect(stuck == "its name was not resolved within 500 ms")
-                // The only thread is taken: the next name waits, gives up, and is not looked up any more.
+                // The only resolver thread is busy, so the next lookup waits, times out and is never run.
                 let behind = await sender.send(Self.message, to: "http://localhost:\(port)/204").problem
                 #expect(behind == "its name was not resolved within 500 ms")
-                // An address needs no thread.
+                // An IP address needs no resolver thread.
                 #expect(await sender.send(Self.message, to: "http://127.0.0.1:\(port)/204").problem == nil)
             }
             #expect(seen().count == 1 && names.asked.withLock { $0 } == ["stuck.example.com"])
         }
     }
 
-    @Test("the same name takes one thread; names wait up to a bound; when all threads are stuck the rest fails at once")
+    @Test("lookups of one name share a thread, the queue is bounded, and a stuck pool fails fast")
     func bounds() async throws {
         let names = Names()
         try await Self.withSender(names, threads: 2, waitingMax: 1) { sender, _ in
@@ -173,13 +173,14 @@ import Testing
                 try await names.bell.until("one lookup") { names.asked.withLock { $0.count } == 1 }
                 group.addTask { await sender.send(Self.message, to: "https://stuck2.example.com/").problem }
                 try await names.bell.until("two lookups") { names.asked.withLock { $0.count } == 2 }
-                // Two more want a thread; one may wait for it.
+                // Two more lookups need a thread, but only one may wait.
                 for number in 3...4 {
                     group.addTask { await sender.send(Self.message, to: "https://stuck\(number).example.com/").problem }
                 }
                 let refused = try await group.next() ?? nil
                 #expect(refused?.hasSuffix("1 other names wait for a resolver thread") == true, "\(refused ?? "nil")")
-                // A send that begins after the lookup has ended rightly asks again, so this is counted before.
+                // Counted before the lookup is released, because a send that starts afterwards would correctly look it
+                // up again.
                 #expect(names.asked.withLock { $0.filter { $0 == "stuck1.example.com" }.count } == 1)
                 names.free()
                 for try await each in group {
@@ -198,7 +199,7 @@ import Testing
         }
     }
 
-    @Test("a cancelled send ends at once, and so does one whose pool stops, while the resolver is stuck")
+    @Test("a send stuck in a lookup ends at once when it is cancelled or its pool stops")
     func cancelled() async throws {
         let names = Names()
         try await Self.withSender(names, threads: 1) { sender, pool in
@@ -214,7 +215,7 @@ import Testing
         }
     }
 
-    /// Answers with the status that the path names.
+    /// Responds with the status code given in the request path.
     private final class Hook: ChannelInboundHandler {
         typealias InboundIn = HTTPServerRequestPart
         typealias OutboundOut = HTTPServerResponsePart
@@ -222,7 +223,7 @@ import Testing
         private var head: HTTPRequestHead?
         private var body = ""
 
-        init(_ tell: @escaping (String) -> Void) { self.tell = tell }
+        init(_ record: @escaping (String) -> Void) { self.tell = record }
 
         func channelRead(context: ChannelHandlerContext, data: NIOAny) {
             switch unwrapInboundIn(data) {

@@ -13,10 +13,8 @@ import Testing
         var all: [AcknowledgedMemory] { written.withLock { $0 } }
     }
 
-    @Test func `a backup from a follower under write load founds three nodes with all that was acknowledged`()
-        async throws
-    {
-        try await Yard.run { yard in
+    @Test func `a follower's backup under load restores to three nodes with every acknowledged write`() async throws {
+        try await Yard.run { fixture in
             let ledger = Ledger()
             var (before, index) = ([AcknowledgedMemory](), UInt64(0))
             try await RealCluster.run(nodes: 3, serveArguments: Storage.shortLog) { real in
@@ -33,28 +31,29 @@ import Testing
                 }
                 defer { for writer in writers { writer.cancel() } }
                 try await real.until("some memories are written") { ledger.all.count >= 40 }
-                // The follower is behind when it is asked, so that only a read barrier brings it everything.
+                // The follower lags when the backup is requested, so the backup is complete only if it waits on a read
+                // barrier.
                 real.cluster.child(follower)?.send(SIGSTOP)
                 let count = ledger.all.count
-                try await real.until("the follower has missed some") { ledger.all.count >= count + 40 }
+                try await real.until("the follower has missed some writes") { ledger.all.count >= count + 40 }
                 before = ledger.all
                 real.cluster.child(follower)?.send(SIGCONT)
-                let said = try await yard.expect(
+                let output = try await fixture.expect(
                     0, "backup 'my backup.tar' --json --endpoints \(real.client.endpoints[follower])")
-                index = UInt64(try #require(try JSONValue.parse(said)["index"]?.integerValue))
-                try await real.until("writes have gone on") { ledger.all.count > before.count + 8 }
+                index = UInt64(try #require(try JSONValue.parse(output)["index"]?.integerValue))
+                try await real.until("more writes are acknowledged") { ledger.all.count > before.count + 8 }
             }
-            try await yard.expect(0, "backup verify 'my backup.tar'", says: "is sound", "at index \(index)")
-            #expect(try yard.names() == ["my backup.tar"])
+            try await fixture.expect(0, "backup verify 'my backup.tar'", says: "is sound", "at index \(index)")
+            #expect(try fixture.names() == ["my backup.tar"])
 
-            let peers = (1...3).map { "--peer \($0)=\(yard.raft($0))" }.joined(separator: " ")
+            let peers = (1...3).map { "--peer \($0)=\(fixture.raft($0))" }.joined(separator: " ")
             for node in 1...3 {
-                try await yard.expect(
+                try await fixture.expect(
                     0, "restore --from 'my backup.tar' --data-dir n\(node) --node-id \(node) \(peers) \(Yard.smallLog)")
-                try await yard.started(node)
+                try await fixture.started(node)
             }
-            try await yard.store(through: 2)
-            let endpoints = (1...3).flatMap { yard.client($0).endpoints }
+            try await fixture.store(through: 2)
+            let endpoints = (1...3).flatMap { fixture.client($0).endpoints }
             let later = (0..<4).flatMap { writer in (0...ledger.all.count).map { "memory \(writer) \($0)" } }
             let report = await ClusterVerifier(endpoints).verify(
                 acknowledged: before, unacknowledgedTitles: Set(later + ["title"]).subtracting(before.map(\.title)))
@@ -62,11 +61,11 @@ import Testing
         }
     }
 
-    @Test func `a backup right after small writes is given at the first try, and holds them`() async throws {
-        try await Yard.run { yard in
-            try await yard.started(1)
-            try await yard.store(through: 1)
-            let client = yard.client(1)
+    @Test func `a backup right after small writes succeeds at the first try and contains them`() async throws {
+        try await Yard.run { fixture in
+            try await fixture.started(1)
+            try await fixture.store(through: 1)
+            let client = fixture.client(1)
             for number in 0..<5 {
                 let request = ClientRequest(
                     method: "PUT", target: "/cluster/v1/registers/r\(number)", body: Array("\"text \(number)\"".utf8))
@@ -80,146 +79,147 @@ import Testing
         }
     }
 
-    @Test func `only an administrator gets a backup, and its keys and signers hold in the restored cluster`()
-        async throws
-    {
-        try await Yard.run { yard in
-            try await yard.started(1)
-            let old = "--endpoints \(yard.http(1))"
-            try await yard.expect(0, "keys create --agent ada --may admin --gradually \(old) > admin.key")
+    @Test func `a backup needs an admin key, and the restored cluster keeps its keys and signers`() async throws {
+        try await Yard.run { fixture in
+            try await fixture.started(1)
+            let old = "--endpoints \(fixture.http(1))"
+            try await fixture.expect(0, "keys create --agent ada --may admin --gradually \(old) > admin.key")
             let admin = "--api-key $(cat admin.key)"
-            try await yard.expect(0, "keys create --agent bob --may read \(old) \(admin) > reader.key")
-            try await yard.expect(0, "signers add ada.pem --generate \(old) \(admin) > ada.pub")
-            try await yard.expect(0, "store -T Day -c Tuesday --sign ada.pem \(old) \(admin)")
-            // Until keys are required a caller without one may still do nearly everything.
-            try await yard.expect(1, "backup b.tar \(old)", says: "needs a key with admin")
-            try await yard.expect(1, "backup b.tar \(old) --api-key $(cat reader.key)", says: "needs a key with admin")
-            try await yard.expect(0, "keys require \(old) \(admin)")
+            try await fixture.expect(0, "keys create --agent bob --may read \(old) \(admin) > reader.key")
+            try await fixture.expect(0, "signers add ada.pem --generate \(old) \(admin) > ada.pub")
+            try await fixture.expect(0, "store -T Day -c Tuesday --sign ada.pem \(old) \(admin)")
+            // Until keys are required, a caller without a key may do nearly everything, but may not take a backup.
+            try await fixture.expect(1, "backup b.tar \(old)", says: "needs a key with admin")
+            try await fixture.expect(
+                1, "backup b.tar \(old) --api-key $(cat reader.key)", says: "needs a key with admin")
+            try await fixture.expect(0, "keys require \(old) \(admin)")
 
-            let restore = "restore --from - --data-dir n2 --advertise \(yard.raft(2)) \(Yard.smallLog)"
-            try await yard.expect(
+            let restore = "restore --from - --data-dir n2 --advertise \(fixture.raft(2)) \(Yard.smallLog)"
+            try await fixture.expect(
                 0,
                 "backup - \(old) \(admin) | \"$0\" \(restore)",
                 before: "", says: "saved to standard output", "has 1 memories")
-            try await yard.started(2)
-            try await yard.expect(1, "list --endpoints \(yard.http(2))", says: "API key")
-            try await yard.expect(0, "list --endpoints \(yard.http(2)) --api-key $(cat reader.key)", says: "Day")
-            try await yard.expect(0, "signers list --endpoints \(yard.http(2)) \(admin)", says: "ada")
+            try await fixture.started(2)
+            try await fixture.expect(1, "list --endpoints \(fixture.http(2))", says: "API key")
+            try await fixture.expect(0, "list --endpoints \(fixture.http(2)) --api-key $(cat reader.key)", says: "Day")
+            try await fixture.expect(0, "signers list --endpoints \(fixture.http(2)) \(admin)", says: "ada")
 
-            // A node that joins gets what was restored, though no log holds it.
-            try yard.serve(
-                3, "--join \(yard.http(2)) --raft-port \(yard.raftPort(3))",
+            // A joining node receives the restored data, although no log contains it.
+            try fixture.serve(
+                3, "--join \(fixture.http(2)) --raft-port \(fixture.raftPort(3))",
                 before: "MNEME_API_KEY=$(cat admin.key) exec")
-            try await yard.until("the new node has the memory") {
-                let listed = try yard.mneme("list --consistency stale --endpoints \(yard.http(3)) \(admin)")
+            try await fixture.until("the new node has the memory") {
+                let listed = try fixture.mneme("list --consistency stale --endpoints \(fixture.http(3)) \(admin)")
                 return await listed.ended() == .code(0) && listed.text.contains("Day")
             }
         }
     }
 
-    @Test func `tar reads a backup, and one that is damaged or cut short is refused and leaves nothing`() async throws {
-        try await Yard.run { yard in
-            try await yard.started(1)
-            try await yard.store(through: 1)
-            let node = "--endpoints \(yard.http(1))"
-            let said = try await yard.expect(0, "backup b.tar \(node)", says: "1 memories")
-            #expect(!said.contains("\u{1b}") && !said.contains("\r"))
-            let mode = try FileManager.default.attributesOfItem(atPath: yard.path + "/b.tar")[.posixPermissions]
+    @Test func `tar can read a backup, and a damaged or truncated one is rejected and leaves no files`() async throws {
+        try await Yard.run { fixture in
+            try await fixture.started(1)
+            try await fixture.store(through: 1)
+            let node = "--endpoints \(fixture.http(1))"
+            let output = try await fixture.expect(0, "backup b.tar \(node)", says: "1 memories")
+            #expect(!output.contains("\u{1b}") && !output.contains("\r"))
+            let mode = try FileManager.default.attributesOfItem(atPath: fixture.path + "/b.tar")[.posixPermissions]
             #expect((mode as? NSNumber)?.intValue == 0o600)
-            try await yard.expect(1, "backup b.tar \(node)", says: "--force")
-            try await yard.expect(0, "backup b.tar --force \(node)")
-            try yard.makeDirectory("unpacked")
-            try await yard.expect(
+            try await fixture.expect(1, "backup b.tar \(node)", says: "--force")
+            try await fixture.expect(0, "backup b.tar --force \(node)")
+            try fixture.makeDirectory("unpacked")
+            try await fixture.expect(
                 0, "--version", before: "cd unpacked && tar xf ../b.tar && sha256sum -c SHA256SUMS &&",
                 says: "state.db: OK")
 
-            let whole = try yard.bytes("b.tar")
+            let whole = try fixture.bytes("b.tar")
             var flipped = whole
             flipped[whole.count / 2] ^= 4
             let cases: [([UInt8], String)] = [
                 (flipped, "is damaged"), (Array(whole.dropLast()), "is cut short"), ([], "is empty"),
             ]
             for (bytes, words) in cases {
-                try yard.write(bytes, to: "bad.tar")
-                try await yard.expect(1, "backup verify bad.tar --json", says: words, "\"sound\":false")
-                try await yard.expect(1, "restore --from bad.tar --data-dir new", says: "bad.tar \(words)")
+                try fixture.write(bytes, to: "bad.tar")
+                try await fixture.expect(1, "backup verify bad.tar --json", says: words, "\"sound\":false")
+                try await fixture.expect(1, "restore --from bad.tar --data-dir new", says: "bad.tar \(words)")
             }
-            #expect(try yard.names() == ["b.tar", "bad.tar", "n1", "unpacked"])
+            #expect(try fixture.names() == ["b.tar", "bad.tar", "n1", "unpacked"])
         }
     }
 
-    @Test func `a backup whose checksums agree is refused when a table is not what the node had`() async throws {
-        try await Yard.run { yard in
-            try await yard.started(1)
-            try await yard.store(through: 1)
-            let said = try JSONValue.parse(await yard.expect(0, "backup b.tar --json --endpoints \(yard.http(1))"))
+    @Test func `a backup with valid checksums is rejected if a table digest does not match`() async throws {
+        try await Yard.run { fixture in
+            try await fixture.started(1)
+            try await fixture.store(through: 1)
+            let output = try JSONValue.parse(
+                await fixture.expect(0, "backup b.tar --json --endpoints \(fixture.http(1))"))
             let digest = try #require(
-                said["tables"]?.arrayValue?.first { $0["table"] == "memories" }?["digest"]?.stringValue)
+                output["tables"]?.arrayValue?.first { $0["table"] == "memories" }?["digest"]?.stringValue)
             let forge = """
                 sum() { tar xOf "$1" manifest.json | sha256sum | cut -c1-64; }; export LC_ALL=C
                 sed s/\(digest)/\(String(digest.reversed()))/ b.tar > c.tar && sed -i s/$(sum b.tar)/$(sum c.tar)/ c.tar &&
                 """
-            try await yard.expect(
+            try await fixture.expect(
                 1, "backup verify c.tar", before: forge, says: "table 'memories' is not what the node had")
         }
     }
 
-    @Test func `a node that fails in the middle, and Ctrl-C, leave no file, and the next node is asked`() async throws {
-        try await Yard.run { yard in
-            try await yard.started(1)
-            try await yard.expect(0, "backup b.tar --endpoints \(yard.http(1))")
-            let (whole, status) = (try yard.bytes("b.tar"), try await yard.client(1).status(of: 0).document)
+    @Test func `a node failure or Ctrl-C during a backup leaves no file, and the next node is tried`() async throws {
+        try await Yard.run { fixture in
+            try await fixture.started(1)
+            try await fixture.expect(0, "backup b.tar --endpoints \(fixture.http(1))")
+            let (whole, status) = (try fixture.bytes("b.tar"), try await fixture.client(1).status(of: 0).document)
             var flipped = whole
             flipped[whole.count / 2] ^= 1
             func canned(_ name: String, _ bytes: [UInt8], hangs: Bool = false) throws -> CannedNode {
                 try CannedNode(
-                    path: "\(yard.path)/\(name)", status: status, backup: bytes, declaredBytes: whole.count,
+                    path: "\(fixture.path)/\(name)", status: status, backup: bytes, declaredBytes: whole.count,
                     hangs: hangs)
             }
             let half = Array(whole[..<(whole.count / 2)])
             let (dying, lying, silent) = try (canned("d", half), canned("l", flipped), canned("s", half, hangs: true))
             defer { for node in [dying, lying, silent] { node.stop() } }
-            try yard.makeDirectory("out")
+            try fixture.makeDirectory("out")
 
-            try await yard.expect(
+            try await fixture.expect(
                 1, "backup out --endpoints \(dying.endpoint),\(lying.endpoint)", says: "the connection ended",
                 "is damaged")
-            try await yard.expect(1, "backup out --timeout 2 --endpoints \(silent.endpoint)", says: "silent for 2 s")
-            try await yard.expect(1, "backup b.tar --force --endpoints \(dying.endpoint)")
-            #expect(try yard.bytes("b.tar") == whole)
-            let stopped = try yard.mneme("backup out --endpoints \(silent.endpoint)")
-            try await yard.until("half is written") {
-                try yard.names(in: "out").contains { try yard.bytes("out/\($0)").count == half.count }
+            try await fixture.expect(1, "backup out --timeout 2 --endpoints \(silent.endpoint)", says: "silent for 2 s")
+            try await fixture.expect(1, "backup b.tar --force --endpoints \(dying.endpoint)")
+            #expect(try fixture.bytes("b.tar") == whole)
+            let stopped = try fixture.mneme("backup out --endpoints \(silent.endpoint)")
+            try await fixture.until("half is written") {
+                try fixture.names(in: "out").contains { try fixture.bytes("out/\($0)").count == half.count }
             }
             stopped.child.send(SIGINT)
             #expect(await stopped.ended() == .code(130))
-            #expect(try yard.names(in: "out") == [])
+            #expect(try fixture.names(in: "out") == [])
 
-            try await yard.expect(
-                0, "backup out --endpoints \(dying.endpoint),\(yard.http(1))", says: "trying the next node")
-            try await yard.expect(0, "backup verify out/mneme-*Z-mneme.tar")
-            try await yard.until("the node has removed its copy") {
-                try yard.names(in: "n1/store") == ["CURRENT", "generation-1"]
+            try await fixture.expect(
+                0, "backup out --endpoints \(dying.endpoint),\(fixture.http(1))", says: "trying the next node")
+            try await fixture.expect(0, "backup verify out/mneme-*Z-mneme.tar")
+            try await fixture.until("the node has removed its copy") {
+                try fixture.names(in: "n1/store") == ["CURRENT", "generation-1"]
             }
         }
     }
 
     @Test(.enabled(if: SmallDisk.isPossible, SmallDisk.reason))
-    func `a full disk on either side is named, and leaves no file`() async throws {
-        try await Yard.run { yard in
+    func `a full disk on the client or the node is reported and leaves no backup file`() async throws {
+        try await Yard.run { fixture in
             let (own, target) = (try SmallDisk.mountBlocking(mebibytes: 100), try SmallDisk.mountBlocking(mebibytes: 1))
             defer { for disk in [own, target] { #expect(throws: Never.self) { try disk.remove() } } }
-            try FileManager.default.createSymbolicLink(atPath: yard.path + "/n1", withDestinationPath: own.path)
-            let node = try await yard.started(1)
-            try await yard.client(1).writeLarge(0..<30)
-            let from = "--endpoints \(yard.http(1))"
-            try await yard.expect(
+            try FileManager.default.createSymbolicLink(atPath: fixture.path + "/n1", withDestinationPath: own.path)
+            let node = try await fixture.started(1)
+            try await fixture.client(1).writeLarge(0..<30)
+            let from = "--endpoints \(fixture.http(1))"
+            try await fixture.expect(
                 1, "backup \(target.path) \(from)", says: "the disk of \(target.path) has 1.0 MiB free")
             #expect(try FileManager.default.contentsOfDirectory(atPath: target.path) == [])
-            try await yard.expect(1, "backup b.tar \(from)", before: "ulimit -f 1000; exec", says: "cannot write b.tar")
+            try await fixture.expect(
+                1, "backup b.tar \(from)", before: "ulimit -f 1000; exec", says: "cannot write b.tar")
             try own.crowd()
-            try await yard.expect(1, "backup b.tar --timeout 2 \(from)", says: "no backup was made")
-            #expect(try yard.names() == ["n1"] && node.child.exit == nil)
+            try await fixture.expect(1, "backup b.tar --timeout 2 \(from)", says: "no backup was made")
+            #expect(try fixture.names() == ["n1"] && node.child.exit == nil)
         }
     }
 }

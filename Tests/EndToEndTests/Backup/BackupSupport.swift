@@ -4,13 +4,13 @@ import Foundation
 import JSON
 import Testing
 
-/// What the tests of backups and of the doctor share: commands that run to their end, and a node that sends what it is told.
+/// Helpers for the backup and doctor tests: running commands to completion and accessing files.
 extension Yard {
-    /// Whatever a command keeps at home or in a scratch directory stays in the yard.
+    /// A shell prefix that keeps a command's home and temporary files inside the fixture's directory.
     static let enclosed = "export HOME=\"$PWD\" XDG_DATA_HOME= XDG_CONFIG_HOME= TMPDIR=\"$PWD\";"
     static let smallLog = "--segment-bytes 9437184"
 
-    /// Runs a command to its end, and expects its exit code and some words of its output.
+    /// Runs a command to completion and checks its exit code and that its output contains each of `parts`.
     @discardableResult
     func expect(
         _ code: Int32, _ words: String, before: String = "exec", says parts: String...,
@@ -50,12 +50,12 @@ extension Yard {
     }
 }
 
-/// Answers on a Unix socket with a real node's status, and with the given bytes for a backup.
+/// A stub node on a Unix socket. It serves a real node's status and the given bytes as a backup.
 final class CannedNode: Sendable {
     let endpoint: String
     private let listener: Int32
 
-    /// - Parameter hangs: it keeps the connection after the bytes, as a machine does that has lost its power.
+    /// - Parameter hangs: Keeps the connection open after sending the bytes, like a machine that has lost power.
     init(path: String, status: JSONValue, backup: [UInt8], declaredBytes: Int, hangs: Bool = false) throws {
         endpoint = "unix:\(path)"
         let listener = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0)
@@ -79,8 +79,8 @@ final class CannedNode: Sendable {
                 let length = isBackup ? declaredBytes : body.count
                 let head =
                     "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: \(length)\r\n\r\n"
-                let answer = Array(head.utf8) + body
-                _ = send(connection, answer, answer.count, Int32(MSG_NOSIGNAL))
+                let reply = Array(head.utf8) + body
+                _ = send(connection, reply, reply.count, Int32(MSG_NOSIGNAL))
                 if isBackup, hangs { _ = read(connection, &request, 1) }
                 close(connection)
             }

@@ -5,9 +5,9 @@ import JSON
 import LegacyPeer
 import Testing
 
-/// Peers that were away, lost their teller, or will not take a thing: they have everything soon after.
+/// Peers that were unreachable receive every change soon after they return, also across a change of leader.
 @Suite(.serialized) struct AbsenceFederationTests {
-    /// Writes of all kinds, some of them to what was written before.
+    /// Makes writes of every kind, including changes to existing memories.
     private struct Writer {
         let client: MemoryClient
         let nodes: Int
@@ -43,7 +43,7 @@ import Testing
             for number in 0..<count { old.append(try await store("old \(number)")) }
         }
 
-        /// Eleven requests for each round, some of which change several things.
+        /// Sends about eleven requests, some of which make several changes.
         mutating func round(_ number: Int) async throws {
             let kept = try await store("kept \(number)")
             let changed = try await store("changed \(number)")
@@ -76,7 +76,7 @@ import Testing
         }
     }
 
-    /// All that a client can see of the store, in the words of a peer.
+    /// The client-visible contents of a store, in a form that can be compared between Mneme and a v0.6.3 peer.
     private struct Everything: Equatable {
         var memories: [String: MeshRow]
         var archived: Set<String>
@@ -95,7 +95,7 @@ import Testing
         init(_ client: MemoryClient, spaces: [String]) async throws {
             memories = try await client.allMemories()
             let archive = try await client.ask("GET", "/archive?limit=1000").json["archived"]?.arrayValue ?? []
-            // Peers are told that the sources of a summary are deleted, as v0.6.3 tells it.
+            // Like v0.6.3, Mneme sends the sources of a consolidation to peers as deletions.
             archived = Set(
                 archive.filter { $0["archive_reason"] != "consolidated" }.compactMap { $0["id"]?.stringValue })
             let found = try await client.ask("GET", "/export").json["links"]?.arrayValue ?? []
@@ -117,7 +117,10 @@ import Testing
             func compare<Value: Equatable>(_ name: String, _ left: [String: Value], _ right: [String: Value]) {
                 for key in Set(left.keys).union(right.keys).sorted() where left[key] != right[key] {
                     words.append(
-                        "\(name) \(key): \(left[key].map { "\($0)" } ?? "none") and \(right[key].map { "\($0)" } ?? "none")"
+                        """
+                        \(name) \(key): \(left[key].map { "\($0)" } ?? "none") and \
+                        \(right[key].map { "\($0)" } ?? "none")
+                        """
                     )
                 }
             }
@@ -130,7 +133,7 @@ import Testing
         }
     }
 
-    /// - Parameter writer: knows where to look.
+    /// - Parameter writer: Supplies the namespaces whose standards are compared.
     private func expectEqual(
         _ client: MemoryClient, _ peer: FormerPeer, _ writer: Writer, within limit: Duration
     ) async throws {
@@ -142,9 +145,10 @@ import Testing
     }
 
     @Test(.onlyInMesh)
-    func `a thousand changes of all kinds reach a peer that was away, though nobody writes again`() async throws {
+    func `a thousand mixed changes reach a peer after its outage without any further write`() async throws {
         var options = Mesh.Options()
-        (options.peers, options.quorum) = (1, 1)
+        options.peers = 1
+        options.quorum = 1
         try await Mesh.run(options) { mesh in
             let peer = mesh.peers[0]
             var writer = Writer(mesh.client)
@@ -158,21 +162,26 @@ import Testing
             let start = ContinuousClock.now
             try await expectEqual(mesh.client, peer, writer, within: .seconds(60))
             measured(
-                "\(writer.requests) requests, told in \(ContinuousClock.now - start), pushes: \(peer.receivedPushes.count)"
+                """
+                \(writer.requests) requests, pushed in \(ContinuousClock.now - start), pushes: \
+                \(peer.receivedPushes.count)
+                """
             )
             #expect(before != Everything(peer))
         }
     }
 
-    @Test func `a leader that dies while a peer is away leaves the telling to the next one`() async throws {
+    @Test func `the next leader resumes replication if the leader dies during a peer's outage`() async throws {
         var options = Mesh.Options()
-        (options.nodes, options.peers, options.quorum) = (3, 1, 1)
+        options.nodes = 3
+        options.peers = 1
+        options.quorum = 1
         try await Mesh.run(options) { mesh in
             let peer = mesh.peers[0]
             var writer = Writer(mesh.client, nodes: 3)
             try await writer.prepare(10)
             try await expectEqual(mesh.client, peer, writer, within: .seconds(30))
-            // Half of it arrives, but the old leader never hears so.
+            // The first half of the changes arrives, but the old leader never receives the responses.
             peer.inject(PeerFault(.lostAnswer))
             for number in 0..<5 { try await writer.round(number) }
             peer.inject(PeerFault(.cutOff))
@@ -181,7 +190,7 @@ import Testing
             try await mesh.real.cluster.kill(old)
             peer.inject(nil)
             let client = MemoryClient(endpoints: [mesh.real.cluster.endpoints[(old + 1) % 3]])
-            try await eventually("somebody else leads") {
+            try await eventually("another node is the leader") {
                 let leader = try await client.status(of: 0).leaderID
                 return leader != nil && leader != UInt64(old + 1)
             }

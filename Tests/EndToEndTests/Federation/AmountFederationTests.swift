@@ -5,9 +5,9 @@ import JSON
 import LegacyPeer
 import Testing
 
-/// Many rows, large rows, rows of one time, and rows that one side will not take.
+/// Federation with many rows, large rows, rows with equal timestamps, and rows that a peer rejects.
 @Suite(.serialized) struct AmountFederationTests {
-    /// All of one time, a thousand for each push.
+    /// Returns pushes of up to 1,000 rows each. All rows have the same timestamp.
     private static func pushes(_ count: Int) -> [JSONValue] {
         stride(from: 0, to: count, by: 1_000).map { start in
             let rows = (start..<min(count, start + 1_000)).map { MeshRow.pushed("row-\($0)") }
@@ -16,12 +16,13 @@ import Testing
     }
 
     @Test(.onlyInMesh)
-    func `ten thousand rows of one time are read from a peer, though it shows them by time alone`() async throws {
+    func `10,000 rows with one timestamp are pulled from a peer that pages only by time`() async throws {
         var options = Mesh.Options()
-        (options.peers, options.catchUpSeconds) = (1, 1)
+        options.peers = 1
+        options.catchUpSeconds = 1
         try await Mesh.run(options) { mesh in
             let peer = mesh.peers[0]
-            // Earlier and later ones too, so that pages end within the group.
+            // Adds an earlier and a later row, so that a page boundary falls inside the group of equal timestamps.
             let others = [
                 MeshRow.pushed("earlier", at: "2026-05-20T09:00:00+00:00"),
                 MeshRow.pushed("later", at: "2026-05-20T11:00:00+00:00"),
@@ -38,18 +39,20 @@ import Testing
     }
 
     @Test(.onlyInMesh)
-    func `ten thousand rows of one time are told to a peer, and read by another in one page`() async throws {
+    func `10,000 rows with one timestamp are pushed to a peer and pulled by another in one page`() async throws {
         var options = Mesh.Options()
         options.quorum = 1
         try await Mesh.run(options) { mesh in
-            let (told, reading) = (mesh.peers[0], mesh.peers[1])
+            let (receiving, reading) = (mesh.peers[0], mesh.peers[1])
             reading.inject(PeerFault(.unauthorized))
             for push in Self.pushes(10_000) {
                 #expect(try await mesh.client.ask("POST", "/sync/push", push).status == 200)
             }
-            let time = try await eventually("the peer has all", within: .seconds(60)) { told.memories.count == 10_000 }
-            measured("10 000 rows told in \(time)")
-            // A page that ended within the group would hide the rest of it for good.
+            let time = try await eventually("the peer has all", within: .seconds(60)) {
+                receiving.memories.count == 10_000
+            }
+            measured("10 000 rows pushed in \(time)")
+            // If a page ended inside the group of equal timestamps, v0.6.3 would never read the rest.
             try reading.setPeers([mesh.urls[0]])
             let start = ContinuousClock.now
             await reading.catchUp()
@@ -59,12 +62,13 @@ import Testing
     }
 
     @Test(.onlyInMesh)
-    func `large rows are read from a peer too`() async throws {
+    func `large rows are pulled from a peer`() async throws {
         var options = Mesh.Options()
-        (options.peers, options.catchUpSeconds) = (1, 1)
+        options.peers = 1
+        options.catchUpSeconds = 1
         try await Mesh.run(options) { mesh in
             let peer = mesh.peers[0]
-            // More bytes than one answer may have, and each page more than one entry of the log.
+            // The total exceeds the response size limit, and each page needs more than one log entry.
             let content = String(repeating: "x", count: 65_000)
             for minute in 0..<28 {
                 let time = "2026-05-20T10:\(10 + minute):00+00:00"
@@ -78,12 +82,12 @@ import Testing
         }
     }
 
-    @Test func `what a peer will not take is named in the log, and what comes after it arrives`() async throws {
+    @Test func `an item that a peer rejects is logged, and later changes still arrive`() async throws {
         var options = Mesh.Options()
         options.peers = 1
         try await Mesh.run(options) { mesh in
             let peer = mesh.peers[0]
-            // Both have the title under an id of their own, so the peer has no memory for the link to begin at.
+            // Each store has the title under its own id, so the link's source memory does not exist at the peer.
             peer.inject(PeerFault(.error))
             let mine = try await mesh.client.ask("POST", "/memories", ["title": "T", "content": "mine"])
             #expect(mine.status == 503)
@@ -103,9 +107,10 @@ import Testing
         }
     }
 
-    @Test func `a peer that joins late gets what is there, and new writes do not wait for that`() async throws {
+    @Test func `a new peer receives the existing data, and new writes do not wait for that copy`() async throws {
         var options = Mesh.Options()
-        (options.peers, options.timeoutMilliseconds) = (1, 2_000)
+        options.peers = 1
+        options.timeoutMilliseconds = 2_000
         options.configure = { _, settings in settings.quorumWrites = 0 }
         try await Mesh.run(options) { mesh in
             let peer = mesh.peers[0]
@@ -113,7 +118,7 @@ import Testing
             for push in Self.pushes(5_000) {
                 #expect(try await mesh.client.ask("POST", "/sync/push", push).status == 200)
             }
-            // Another address is another peer: it has heard of nothing yet.
+            // A new address counts as a new peer, which has received nothing yet.
             var settings = FormerPeerOptions(port: 0)
             settings.catchupInterval = .zero
             let late = FormerPeer(settings)
@@ -124,7 +129,7 @@ import Testing
             let node = try await SingleNode.start(
                 data: member.dataDirectory, output: member.logPath + "-2",
                 Mesh.arguments(peers: [late.url], quorum: 2, timeoutMilliseconds: 2_000))
-            let time = try await eventually("a write is answered while the copy goes on", within: .seconds(10)) {
+            let time = try await eventually("a write is acknowledged during the copy", within: .seconds(10)) {
                 try await node.client.ask("POST", "/memories", ["title": "new", "content": "c"]).status == 201
             }
             measured("a write counted \(time) after the start, beside a copy at \(late.memories.count)")

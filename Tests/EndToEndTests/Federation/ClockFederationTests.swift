@@ -7,13 +7,13 @@ import Posix
 import ShimState
 import Testing
 
-/// Stores that tell each other of the same titles while their clocks are an hour apart.
+/// Federated stores that write the same titles while their clocks are an hour apart.
 @Suite(.serialized) struct ClockFederationTests {
-    /// Stands between a node and its clock.
+    /// The preloaded shim that offsets a node's clock.
     private static let library = URL(fileURLWithPath: RealCluster.executable).deletingLastPathComponent()
         .appendingPathComponent("libClockShim.so").path
 
-    /// A node of its own whose clock is off by so many seconds.
+    /// Starts a standalone node whose clock is offset by `clockSeconds`.
     private static func start(
         _ name: String, in directory: String, port: Int, peers: [String], clockSeconds: Int64
     ) async throws -> SingleNode {
@@ -31,14 +31,18 @@ import Testing
         Dictionary(rows.values.map { ($0.title, $0.content) }) { first, _ in first }
     }
 
-    /// Runs two nodes of Mneme, the second an hour ahead, beside one of v0.6.3, an hour behind.
+    /// Runs two Mneme nodes, the second an hour ahead, and one v0.6.3 node, an hour behind.
     private func withClocks(_ body: (MemoryClient, MemoryClient, FormerPeer) async throws -> Void) async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-clocks")
         let ports = try LoopbackPorts.free(2)
         let urls = ports.map { "http://127.0.0.1:\($0)" }
         var settings = FormerPeerOptions(port: 0)
-        (settings.quorumWrites, settings.quorumPeers, settings.catchupInterval) = (1, urls, .seconds(1))
-        (settings.catchupDelay, settings.clockOffset, settings.hostName) = (.seconds(1), .seconds(-3_600), "former")
+        settings.quorumWrites = 1
+        settings.quorumPeers = urls
+        settings.catchupInterval = .seconds(1)
+        settings.catchupDelay = .seconds(1)
+        settings.clockOffset = .seconds(-3_600)
+        settings.hostName = "former"
         let peer = FormerPeer(settings)
         try await peer.start()
         let first = try await Self.start(
@@ -54,7 +58,7 @@ import Testing
         try outcome.get()
     }
 
-    /// Until neither log has grown and nobody has pushed for three seconds.
+    /// Waits until three seconds pass without a new log entry or a push to the peer.
     private func quiet(_ clients: [MemoryClient], _ peer: FormerPeer) async throws {
         func traffic() async throws -> [UInt64] {
             var counts = [UInt64(peer.receivedPushes.count)]
@@ -63,7 +67,7 @@ import Testing
         }
         var last = try await traffic()
         var since = ContinuousClock.now
-        try await eventually("everything is quiet", within: .seconds(45)) {
+        try await eventually("all stores are idle", within: .seconds(45)) {
             let now = try await traffic()
             if now != last { (last, since) = (now, .now) }
             return ContinuousClock.now - since > .seconds(3)
@@ -71,7 +75,7 @@ import Testing
     }
 
     @Test(.enabled(if: FileManager.default.fileExists(atPath: library), "the clock shim is built with the harness"))
-    func `stores an hour apart that write the same titles come to rest, and agree`() async throws {
+    func `stores with clocks an hour apart converge after writing the same titles`() async throws {
         try await withClocks { first, second, peer in
             for number in 0..<10 { try await first.remember("title \(number)", "start") }
             try await eventually("all have the titles") {
@@ -94,10 +98,10 @@ import Testing
             try await quiet([first, second], peer)
             let (mine, others) = (try await first.allMemories(), try await second.allMemories())
             #expect(mine == others && mine.count == 10)
-            // A write never waits for a clock: what is written now is what all have.
+            // A new write wins in every store immediately, regardless of the clock skew.
             for (turn, client) in [first, second, first].enumerated() {
                 try await client.remember("title 0", "last \(turn)")
-                try await eventually("the last write counts everywhere", within: .seconds(10)) {
+                try await eventually("the last write wins in every store", within: .seconds(10)) {
                     let found = [
                         Self.contents(try await first.allMemories()), Self.contents(try await second.allMemories()),
                         Self.contents(peer.rows),

@@ -4,14 +4,15 @@ import JSON
 import LegacyPeer
 import Testing
 
-/// The ten kinds of change that v0.6.3 has, each told to a node of v0.6.3 in the form that it knows.
+/// Each of v0.6.3's ten kinds of change is pushed to a v0.6.3 node in that release's format.
 @Suite(.serialized) struct KindsFederationTests {
-    /// W = 2 with one peer: when a write is answered, the peer has it.
+    /// Uses W = 2 with one peer, so the peer has a write by the time it is acknowledged.
     private func withPeer(_ body: (MemoryClient, FormerPeer) async throws -> Void) async throws {
         var options = Mesh.Options()
-        (options.peers, options.timeoutMilliseconds) = (1, 5_000)
+        options.peers = 1
+        options.timeoutMilliseconds = 5_000
         try await Mesh.run(options) { mesh in
-            // A new peer is sent the whole store, and would hear twice of what is written meanwhile.
+            // A new peer first receives a full copy of the store. Writes made during the copy would arrive twice.
             try await eventually("the first copy is over") {
                 let peers = try await mesh.client.status(of: 0).document["federation"]?["peers"]?.arrayValue
                 return peers?.first?["copying"]?.boolValue == false
@@ -20,7 +21,7 @@ import Testing
         }
     }
 
-    /// What the peer hears of one request.
+    /// Runs one request and returns the pushes that the peer received for it.
     private func heard(
         _ peer: FormerPeer, _ status: Int, sourceLocation: SourceLocation = #_sourceLocation,
         _ request: () async throws -> TimedReply
@@ -31,7 +32,7 @@ import Testing
         return (peer.heard, reply)
     }
 
-    @Test func `memories stored, deleted, archived, restored, linked and consolidated`() async throws {
+    @Test func `stores, deletions, archives, restores, links and consolidations are pushed`() async throws {
         try await withPeer { client, peer in
             var (pushes, reply) = try await heard(peer, 201) {
                 try await client.ask("POST", "/memories", ["title": "a", "content": "c"])
@@ -70,7 +71,7 @@ import Testing
         }
     }
 
-    @Test func `standards set and cleared, requests queued and decided`() async throws {
+    @Test func `changes to standards, pending actions and decisions are pushed`() async throws {
         try await withPeer { client, peer in
             var (pushes, reply) = try await heard(peer, 201) {
                 try await client.ask(
@@ -94,7 +95,7 @@ import Testing
             #expect(pushes.map(\.list) == ["memories", "pendings", "pending_decisions"])
             #expect(pushes.last?.key == pending)
             #expect(peer.pendings.map(\.status) == ["approved"])
-            // The peer is told what came of it, and carries nothing out by itself.
+            // The peer receives the result of the approval and does not execute the action itself.
             let all = try await client.allMemories()
             #expect(peer.rows == all && all.count == 2)
 
@@ -115,8 +116,8 @@ import Testing
         }
     }
 
-    /// A node of v0.6.3 that hears of a decision stores what was asked for anew, with its own time.
-    @Test func `what an approved request made keeps what was changed before the peer heard of it`() async throws {
+    /// A v0.6.3 node that receives an approval stores the requested memory again, with its own timestamp.
+    @Test func `an edit to an approved memory survives when the peer receives the approval late`() async throws {
         try await withPeer { client, peer in
             _ = try await client.ask("POST", "/namespaces/ops/standard", ["governance": ["write": "approve"]])
             let asked: JSONValue = ["title": "asked", "content": "as asked", "namespace": "ops"]
@@ -133,14 +134,14 @@ import Testing
         }
     }
 
-    @Test func `a new title arrives, and so do the links of the renamed memory`() async throws {
+    @Test func `a rename reaches the peer and keeps the memory's links`() async throws {
         try await withPeer { client, peer in
             let (a, b) = (try await client.remember("T1"), try await client.remember("other"))
             _ = try await client.ask("POST", "/links", ["source_id": .string(a), "target_id": .string(b)])
             #expect(try await client.ask("PUT", "/memories/\(a)", ["title": "T2"]).status == 200)
             #expect(peer.memory(a)?.title == "T2")
             #expect(peer.links.count == 1)
-            // The old title is free for something else.
+            // Another memory can reuse the old title.
             let next = try await client.remember("T1", "next")
             #expect(peer.memory(next)?.content == "next" && peer.memories.count == 3)
         }

@@ -5,21 +5,21 @@ import JSON
 import LegacyPeer
 import Testing
 
-/// Real Mneme nodes beside nodes of v0.6.3 that know them, on free ports.
+/// A real Mneme cluster federated with v0.6.3 nodes, all on free ports.
 ///
-/// Tests ask the peers themselves what they hold, and never rely on what Mneme says about them.
+/// Tests read a peer's contents from the peer itself and never rely on Mneme's reports about it.
 struct Mesh {
     struct Options {
         var nodes = 1
         var peers = 2
-        /// Stores that must have a write of Mneme, itself included.
+        /// The write quorum of Mneme: the number of stores, including Mneme, that must have a write.
         var quorum = 2
-        /// The same for writes of the peers.
+        /// The write quorum of the peers.
         var peerQuorum = 1
         var timeoutMilliseconds = 1_000
         var catchUpSeconds = 30
         var arguments: [String] = []
-        /// Done to each peer before it starts.
+        /// Adjusts the options of each peer before it starts.
         var configure: @Sendable (Int, inout FormerPeerOptions) -> Void = { _, _ in }
     }
 
@@ -28,14 +28,15 @@ struct Mesh {
     var client: MemoryClient { real.client }
     var urls: [String] { real.cluster.endpoints.map { "http://\($0)" } }
 
-    /// The peers know each other and the first node of the cluster; no peer catches up unless a test says so.
+    /// Runs `body` on a mesh whose peers know each other and the first node of the cluster. Their catch-up is off
+    /// unless a test enables it.
     static func run(_ options: Options, _ body: (Mesh) async throws -> Void) async throws {
-        let peers = (0..<options.peers).map { place in
+        let peers = (0..<options.peers).map { index in
             var settings = FormerPeerOptions(port: 0)
             settings.quorumWrites = options.peerQuorum
             settings.catchupInterval = .zero
-            settings.hostName = "peer-\(place)"
-            options.configure(place, &settings)
+            settings.hostName = "peer-\(index)"
+            options.configure(index, &settings)
             return FormerPeer(settings)
         }
         for peer in peers { try await peer.start() }
@@ -70,18 +71,18 @@ struct Mesh {
 }
 
 extension Trait where Self == ConditionTrait {
-    /// For what takes more than some seconds.
+    /// Marks a test that takes more than a few seconds, so that only `make mesh` runs it.
     static var onlyInMesh: Self {
         .enabled(if: ProcessInfo.processInfo.environment["MNEME_MESH"] != nil, "slow: `make mesh` runs it")
     }
 }
 
-/// Prints what `make mesh` measures; other runs have no use for it.
+/// Prints a measurement under `make mesh` and does nothing in other runs.
 func measured(_ text: @autoclosure () -> String) {
     if ProcessInfo.processInfo.environment["MNEME_MESH"] != nil { print(text()) }
 }
 
-/// What a node answered, and how long it took.
+/// A node's response and its latency.
 struct TimedReply {
     var status: Int
     var json: JSONValue
@@ -92,17 +93,17 @@ struct TimedReply {
 }
 
 extension MemoryClient {
-    /// Any request, once; whatever is answered is an answer.
+    /// Sends a request once and returns the response, whatever its status.
     @discardableResult
     func ask(
-        _ method: String, _ path: String, _ body: JSONValue? = nil, through place: Int = 0, agent: String? = nil
+        _ method: String, _ path: String, _ body: JSONValue? = nil, through index: Int = 0, agent: String? = nil
     ) async throws -> TimedReply {
         let start = ContinuousClock.now
         let response = try await sendOnce(
             ClientRequest(
                 method: method, target: "/api/v1" + path, headers: agent.map { [.init("X-Agent-Id", $0)] } ?? [],
                 body: body?.encoded()),
-            to: place, timeoutMilliseconds: 30_000
+            to: index, timeoutMilliseconds: 30_000
         ).response
         let duration = ContinuousClock.now - start
         let json = response.bodyBytes.first == UInt8(ascii: "{") ? try JSONValue.parse(response.bodyBytes) : .null
@@ -110,21 +111,21 @@ extension MemoryClient {
             status: response.status, json: json, retryAfter: response.header("Retry-After"), duration: duration)
     }
 
-    /// `POST /memories`, as a client that expects success.
+    /// Stores a memory with `POST /memories`, expects success and returns its id.
     @discardableResult
     func remember(
-        _ title: String, _ content: String = "text", _ more: JSONObject = JSONObject(), through place: Int = 0,
+        _ title: String, _ content: String = "text", _ more: JSONObject = JSONObject(), through index: Int = 0,
         sourceLocation: SourceLocation = #_sourceLocation
     ) async throws -> String {
         var body = more
         body["title"] = .string(title)
         body["content"] = .string(content)
-        let reply = try await ask("POST", "/memories", .object(body), through: place)
+        let reply = try await ask("POST", "/memories", .object(body), through: index)
         #expect(reply.status == 201, "\(reply.json.text)", sourceLocation: sourceLocation)
         return reply.id
     }
 
-    /// `POST /sync/push` as a node of v0.6.3 sends it.
+    /// Sends `POST /sync/push` as a v0.6.3 node would.
     @discardableResult
     func push(_ list: String, _ items: [JSONValue]) async throws -> TimedReply {
         var body: JSONObject = JSONObject([("sender_agent_id", "host:elsewhere"), ("memories", [])])
@@ -134,15 +135,15 @@ extension MemoryClient {
         return reply
     }
 
-    /// All live memories by id, as peers are shown them.
-    func allMemories(through place: Int = 0) async throws -> [String: MeshRow] {
-        let reply = try await ask("GET", "/sync/since?limit=10000", through: place)
+    /// Returns all live memories by id, as peers read them from `GET /sync/since`.
+    func allMemories(through index: Int = 0) async throws -> [String: MeshRow] {
+        let reply = try await ask("GET", "/sync/since?limit=10000", through: index)
         let rows = (reply.json["memories"]?.arrayValue ?? []).map { MeshRow($0) }
         return Dictionary(rows.map { ($0.id, $0) }) { first, _ in first }
     }
 }
 
-/// What two stores have to agree on about a memory.
+/// The fields of a memory that must be equal in all stores.
 struct MeshRow: Hashable, CustomStringConvertible {
     var id: String
     var namespace: String
@@ -151,7 +152,10 @@ struct MeshRow: Hashable, CustomStringConvertible {
 
     init(_ json: JSONValue) {
         func text(_ key: String) -> String { json[key]?.stringValue ?? "" }
-        (id, namespace, title, content) = (text("id"), text("namespace"), text("title"), text("content"))
+        id = text("id")
+        namespace = text("namespace")
+        title = text("title")
+        content = text("content")
     }
     var description: String { "\(id) \(namespace)/\(title): \(content.prefix(20))" }
 
@@ -172,7 +176,7 @@ extension FormerPeer {
         Dictionary(memories.map { ($0.id, MeshRow($0.json)) }) { first, _ in first }
     }
 
-    /// `POST /memories`, as a client that expects success.
+    /// Stores a memory with `POST /memories`, expects success and returns its id.
     @discardableResult
     func remember(_ title: String, _ content: String = "text", _ more: JSONObject = JSONObject()) async throws -> String
     {
@@ -184,7 +188,7 @@ extension FormerPeer {
         return reply.json["id"]?.stringValue ?? ""
     }
 
-    /// The pushes that came, each as the list it filled and its key.
+    /// The received pushes, with one element for each non-empty list in a push.
     var heard: [HeardPush] {
         receivedPushes.flatMap { call in
             (call.json.objectValue?.members ?? []).compactMap { member in
@@ -201,8 +205,8 @@ struct HeardPush: Hashable {
     var key: String?
 }
 
-/// Asks again and again until it is so, and fails after the deadline.
-/// - Returns: how long it took.
+/// Polls until the condition holds, and fails the test at the deadline.
+/// - Returns: The time spent waiting.
 @discardableResult
 func eventually(
     _ what: String, within limit: Duration = .seconds(30), sourceLocation: SourceLocation = #_sourceLocation,

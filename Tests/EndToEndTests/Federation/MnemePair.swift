@@ -20,37 +20,37 @@ final class MnemePair {
         let pair = try MnemePair(directory: directory.path)
         var failure: (any Error)?
         do {
-            for place in 0..<2 { try await pair.start(place) }
+            for index in 0..<2 { try await pair.start(index) }
             try await pair.settle()
             try await body(pair)
         } catch {
             failure = error
         }
-        for place in 0..<2 { await pair.stop(place) }
+        for index in 0..<2 { await pair.stop(index) }
         try directory.remove()
         if let failure { throw failure }
     }
 
-    subscript(place: Int) -> MemoryClient { MemoryClient(endpoints: [Endpoint(host: "127.0.0.1", port: ports[place])]) }
-    func url(_ place: Int) -> String { "http://127.0.0.1:\(ports[place])" }
+    subscript(index: Int) -> MemoryClient { MemoryClient(endpoints: [Endpoint(host: "127.0.0.1", port: ports[index])]) }
+    func url(_ index: Int) -> String { "http://127.0.0.1:\(ports[index])" }
 
-    /// - Parameter peers: nil names the other node.
-    func start(_ place: Int, data: String? = nil, peers: [String]? = nil) async throws {
-        let peers = peers ?? [url(1 - place)]
-        nodes[place] = try await SingleNode.start(
-            data: data ?? "\(directory)/\(place)", output: "\(directory)/\(place)-\(UInt32.random(in: 0...(.max))).log",
-            ["--port", "\(ports[place])"]
+    /// - Parameter peers: The peer URLs, or nil for the other node of the pair.
+    func start(_ index: Int, data: String? = nil, peers: [String]? = nil) async throws {
+        let peers = peers ?? [url(1 - index)]
+        nodes[index] = try await SingleNode.start(
+            data: data ?? "\(directory)/\(index)", output: "\(directory)/\(index)-\(UInt32.random(in: 0...(.max))).log",
+            ["--port", "\(ports[index])"]
                 + (peers.isEmpty ? [] : Mesh.arguments(peers: peers, quorum: 1, catchUpSeconds: 1)))
     }
 
-    func stop(_ place: Int) async {
-        await nodes[place]?.stop()
-        nodes[place] = nil
+    func stop(_ index: Int) async {
+        await nodes[index]?.stop()
+        nodes[index] = nil
     }
 
     /// Waits until each node has sent the other all its changes, and those that the other's changes caused.
     func settle() async throws {
-        for place in [0, 1, 0, 1] { try await self[place].waitUntilPeersHaveAll() }
+        for index in [0, 1, 0, 1] { try await self[index].waitUntilPeersHaveAll() }
     }
 }
 

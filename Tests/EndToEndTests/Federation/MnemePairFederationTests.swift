@@ -5,9 +5,9 @@ import JSON
 import LegacyPeer
 import Testing
 
-/// Two Mneme stores that federate lose nothing when titles are reused, and keep what a client brings back.
+/// Two federated Mneme stores lose nothing when titles are reused, and keep memories that a client re-imports.
 @Suite(.serialized) struct MnemePairFederationTests {
-    @Test func `a title that is stored, deleted and stored again is in both, and nothing is sent back`() async throws {
+    @Test func `a title that is stored, deleted and stored again reaches the peer and is not echoed`() async throws {
         try await MnemePair.run { pair in
             let client = pair[0]
             var expected: [String: String] = [:]
@@ -17,7 +17,7 @@ import Testing
                 expected[try await client.remember("plan \(number)", "new")] = "new"
             }
             try await pair.settle()
-            for place in 0..<2 { #expect(try await pair[place].texts() == expected) }
+            for index in 0..<2 { #expect(try await pair[index].texts() == expected) }
             // A node records the newest time of each sender whose rows it receives.
             let sender = try #require(try await Self.senders(seenBy: pair[1]).first)
             #expect(try await !Self.senders(seenBy: client).contains(sender))
@@ -31,7 +31,7 @@ import Testing
         return entries?.objectValue?.members.map(\.key) ?? []
     }
 
-    @Test func `a swap, a deletion and a lower priority reach a store that was away`() async throws {
+    @Test func `a title swap and a lower priority reach a store after an outage, as does a deletion`() async throws {
         try await MnemePair.run { pair in
             let client = pair[0]
             let blue = try await client.remember("blue", "b", JSONObject([("priority", 9)]))
@@ -45,14 +45,14 @@ import Testing
             #expect(try await pair[1].allMemories() == client.allMemories())
             #expect(try await client.ask("DELETE", "/memories/\(green)").status == 200)
             try await pair.settle()
-            for place in 0..<2 {
-                #expect(try await pair[place].texts() == [blue: "b"])
-                #expect(try await pair[place].ask("GET", "/memories/\(blue)").json["memory"]?["priority"] == 2)
+            for index in 0..<2 {
+                #expect(try await pair[index].texts() == [blue: "b"])
+                #expect(try await pair[index].ask("GET", "/memories/\(blue)").json["memory"]?["priority"] == 2)
             }
         }
     }
 
-    @Test func `an import brings a deleted memory back in both, until it is deleted again`() async throws {
+    @Test func `an import restores a deleted memory in both stores until it is deleted again`() async throws {
         try await MnemePair.run { pair in
             let id = try await pair[0].remember("plan", "kept")
             let export = try await pair[0].ask("GET", "/export").json
@@ -63,12 +63,12 @@ import Testing
                 #expect(try await pair[1 - deleter].texts().isEmpty)
                 #expect(try await pair[importer].ask("POST", "/import", export).json["created"] == 1)
                 try await pair.settle()
-                for place in 0..<2 { #expect(try await pair[place].texts() == [id: "kept"]) }
+                for index in 0..<2 { #expect(try await pair[index].texts() == [id: "kept"]) }
             }
         }
     }
 
-    @Test func `restore warns that peers undo it, and its steps keep the memories in all stores`() async throws {
+    @Test func `restore warns that peers will undo it, and the steps it suggests work in all stores`() async throws {
         let legacy = FormerPeer(FormerPeerOptions(port: 0))
         try await legacy.start()
         try await MnemePair.run { pair in
@@ -102,7 +102,7 @@ import Testing
             #expect(try await client.ask("POST", "/import?on_conflict=replace", export).status == 200)
             try await pair.settle()
             let expected = [ids[0]: "right", ids[1]: "right"]
-            for place in 0..<2 { #expect(try await pair[place].texts() == expected) }
+            for index in 0..<2 { #expect(try await pair[index].texts() == expected) }
             try await eventually("the v0.6.3 node has them too") { legacy.rows.mapValues(\.content) == expected }
         }
         await legacy.stop()

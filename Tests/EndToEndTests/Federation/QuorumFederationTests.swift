@@ -5,9 +5,9 @@ import LegacyPeer
 import Posix
 import Testing
 
-/// What a client sees while peers are up, slow, down or hanging: the table of v0.6.3, but never slower than it.
+/// Write responses while peers are up, slow, down or hanging. They must match v0.6.3 and must never be slower.
 @Suite(.serialized) struct QuorumFederationTests {
-    /// What is wrong with the two peers.
+    /// The faults injected into the two peers.
     private enum Trouble: String, CaseIterable {
         case none
         case slow
@@ -31,7 +31,7 @@ import Testing
             for (peer, kind) in zip(peers, kinds) { peer.inject(kind.map { PeerFault($0) }) }
         }
 
-        /// How many of the two take a write.
+        /// The number of peers that accept a write.
         var takers: Int {
             switch self {
             case .none, .slow: 2
@@ -39,19 +39,19 @@ import Testing
             case .oneFailing, .oneHanging: 1
             }
         }
-        /// Whether somebody never answers, so that only the deadline can say no.
+        /// Whether a peer never responds, so that a missed quorum can only be reported at the deadline.
         var hangs: Bool { self == .hanging || self == .oneHanging }
     }
 
     private static let deadlineMilliseconds = 1_000
-    /// For two attempts with a quarter of a second between them, on a machine that builds something meanwhile.
+    /// Allows for two attempts 250 ms apart on a machine that is also running a build.
     private static let promptMilliseconds = 850
 
-    private func check(_ reply: TimedReply, _ trouble: Trouble, quorum: Int, _ place: String) {
+    private func check(_ reply: TimedReply, _ condition: Trouble, quorum: Int, _ role: String) {
         let text: Comment =
-            "W=\(quorum), \(trouble), \(place): \(reply.status) \(reply.json.text) \(reply.milliseconds) ms"
-        measured("W=\(quorum), \(trouble.rawValue), \(place): \(reply.status) after \(reply.milliseconds) ms")
-        guard 1 + trouble.takers < quorum else {
+            "W=\(quorum), \(condition), \(role): \(reply.status) \(reply.json.text) \(reply.milliseconds) ms"
+        measured("W=\(quorum), \(condition.rawValue), \(role): \(reply.status) after \(reply.milliseconds) ms")
+        guard 1 + condition.takers < quorum else {
             let acks = reply.json["quorum_acks"]?.integerValue ?? 0
             #expect(reply.status == 201 && (quorum...3).contains(acks), text)
             #expect(reply.milliseconds < Self.promptMilliseconds, text)
@@ -59,10 +59,10 @@ import Testing
         }
         #expect(reply.status == 503 && reply.retryAfter == "2", text)
         #expect(reply.json["error"] == "quorum_not_met" && reply.json["committed"] == true, text)
-        #expect(reply.json["got"]?.integerValue == 1 + trouble.takers, text)
+        #expect(reply.json["got"]?.integerValue == 1 + condition.takers, text)
         #expect(reply.json["needed"]?.integerValue == quorum, text)
-        #expect(reply.json["reason"] == (trouble == .hanging ? "unreachable" : "timeout"), text)
-        if trouble.hangs {
+        #expect(reply.json["reason"] == (condition == .hanging ? "unreachable" : "timeout"), text)
+        if condition.hangs {
             #expect((Self.deadlineMilliseconds...Self.deadlineMilliseconds + 500).contains(reply.milliseconds), text)
         } else {
             #expect(reply.milliseconds < Self.promptMilliseconds, text)
@@ -70,45 +70,47 @@ import Testing
     }
 
     @Test(arguments: 1...3)
-    func `every state of two peers is answered as by v0_6_3, through the leader and through a follower`(
+    func `the leader and a follower respond like v0_6_3 for every state of two peers`(
         quorum: Int
     ) async throws {
         var options = Mesh.Options()
-        (options.nodes, options.quorum, options.timeoutMilliseconds) = (3, quorum, Self.deadlineMilliseconds)
+        options.nodes = 3
+        options.quorum = quorum
+        options.timeoutMilliseconds = Self.deadlineMilliseconds
         try await Mesh.run(options) { mesh in
-            // The first writes of a cluster wait for its feature level, which is not the time that is measured here.
-            for place in 0..<3 {
+            // A cluster's first writes wait for its feature level to rise. That wait must not count in the measurement.
+            for index in 0..<3 {
                 try await eventually("the feature level has risen") {
-                    try await mesh.client.members(first: place).document["feature_level"]?.integerValue != 0
+                    try await mesh.client.members(first: index).document["feature_level"]?.integerValue != 0
                 }
             }
             let leader = try await mesh.real.leader()
-            // Connections of their own: a request would wait for the one before it.
+            // Each concurrent request needs its own client, because requests on one connection are sent in sequence.
             let (first, second) = (MemoryClient(endpoints: mesh.client.endpoints), mesh.client)
-            for trouble in Trouble.allCases {
-                trouble.inject(into: mesh.peers)
+            for condition in Trouble.allCases {
+                condition.inject(into: mesh.peers)
                 async let led = first.ask(
-                    "POST", "/memories", ["title": .string("\(trouble) led"), "content": "c"], through: leader)
+                    "POST", "/memories", ["title": .string("\(condition) led"), "content": "c"], through: leader)
                 async let followed = second.ask(
-                    "POST", "/memories", ["title": .string("\(trouble) followed"), "content": "c"],
+                    "POST", "/memories", ["title": .string("\(condition) followed"), "content": "c"],
                     through: (leader + 1) % 3)
-                check(try await led, trouble, quorum: quorum, "leader")
-                check(try await followed, trouble, quorum: quorum, "follower")
+                check(try await led, condition, quorum: quorum, "leader")
+                check(try await followed, condition, quorum: quorum, "follower")
                 for peer in mesh.peers { peer.inject(nil) }
-                // With W = 1 nobody waits for the peers, and the next trouble may find them behind.
-                guard quorum > 1, trouble.takers < 2 else { continue }
-                try await eventually("the peers have all after \(trouble)") {
-                    mesh.peers.allSatisfy { $0.memory(title: "\(trouble) led") != nil }
-                        && mesh.peers.allSatisfy { $0.memory(title: "\(trouble) followed") != nil }
+                // With W = 1, writes do not wait for the peers, so the peers may lag when the next fault is injected.
+                guard quorum > 1, condition.takers < 2 else { continue }
+                try await eventually("the peers have all after \(condition)") {
+                    mesh.peers.allSatisfy { $0.memory(title: "\(condition) led") != nil }
+                        && mesh.peers.allSatisfy { $0.memory(title: "\(condition) followed") != nil }
                 }
             }
             let all = try await mesh.client.allMemories()
-            #expect(all.count == 2 * Trouble.allCases.count, "whatever was answered, it is written")
+            #expect(all.count == 2 * Trouble.allCases.count, "every write is stored, whatever its response")
             for peer in mesh.peers { try await eventually("a peer has all, W=\(quorum)") { peer.rows == all } }
         }
     }
 
-    @Test func `peers that have been down for a while are still a quick no`() async throws {
+    @Test func `a write fails fast even when the peers have been down for a while`() async throws {
         var options = Mesh.Options()
         options.timeoutMilliseconds = 2_000
         try await Mesh.run(options) { mesh in
@@ -125,7 +127,7 @@ import Testing
         }
     }
 
-    @Test func `a deletion that too few peers heard of is told later, and can be repeated`() async throws {
+    @Test func `a deletion that misses the quorum reaches the failed peer later`() async throws {
         var options = Mesh.Options()
         options.quorum = 3
         try await Mesh.run(options) { mesh in
@@ -134,7 +136,7 @@ import Testing
             #expect(try await mesh.client.ask("DELETE", "/memories/\(id)").status == 503)
             #expect(mesh.peers[0].memory(id) != nil)
             mesh.peers[0].inject(nil)
-            try await eventually("every peer heard of it") { mesh.peers.allSatisfy { $0.memory(id) == nil } }
+            try await eventually("every peer has the deletion") { mesh.peers.allSatisfy { $0.memory(id) == nil } }
         }
     }
 
@@ -153,7 +155,7 @@ import Testing
 
     @Test func `two writes to one memory in a rejected push both miss the quorum`() async throws {
         try await Self.withPeer(timeoutMilliseconds: 10_000) { client, peer in
-            // A push that is held makes the two writes behind it share the next one.
+            // Delaying one push makes the next two writes share the following push.
             peer.inject(PeerFault(.hold(.milliseconds(700))))
             let clients = (0..<3).map { _ in MemoryClient(endpoints: client.endpoints) }
             async let held = clients[0].ask("POST", "/memories", ["title": "other", "content": "c"])
@@ -191,18 +193,18 @@ import Testing
         }
     }
 
-    @Test func `a peer that answers after the deadline still gets every write`() async throws {
+    @Test func `a peer that responds after the deadline still receives every write`() async throws {
         try await Self.withPeer { client, peer in
             let id = try await client.remember("deleted")
             peer.inject(PeerFault(.slowAnswer(.milliseconds(1_400))))
-            // The deletion is a push of its own, and the memory follows only when that one has been answered.
+            // The deletion is pushed alone, and the memory is pushed only after the peer has responded to it.
             #expect(try await client.ask("DELETE", "/memories/\(id)").status == 503)
             #expect(try await client.ask("POST", "/memories", ["title": "last", "content": "c"]).status == 503)
             try await eventually("the peer has all", within: .seconds(15)) { peer.memories.map(\.title) == ["last"] }
         }
     }
 
-    @Test func `a response whose ids lack the pushed id is no acknowledgement`() async throws {
+    @Test func `a response whose ids lack the pushed id is not an acknowledgement`() async throws {
         try await Self.withPeer { client, peer in
             peer.inject(PeerFault(.wrongIDs))
             let reply = try await client.ask("POST", "/memories", ["title": "t", "content": "c"])
@@ -210,7 +212,7 @@ import Testing
         }
     }
 
-    @Test func `a node of the same cluster is no second store`() async throws {
+    @Test func `a node of the same cluster does not count towards the quorum`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-sibling")
         let port = try LoopbackPorts.free(1)[0]
         let node = try await SingleNode.start(

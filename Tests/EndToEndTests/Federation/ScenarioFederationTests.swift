@@ -6,8 +6,10 @@ import LegacyPeer
 import Posix
 import Testing
 
-/// The situations in which v0.6.3 loses or splits what it acknowledged, with one node of Mneme in the mesh. Their numbers
-/// and their table are in docs/federation-scenarios.md; what is lost in a mesh too is expected here as lost.
+/// The scenarios in which v0.6.3 diverges or loses acknowledged writes, run with one Mneme node in the mesh.
+///
+/// They are numbered as in docs/reference/federation-scenarios.md. Where a mesh with Mneme also loses data, the test
+/// expects that loss.
 @Suite(.serialized) struct ScenarioFederationTests {
     private static func withPeer(
         quorum: Int = 2, catchUpSeconds: Int = 30, arguments: [String] = [],
@@ -15,12 +17,16 @@ import Testing
         _ body: (MemoryClient, FormerPeer) async throws -> Void
     ) async throws {
         var options = Mesh.Options()
-        (options.peers, options.quorum, options.timeoutMilliseconds) = (1, quorum, 2_000)
-        (options.catchUpSeconds, options.arguments, options.configure) = (catchUpSeconds, arguments, configure)
+        options.peers = 1
+        options.quorum = quorum
+        options.timeoutMilliseconds = 2_000
+        options.catchUpSeconds = catchUpSeconds
+        options.arguments = arguments
+        options.configure = configure
         try await Mesh.run(options) { try await body($0.client, $0.peers[0]) }
     }
 
-    @Test func `S1: of two changes at once the later one stands, and the other is lost`() async throws {
+    @Test func `S1: of two concurrent updates the later one wins and the other is lost`() async throws {
         try await Self.withPeer(quorum: 1) { client, peer in
             let id = try await client.remember("M")
             try await eventually("both have it") { peer.memory(id) != nil }
@@ -33,7 +39,7 @@ import Testing
         }
     }
 
-    @Test func `S2: a change made here counts, however far ahead the clock of whoever wrote before`() async throws {
+    @Test func `S2: a local update wins even if the previous writer's clock was ahead`() async throws {
         try await Self.withPeer { client, peer in
             peer.setClockOffset(.seconds(3_600))
             let id = try await peer.remember("M", "from the future")
@@ -43,7 +49,7 @@ import Testing
         }
     }
 
-    @Test func `S3: a priority that was lowered here stays high at v0_6_3, and comes back from there`() async throws {
+    @Test func `S3: v0_6_3 ignores a lowered priority and sends the higher one back`() async throws {
         try await Self.withPeer { client, peer in
             func priority() async throws -> JSONValue? {
                 try await client.ask("GET", "/memories").json["memories"]?.arrayValue?.first?["priority"]
@@ -56,10 +62,11 @@ import Testing
         }
     }
 
-    @Test func `S4: a title changed at one node of v0_6_3 reaches the other through this one`() async throws {
+    @Test func `S4: a rename at one v0_6_3 node reaches the other through Mneme`() async throws {
         var options = Mesh.Options()
-        // A peer of v0.6.3 tells of a change twice at most; what is lost there is read from it.
-        (options.quorum, options.catchUpSeconds) = (3, 2)
+        // A v0.6.3 peer tries to push a change at most twice. Catch-up pulls any change that it failed to push.
+        options.quorum = 3
+        options.catchUpSeconds = 2
         try await Mesh.run(options) { mesh in
             let id = try await mesh.client.remember("T1")
             #expect(try await mesh.peers[0].call("PUT", "/api/v1/memories/\(id)", ["title": "T2"]).status == 200)
@@ -69,12 +76,10 @@ import Testing
         }
     }
 
-    @Test func `S5: two who store one title at once keep two ids, and a deletion by one of them holds for both`()
-        async throws
-    {
+    @Test func `S5: concurrent stores of one title keep two ids, and one deletion removes both`() async throws {
         try await Self.withPeer(quorum: 1, catchUpSeconds: 1) { client, peer in
             try peer.setPeers([])
-            // Neither hears of the other until both have stored.
+            // Neither store receives the other's memory until both have stored the title.
             peer.inject(PeerFault(.error))
             let mine = try await client.remember("T", "mine")
             let theirs = try await peer.remember("T", "theirs")
@@ -86,11 +91,11 @@ import Testing
             #expect(try await client.ask("DELETE", "/memories/\(mine)").status == 200)
             try await eventually("the peer deletes it under its own id", within: .seconds(20)) { peer.memories.isEmpty }
             try await Task.sleep(for: .seconds(2))
-            #expect(try await client.allMemories().isEmpty, "two looks at the peer bring nothing back")
+            #expect(try await client.allMemories().isEmpty, "two catch-up rounds restore nothing")
         }
     }
 
-    @Test func `S8: who missed a deletion is told again, even if it changed the memory meanwhile`() async throws {
+    @Test func `S8: a missed deletion is sent again, even if the peer has updated the memory since`() async throws {
         try await Self.withPeer(quorum: 1) { client, peer in
             let id = try await client.remember("M")
             try await eventually("both have it") { peer.memory(id) != nil }
@@ -103,16 +108,17 @@ import Testing
         }
     }
 
-    @Test func `S9: a deletion that overtakes the memory holds`() async throws {
+    @Test func `S9: a deletion that arrives before its memory still takes effect`() async throws {
         try await Self.withPeer { client, peer in
             try await client.push("deletions", ["m"])
             let reply = try await client.push("memories", [MeshRow.pushed("m")])
             #expect(reply.json["noop"] == 1)
             #expect(try await client.allMemories().isEmpty)
-            try await eventually("whoever told of it hears that it is deleted") {
+            try await eventually("the peer receives the deletion") {
                 peer.heard.contains { $0.list == "deletions" }
             }
-            // The other way round: what was held back arrives after its deletion, and is deleted again.
+            // In the other direction, a delayed push reaches the peer after its deletion, and the memory is deleted
+            // again.
             peer.inject(PeerFault(.hold(.milliseconds(5_500)), times: 1))
             #expect(try await client.ask("POST", "/memories", ["title": "M", "content": "c"]).status == 503)
             let id = try #require(try await client.allMemories().keys.first)
@@ -124,7 +130,7 @@ import Testing
         }
     }
 
-    @Test func `S11: a memory archived here and changed there is live in both, and archived in neither`() async throws {
+    @Test func `S11: a memory archived locally and updated at the peer ends up live in both stores`() async throws {
         try await Self.withPeer(quorum: 1) { client, peer in
             let id = try await client.remember("M")
             try await eventually("both have it") { peer.memory(id) != nil }
@@ -135,14 +141,12 @@ import Testing
             #expect(try await client.ask("GET", "/archive").json["count"] == 0)
             peer.inject(nil)
             try await client.remember("later")
-            try await eventually("the peer heard of all") { peer.memory(title: "later") != nil }
+            try await eventually("the peer has every change") { peer.memory(title: "later") != nil }
             #expect(peer.memory(id)?.content == "again" && peer.archive.isEmpty)
         }
     }
 
-    @Test func `S16 and S17: neither rows that break the rules nor a time ahead hide what comes after them`()
-        async throws
-    {
+    @Test func `S16 and S17: invalid rows and future timestamps do not hide other rows from catch-up`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-poison")
         var lines = ""
         for number in 0..<1_500 {
@@ -160,7 +164,9 @@ import Testing
             try peer.setPeers([])
             peer.setClockOffset(.seconds(3_600))
             try await peer.remember("ahead")
-            try await eventually("the one behind them is read") { try await client.allMemories().count == 1 }
+            try await eventually("the row after the invalid ones is pulled") {
+                try await client.allMemories().count == 1
+            }
             peer.setClockOffset(.seconds(-60))
             try await peer.remember("behind")
             try await eventually("an earlier one is read too") { try await client.allMemories().count == 2 }
@@ -168,15 +174,13 @@ import Testing
         try directory.remove()
     }
 
-    @Test func `S20: what v0_6_3 does at one node only is told to its nodes, as far as they have words for it`()
-        async throws
-    {
+    @Test func `S20: changes that v0_6_3 keeps local are pushed if its protocol can express them`() async throws {
         try await Self.withPeer { client, peer in
             let (a, b) = (try await client.remember("a"), try await client.remember("b"))
             _ = try await client.ask("POST", "/links", ["source_id": .string(a), "target_id": .string(b)])
             let unlinked = try await client.ask(
                 "DELETE", "/links", ["source_id": .string(a), "target_id": .string(b), "relation": "related_to"])
-            #expect(unlinked.status == 200 && peer.links.count == 1, "v0.6.3 cannot be told that a link went")
+            #expect(unlinked.status == 200 && peer.links.count == 1, "the v0.6.3 protocol cannot remove a link")
             #expect(try await client.ask("POST", "/forget", ["pattern": "a"]).status == 200)
             let old = "2020-01-01T00:00:00+00:00"
             let imported = try await client.ask("POST", "/import", ["memories": [MeshRow.pushed("old", at: old)]])
@@ -189,7 +193,7 @@ import Testing
         }
     }
 
-    @Test func `S25: peers with an API key take writes`() async throws {
+    @Test func `S25: peers that require an API key accept writes`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-key")
         let file = directory.path + "/key"
         try "open sesame\n".replacingOccurrences(of: " ", with: "-").write(
@@ -203,7 +207,7 @@ import Testing
         try directory.remove()
     }
 
-    @Test func `S26: what was decided here stays decided, whoever sends an older copy`() async throws {
+    @Test func `S26: a decided action stays decided when a peer sends an older copy`() async throws {
         try await Self.withPeer { client, peer in
             let request: JSONValue = [
                 "id": "p", "action_type": "store", "memory_id": .null, "namespace": "global",

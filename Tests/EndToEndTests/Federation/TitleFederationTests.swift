@@ -4,9 +4,9 @@ import JSON
 import LegacyPeer
 import Testing
 
-/// Titles that are reused, renamed and swapped beside a v0.6.3 node, which merges by title and keeps no tombstones.
+/// Reusing, renaming and swapping titles with a v0.6.3 peer, which merges by title and keeps no tombstones.
 @Suite(.serialized) struct TitleFederationTests {
-    /// Catch-up is off, so that only the sender can put the peer right.
+    /// Catch-up is off, so that only pushes can bring the peer up to date.
     private static func withPeer(_ body: (MemoryClient, FormerPeer) async throws -> Void) async throws {
         var options = Mesh.Options()
         options.peers = 1
@@ -18,7 +18,7 @@ import Testing
         }
     }
 
-    @Test func `a title that the peer stores, deletes and stores again is in both, on a slow line`() async throws {
+    @Test func `a title that the peer stores, deletes and stores again converges over a slow link`() async throws {
         try await Self.withPeer { client, peer in
             peer.inject(PeerFault(.hold(.milliseconds(30))))
             var expected: [String: String] = [:]
@@ -34,7 +34,7 @@ import Testing
         }
     }
 
-    @Test func `a deletion that arrives after the next memory of its title takes only its own`() async throws {
+    @Test func `a late deletion does not remove a newer memory with the same title`() async throws {
         try await Self.withPeer { client, peer in
             try peer.setPeers([])
             let old = try await peer.remember("plan", "old")
@@ -50,7 +50,7 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `memories that swap titles keep their texts, by the stream and by a whole copy`(isCopied: Bool) async throws {
+    func `a title swap keeps the contents, both in the stream and in a full copy`(isCopied: Bool) async throws {
         try await Self.withPeer { client, peer in
             let (blue, green) = (try await client.remember("blue", "b"), try await client.remember("green", "g"))
             let red = try await client.remember("red", "r")
@@ -74,7 +74,7 @@ import Testing
         }
     }
 
-    @Test func `a policy still holds at the peer after its standard is renamed`() async throws {
+    @Test func `a policy still applies at the peer after its standard is renamed`() async throws {
         try await Self.withPeer { client, peer in
             let policy: JSONValue = ["governance": ["write": "owner"]]
             let id = try await client.remember(
@@ -91,7 +91,7 @@ import Testing
         }
     }
 
-    @Test func `a text that the peer wrote after a rename here wins in both`() async throws {
+    @Test func `content that the peer wrote after a local rename wins in both stores`() async throws {
         try await Self.withPeer { client, peer in
             let id = try await client.remember("old title", "earlier")
             try await client.waitUntilPeersHaveAll()
@@ -106,7 +106,7 @@ import Testing
         }
     }
 
-    @Test func `a renamed row that the peer rejects does not cost it the one that it has`() async throws {
+    @Test func `a peer that rejects a renamed row is not sent a deletion of the old row`() async throws {
         try await Self.withPeer { client, peer in
             let id = try await client.remember("old title")
             try await client.waitUntilPeersHaveAll()

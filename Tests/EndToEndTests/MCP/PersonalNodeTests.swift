@@ -1,4 +1,4 @@
-// The node that starts and ends by itself, with real processes.
+// The personal node, which starts and stops on demand, tested with real processes.
 
 import Client
 import ClusterTools
@@ -11,18 +11,18 @@ import Testing
 
 @testable import Import
 
-/// Somebody with an empty home, whose path is too long for the address of a socket.
+/// A user with an empty home directory whose path is too long for a Unix socket address.
 struct Person {
     let home: String
     let log: String
 
     static func run(_ body: (Person) async throws -> Void) async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-person")
-        let person = Person(
+        let user = Person(
             home: directory.path + "/" + String(repeating: "my höme ", count: 12), log: directory.path + "/log")
-        try FileManager.default.createDirectory(atPath: person.home, withIntermediateDirectories: true)
-        try await body(person)
-        try await person.node().stop(until: .now + .seconds(30))
+        try FileManager.default.createDirectory(atPath: user.home, withIntermediateDirectories: true)
+        try await body(user)
+        try await user.node().stop(until: .now + .seconds(30))
         try directory.remove()
     }
 
@@ -52,85 +52,81 @@ struct Person {
 @Suite(.serialized) struct PersonalNodeTests {
     private let note: JSONValue = ["content": "c", "title": "t"]
 
-    @Test func `ten agents that start at once and are killed lose and double nothing`() async throws {
+    @Test func `ten agents that start at once and are killed lose and duplicate no writes`() async throws {
         let seen = try await AgentsCase(executable: RealCluster.executable, agents: 10, memories: 40, seed: 1).run()
         #expect(seen.hasPrefix("400 memories"))
     }
 
-    @Test func `a node whose data was removed ends, and one that an unusable build would start is started anyway`()
-        async throws
-    {
-        try await Person.run { person in
-            let (agent, directory) = (try person.agent(), person.node().directory.path)
+    @Test func `a node exits when its data is removed, and restarts even if the recorded build fails`() async throws {
+        try await Person.run { user in
+            let (agent, directory) = (try user.agent(), user.node().directory.path)
             try await agent.call("store", note)
-            let first = try await person.processID()
+            let first = try await user.processID()
             try "\(Int.max) /bin/false".write(toFile: directory + "/build", atomically: true, encoding: .utf8)
-            try FileManager.default.moveItem(atPath: directory + "/data", toPath: person.home + "/trash")
-            try await person.until("the node ends") { access("/proc/\(first)/cwd", F_OK) != 0 }
+            try FileManager.default.moveItem(atPath: directory + "/data", toPath: user.home + "/trash")
+            try await user.until("the node exits") { access("/proc/\(first)/cwd", F_OK) != 0 }
             #expect(try await agent.call("stats")["total"] == 0)
         }
     }
 
-    @Test func `a linked file is imported with its newest rows, and the agent hears of those that clash`() async throws
-    {
-        try await Person.run { person in
-            let (file, link) = (try FormerFile(path: person.home + "/old.db"), person.home + "/link.db")
-            // While this is open, new rows stay in the write-ahead file.
+    @Test func `a symlinked file is imported with its WAL rows, and conflicts are reported`() async throws {
+        try await Person.run { user in
+            let (file, link) = (try FormerFile(path: user.home + "/old.db"), user.home + "/link.db")
+            // While this connection is open, new rows stay in the write-ahead log.
             let holder = try SQLiteFile(file.path, .write)
             try holder.execute("SELECT count(*) FROM memories")
             try file.insert("a", "t", "older", at: "2020-01-01T00:00:00+00:00")
             try FileManager.default.createSymbolicLink(atPath: link, withDestinationPath: file.path)
-            try await person.agent().call("store", note)
-            let agent = try person.agent([RealCluster.executable, "mcp", "--db", link])
+            try await user.agent().call("store", note)
+            let agent = try user.agent([RealCluster.executable, "mcp", "--db", link])
             await agent.send("tools/call", ["name": "memory_stats"])
             #expect(try await agent.receive().text.contains("1 rows were refused or clashed"))
             withExtendedLifetime(holder) {}
         }
     }
 
-    @Test func `the node stays for a quiet agent, ends after the last, and comes back with its memories`() async throws
-    {
-        try await Person.run { person in
-            let agent = try person.agent([RealCluster.executable, "mcp"], ["MNEME_IDLE_SECONDS": "1"])
+    @Test func `the node runs while an agent is idle, exits after the last one and keeps its data`() async throws {
+        try await Person.run { user in
+            let agent = try user.agent([RealCluster.executable, "mcp"], ["MNEME_IDLE_SECONDS": "1"])
             try await agent.call("store", note)
-            let first = try await person.processID()
+            let first = try await user.processID()
             try await Task.sleep(for: .milliseconds(1_600))
-            #expect(try await person.processID() == first)
+            #expect(try await user.processID() == first)
             #expect(await agent.ended() == .code(0))
-            try await person.until("the node ends") { access(person.node().directory.endpoint.host, F_OK) != 0 }
-            #expect(try await person.agent().call("stats")["total"] == 1)
+            try await user.until("the node exits") { access(user.node().directory.endpoint.host, F_OK) != 0 }
+            #expect(try await user.agent().call("stats")["total"] == 1)
         }
     }
 
-    @Test func `a newer build replaces the node, and older ones then start the newer`() async throws {
-        try await Person.run { person in
-            let (agent, newer) = (try person.agent(), person.home + "/newer")
+    @Test func `a newer build replaces the node, and older builds then start the newer one`() async throws {
+        try await Person.run { user in
+            let (agent, newer) = (try user.agent(), user.home + "/newer")
             try await agent.call("store", note)
-            let first = try await person.processID()
-            try await person.node(generation: 1).reach(until: .now + .seconds(30))
-            #expect(try await person.processID() == first)
+            let first = try await user.processID()
+            try await user.node(generation: 1).reach(until: .now + .seconds(30))
+            #expect(try await user.processID() == first)
             try FileManager.default.createSymbolicLink(atPath: newer, withDestinationPath: RealCluster.executable)
-            try await person.node(generation: .max, executable: newer).reach(until: .now + .seconds(30))
-            #expect(try await person.processID() != first)
-            kill(try await person.processID(), SIGKILL)
+            try await user.node(generation: .max, executable: newer).reach(until: .now + .seconds(30))
+            #expect(try await user.processID() != first)
+            kill(try await user.processID(), SIGKILL)
             #expect(try await agent.call("stats")["total"] == 1)
-            let words = try FileHandle(forReadingAtPath: "/proc/\(await person.processID())/cmdline")?.read(
+            let words = try FileHandle(forReadingAtPath: "/proc/\(await user.processID())/cmdline")?.read(
                 upToCount: 4_096)
             #expect(words?.starts(with: newer.utf8) == true)
         }
     }
 
-    @Test func `a node whose socket was swept away makes room for one that can be found`() async throws {
-        try await Person.run { person in
-            try await person.agent().call("store", note)
-            unlink(person.node().directory.endpoint.host)
-            #expect(try await person.agent().call("stats")["total"] == 1)
+    @Test func `a node whose socket file was deleted is replaced by a reachable one`() async throws {
+        try await Person.run { user in
+            try await user.agent().call("store", note)
+            unlink(user.node().directory.endpoint.host)
+            #expect(try await user.agent().call("stats")["total"] == 1)
         }
     }
 
-    @Test func `a node that cannot start leaves the tools listed, and a call says why`() async throws {
-        try await Person.run { person in
-            let agent = try person.agent([RealCluster.executable, "mcp"], ["MNEME_IDLE_SECONDS": "soon"])
+    @Test func `if the node cannot start, tools are still listed and a call returns the reason`() async throws {
+        try await Person.run { user in
+            let agent = try user.agent([RealCluster.executable, "mcp"], ["MNEME_IDLE_SECONDS": "soon"])
             await agent.send("tools/list")
             #expect(try await agent.receive()["result"]?["tools"]?.arrayValue?.count == 43)
             let error = await #expect(throws: HarnessError.self) { try await agent.call("store", note) }
@@ -139,26 +135,26 @@ struct Person {
         }
     }
 
-    @Test func `a configuration of ai-memory imports its file once, and leaves it as it was`() async throws {
-        try await Person.run { person in
-            let file = try FormerFile(path: person.home + "/old.db")
+    @Test func `an ai-memory configuration imports its database once and leaves the file unchanged`() async throws {
+        try await Person.run { user in
+            let file = try FormerFile(path: user.home + "/old.db")
             try file.insert("a", "Old", "text", at: "2026-01-01T00:00:00+00:00")
             let before = FileManager.default.contents(atPath: file.path)
-            let words = [person.home + "/ai-memory", "--db", "~/old.db", "mcp", "--tier", "Keyword"]
+            let words = [user.home + "/ai-memory", "--db", "~/old.db", "mcp", "--tier", "Keyword"]
             try FileManager.default.createSymbolicLink(atPath: words[0], withDestinationPath: RealCluster.executable)
-            let agents = try (0..<3).map { _ in try person.agent(words) }
+            let agents = try (0..<3).map { _ in try user.agent(words) }
             for agent in agents { #expect(try await agent.call("get", ["id": "a"])["title"] == "Old") }
             try await agents[0].call("delete", ["id": "a"])
-            #expect(try await person.agent(words).call("stats")["total"] == 0)
+            #expect(try await user.agent(words).call("stats")["total"] == 0)
             #expect(
-                try String(contentsOfFile: person.log, encoding: .utf8).ranges(of: "imported 1 memories").count == 1)
+                try String(contentsOfFile: user.log, encoding: .utf8).ranges(of: "imported 1 memories").count == 1)
             #expect(FileManager.default.contents(atPath: file.path) == before)
-            try FileManager.default.moveItem(atPath: file.path, toPath: person.home + "/moved.db")
-            #expect(try await person.agent([words[0], "--db", "~/moved.db", "mcp"]).call("stats")["total"] == 0)
+            try FileManager.default.moveItem(atPath: file.path, toPath: user.home + "/moved.db")
+            #expect(try await user.agent([words[0], "--db", "~/moved.db", "mcp"]).call("stats")["total"] == 0)
         }
     }
 
-    @Test func `commands go to a server only while one answers`() async throws {
+    @Test func `commands use a server only while it responds`() async throws {
         try await RealCluster.run(nodes: 1) { real in
             #expect(await PersonalNode.isServed(at: real.client.endpoints[0]))
             try await real.cluster.kill(0)
@@ -168,11 +164,11 @@ struct Person {
 
     @Test(.enabled(if: LoopbackPorts.isFree(Endpoint.default.port), "needs the default port to be free"))
     func `without a server, commands and agents share one store`() async throws {
-        try await Person.run { person in
+        try await Person.run { user in
             #expect(
-                try await person.agent([RealCluster.executable, "store", "-n", "n", "-T", "t", "-c", "c"]).ended()
+                try await user.agent([RealCluster.executable, "store", "-n", "n", "-T", "t", "-c", "c"]).ended()
                     == .code(0))
-            let stats = try await person.agent().call("stats")
+            let stats = try await user.agent().call("stats")
             #expect(stats["total"] == 1)
         }
     }

@@ -5,29 +5,29 @@ import JSON
 import Posix
 import Testing
 
-/// `mneme mcp` between clients that misbehave and nodes that go away.
+/// `mneme mcp` with misbehaving clients and failing nodes.
 @Suite(.serialized) struct RelayTests {
     private static func store(_ title: String, _ content: String = "c") -> JSONValue {
         ["arguments": ["content": .string(content), "title": .string(title)], "name": "memory_store"]
     }
 
-    @Test func `all 43 tools answer on stdio and HTTP, on one node and on three`() async throws {
-        try await Person.run { person in
+    @Test func `all 43 tools work over stdio and HTTP, on one node and on three`() async throws {
+        try await Person.run { user in
             let script = URL(fileURLWithPath: #filePath + "/../../../Integration/MCPSession/session.py").standardized
                 .path
             let session = try ChildProcess(
-                executable: "python3", arguments: [script, RealCluster.executable, "plain"], outputPath: person.log)
+                executable: "python3", arguments: [script, RealCluster.executable, "plain"], outputPath: user.log)
             defer { session.send(SIGKILL) }
             let (exit, output) = (
-                await session.exited(within: .seconds(300)), try String(contentsOfFile: person.log, encoding: .utf8)
+                await session.exited(within: .seconds(300)), try String(contentsOfFile: user.log, encoding: .utf8)
             )
             #expect(exit == .code(0), "\(output)")
         }
     }
 
-    @Test func `forty calls at once are answered in order, also after the input has ended`() async throws {
-        try await Person.run { person in
-            let agent = try person.agent()
+    @Test func `forty pipelined calls are answered in order, even after the input is closed`() async throws {
+        try await Person.run { user in
+            let agent = try user.agent()
             await agent.send("initialize", ["clientInfo": ["name": "My Editor!"]])
             for _ in 0..<40 { await agent.send("tools/call", Self.store("same")) }
             await agent.send(Array(#"{"jsonrpc":"2.0","id":"#.utf8))
@@ -42,10 +42,10 @@ import Testing
         }
     }
 
-    @Test func `a key holds when its client comes back as another process`() async throws {
-        try await Person.run { person in
+    @Test func `an idempotency key still applies when its client restarts as a new process`() async throws {
+        try await Person.run { user in
             for _ in 0..<2 {
-                let agent = try person.agent()
+                let agent = try user.agent()
                 await agent.send("initialize", ["clientInfo": ["name": "editor"]])
                 _ = try await agent.receive()
                 try await agent.call("gc")
@@ -55,9 +55,9 @@ import Testing
         }
     }
 
-    @Test func `the session goes on after bytes that are no text and lines that are too long`() async throws {
-        try await Person.run { person in
-            let agent = try person.agent()
+    @Test func `the session continues after invalid UTF-8 and overlong lines`() async throws {
+        try await Person.run { user in
+            let agent = try user.agent()
             await agent.send([0x0d, 0x0a, 0x22, 0xff, 0x22, 0x0a] + [UInt8](repeating: 0x78, count: 17 << 20) + [0x0a])
             for _ in 0..<2 { #expect(try await agent.receive()["error"]?["code"] == -32_700) }
             let id = await agent.send("tools/call", Self.store("t", String(repeating: "x", count: 3 << 20)))
@@ -67,23 +67,23 @@ import Testing
         }
     }
 
-    @Test func `a client that never reads holds up no other`() async throws {
-        try await Person.run { person in
-            let silent = try person.agent()
+    @Test func `a client that never reads does not block other clients`() async throws {
+        try await Person.run { user in
+            let silent = try user.agent()
             let id =
                 try await silent.call("store", ["content": .string(SingleNode.noise(60_000)), "title": "t"])["id"]
                 ?? .null
             for _ in 0..<100 { await silent.send("tools/call", ["arguments": ["id": id], "name": "memory_get"]) }
-            #expect(try await person.agent().call("delete", ["id": id])["deleted"] == true)
+            #expect(try await user.agent().call("delete", ["id": id])["deleted"] == true)
             #expect(try await silent.receive()["id"] == 2)
         }
     }
 
     @Test func `a cancelled call is never answered, and a ping does not wait for a slow one`() async throws {
-        try await Person.run { person in
-            let agent = try person.agent([RealCluster.executable, "mcp", "--timeout", "3600"])
+        try await Person.run { user in
+            let agent = try user.agent([RealCluster.executable, "mcp", "--timeout", "3600"])
             try await agent.call("stats")
-            let node = try await person.processID()
+            let node = try await user.processID()
             kill(node, SIGSTOP)
             defer { kill(node, SIGCONT) }
             for delay in [200, 200, 0] {
@@ -102,14 +102,14 @@ import Testing
         }
     }
 
-    @Test func `calls and notices go on when their node freezes, and doubt is named when all do`() async throws {
+    @Test func `calls and notifications fail over from a frozen node, or report an unknown outcome`() async throws {
         try await RealCluster.run(nodes: 3) { real in
-            try await Person.run { person in
+            try await Person.run { user in
                 let words = [
                     RealCluster.executable, "mcp", "--endpoints",
                     real.client.endpoints.map(\.description).joined(separator: ","),
                 ]
-                let (writer, watcher) = try (person.agent(words), person.agent(words))
+                let (writer, watcher) = try (user.agent(words), user.agent(words))
                 try await writer.call("gc")
                 await watcher.send("resources/subscribe", ["uri": "memory://namespaces/global"])
                 #expect(try await watcher.receive()["result"] == [:])
@@ -119,7 +119,7 @@ import Testing
                 #expect(try await watcher.receive()["params"]?["uri"] == "memory://namespaces/global")
                 real.cluster.signalAll(SIGSTOP)
                 let error = await #expect(throws: HarnessError.self) {
-                    try await person.agent(words + ["--timeout", "1"]).call("gc")
+                    try await user.agent(words + ["--timeout", "1"]).call("gc")
                 }
                 #expect(error?.description.contains("may have taken effect; repeat it with idempotency_key") == true)
             }
