@@ -1,18 +1,18 @@
-// Who the memories are about: people who talk to an agent, and projects whose agents keep notes.
+// The personas that memories are about: people who talk to an agent, and projects whose agents keep notes.
 //
-// Each is drawn with a unique name, a namespace and a manner of speech.
+// Each persona is generated with a unique name, its own namespaces and a speech style.
 
-/// How a namespace's memories speak and how questions to it are put.
+/// The grammatical voices in which a persona's memories and queries are written.
 struct Manner: Sendable {
     var statement: Voice
     var question: Voice
-    /// For questions that must not share even the name.
+    /// The voice for queries that must share no word with the relevant memory, not even the persona's name.
     var anonymous: Voice
-    /// A text that occurs nowhere else in the store: a question that has it can be asked of the whole store.
+    /// A name that no other persona uses. A query that contains it can be run against the whole store.
     var identifier: String?
 }
 
-/// How turns of conversations are marked; stores differ in that.
+/// Where a memory records its conversation and turn number. It varies, as it does between real stores.
 enum TurnMarking: Int, CaseIterable, Sendable {
     case title
     case tag
@@ -20,22 +20,23 @@ enum TurnMarking: Int, CaseIterable, Sendable {
     case nothing
 }
 
-/// One person or project, and everything that is drawn once for it.
+/// One person or project, with the attributes that are sampled once for it.
 struct CastMember: Sendable {
     var name: String
     var manner: Manner
-    /// One for a person; parent first, then children, for a project.
+    /// A person has one namespace. A project has a parent namespace followed by its children.
     var namespaces: [String]
     var isProject: Bool
-    /// A project's; places are made of them.
+    /// A project's services, which fill the `{service}` and `{place}` slots. Empty for a person.
     var services: [String] = []
     var marking: TurnMarking
-    /// Whether contents begin with who speaks.
+    /// Whether each memory's content starts with a speaker prefix, such as "User:".
     var showsSpeakers: Bool
-    /// How much there is, around 1.
+    /// A factor between 0.6 and 1.4 that scales the number of memories generated for this persona.
     var size: Double
 }
 
+/// Generates personas with unique names.
 struct Cast: Sendable {
     private var usedNames: Set<String> = []
     private var usedFirstNames: Set<String> = []
@@ -77,7 +78,7 @@ struct Cast: Sendable {
 
     private func marking(_ draw: inout Draw) -> TurnMarking { draw.any(of: TurnMarking.allCases) }
 
-    /// Some talk a lot, some little.
+    /// Samples a size factor, so that some personas have more memories than others.
     private func size(_ draw: inout Draw) -> Double { 0.6 + 0.8 * draw.fraction() }
 
     private mutating func freshName(_ draw: inout Draw) -> (first: String, last: String, their: String) {
@@ -87,7 +88,7 @@ struct Cast: Sendable {
                 kind < 5 ? (Words.namesShe, "her") : kind < 9 ? (Words.namesHe, "his") : (Words.namesThey, "their")
             let first = draw.one(of: table)
             let last = draw.one(of: Words.lastNames)
-            // A few people share a first name, as in life; none shares both.
+            // A few people share a first name, for realism, but full names are unique.
             guard !usedNames.contains("\(first) \(last)"), !usedFirstNames.contains(first) || draw.chance(0.2) else {
                 continue
             }

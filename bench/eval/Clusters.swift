@@ -1,13 +1,14 @@
-// Memories that differ in one detail only, and memories that are found by one exact token.
+// Templates for near-duplicate memories, and for memories that are retrieved by one exact token.
 //
-// A question must never ask for a detail that two siblings share.
+// A query must identify its relevant memory by a detail that none of the near-duplicates shares.
 
-/// Siblings share every slot but the varying ones; a question names what is one sibling's own and asks for its answer.
+/// A template for near-duplicate memories ("siblings") that differ only in the `varying` slots. A query names the
+/// detail that identifies one sibling.
 struct Cluster: Sendable {
     var titles: [String]
     var statement: String
     var questions: [String]
-    /// Drawn again for every sibling: first what the question names, then the answer.
+    /// The slots that are sampled again for each sibling. The query names the first, and the others hold the answer.
     var varying: [String]
 
     init(_ titles: [String], _ statement: String, _ questions: [String], varying: [String]) {
@@ -18,7 +19,7 @@ struct Cluster: Sendable {
     }
 }
 
-/// A memory around one token, and siblings around tokens that look almost the same.
+/// A template for a memory that contains a unique token, and for distractors that contain almost identical tokens.
 struct ExactToken: Sendable {
     var slot: String
     var titles: [String]

@@ -1,10 +1,10 @@
-// Answers that lie in two to four memories.
+// Templates for queries that have two to four relevant memories.
 //
-// The fixed slots ensure that no memory outside a collection also answers its question.
+// The shared slots ensure that no memory outside the group is also relevant to its query.
 
 struct Collection: Sendable {
     var titles: [String]
-    /// One way to say it for each member; slots ending in 1 to 4 belong to one member, all others are shared.
+    /// One template per relevant memory. Slots ending in 1 to 4 belong to one memory, and all others are shared.
     var members: [String]
     var questions: [String]
 
@@ -16,7 +16,7 @@ struct Collection: Sendable {
 }
 
 enum Collections {
-    /// `{it}` is what the members share.
+    /// Distractor templates. `{it}` is the person, company or thing that the relevant memories have in common.
     static let decoys = [
         "There was a long talk about {it}, nothing new came of it.", "{It} was mentioned again, only in passing.",
         "Somebody asked about {it} and got no answer.", "A joke about {it} made the round.",

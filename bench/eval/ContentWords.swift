@@ -1,7 +1,6 @@
-/// Which words of a text carry meaning, and when two of them count as the same.
+/// Tokenization, stop word removal and light stemming, used to check the labels of the generated set.
 ///
-/// These stop words and this light stemming are for the label check. A ranking that is being measured must not use
-/// them.
+/// A ranking under evaluation must not use this stop word list or this stemmer.
 enum ContentWords {
     static let stopWords = Set(
         Words.list(
@@ -17,7 +16,7 @@ enum ContentWords {
             says, said
             """))
 
-    /// Runs of letters and digits, lowercased.
+    /// Splits `text` into lowercased runs of letters and digits.
     static func tokens(_ text: String) -> [String] {
         text.lowercased().split { !$0.isLetter && !$0.isNumber }.map(String.init)
     }
@@ -26,7 +25,7 @@ enum ContentWords {
 
     static func stems(_ text: String) -> Set<String> { Set(words(text).map(stem)) }
 
-    /// Cuts common endings, so that a shared stem is not overlooked; too eager rather than too careful.
+    /// Strips common suffixes. It prefers overstemming, so that the label check does not miss a shared stem.
     static func stem(_ word: String) -> String {
         var stem = word
         for (ending, replacement) in endings where stem.hasSuffix(ending) && stem.count - ending.count >= 3 {

@@ -1,10 +1,10 @@
-/// A year of talk between two friends, stored turn by turn, and questions about it.
+/// A year of conversation between two friends, stored as one memory per turn, with queries about it.
 ///
-/// It is hard as real talk is: dozens of turns share a topic and a name and one of them answers, often without the
-/// question's words, or with a pronoun for its subject. The stories are fixed; a seed decides who tells which, when,
-/// and what is said between them.
+/// Retrieval is hard for the same reasons as in real conversations. Dozens of turns share a topic and a name, and the
+/// relevant turn often lacks the query's words or refers to its subject by a pronoun. The stories are fixed. The seed
+/// decides who narrates each story, when, and which small talk surrounds it.
 struct Conversation {
-    /// How the speaker and the date are written down; those who store conversations differ in that.
+    /// Where a memory records the speaker and the date. It varies, as it does between applications.
     enum Layout: CaseIterable {
         case speakerInContent, speakerAndDateInTitle, speakerAndDateInContent
     }
@@ -12,7 +12,7 @@ struct Conversation {
     private struct Said {
         var speaker: Int
         var text: String
-        /// Number of the story and label of the turn, if questions refer to it.
+        /// The story number and the turn's label, if a query refers to this turn.
         var key: String?
         var daysBefore = 0
     }
@@ -26,7 +26,7 @@ struct Conversation {
     let namespace: String
     let timetable: Timetable
     private let names: [String]
-    /// By story: which of the two tells it.
+    /// For each story, the index in `names` of its narrator.
     private let tellers: [Int]
 
     init(stories: [Story], chatter: Chatter, layout: Layout, names: [String], timetable: Timetable, _ draw: inout Draw)
@@ -42,7 +42,7 @@ struct Conversation {
 
     func labelled(_ draw: inout Draw) -> LabelledSet {
         var set = LabelledSet(memories: [], questions: [])
-        var told: [String: (id: String, second: Int)] = [:]
+        var labelledTurns: [String: (id: String, second: Int)] = [:]
         for (session, scenes) in schedule(&draw).enumerated() {
             let day = timetable.endDay - (Self.sessions - session) * Self.daysBetweenSessions + draw.integer(0...8)
             var second = day * CalendarTime.secondsPerDay + draw.integer(8 * 3_600...20 * 3_600)
@@ -51,53 +51,55 @@ struct Conversation {
                 let (title, content) = written(said, session: session + 1, turn: turn + 1, second: second)
                 let id = timetable.uuid(&draw)
                 set.memories.append(EvalMemory(id: id, in: namespace, title: title, content: content, at: second))
-                if let key = said.key { told[key] = (id, second - said.daysBefore * CalendarTime.secondsPerDay) }
+                if let key = said.key {
+                    labelledTurns[key] = (id, second - said.daysBefore * CalendarTime.secondsPerDay)
+                }
             }
         }
         for (number, story) in stories.enumerated() {
-            for question in story.questions {
-                var text = named(question.text, story: number)
-                let evidence = question.evidence.compactMap { told["\(number) \($0)"] }
-                for (label, event) in zip(question.evidence, evidence) {
+            for query in story.questions {
+                var text = named(query.text, story: number)
+                let evidence = query.evidence.compactMap { labelledTurns["\(number) \($0)"] }
+                for (label, event) in zip(query.evidence, evidence) {
                     let day = CalendarTime.dayName(event.second, monthFirst: draw.chance(0.5))
                     text = text.replacing("{on \(label)}", with: day)
                         .replacing("{in \(label)}", with: CalendarTime.monthName(event.second))
                 }
                 set.questions.append(
-                    EvalQuestion(kind: question.kind, text: text, namespace: namespace, evidence: evidence.map(\.id)))
+                    EvalQuestion(kind: query.kind, text: text, namespace: namespace, evidence: evidence.map(\.id)))
             }
         }
         return set
     }
 
-    /// The same scenes, each at the end of one long memory whose beginning is about other things.
-    /// Only the direct questions are asked.
+    /// Stores each scene at the end of one long memory that starts with unrelated small talk. Only the `talkDirect`
+    /// queries are used, and they are reported as `longEnding`.
     func transcripts(_ draw: inout Draw) -> LabelledSet {
         var set = LabelledSet(memories: [], questions: [])
         let home = "transcripts/" + names.joined(separator: "-").lowercased()
         var holders: [String: String] = [:]
         let scenes = stories.indices.flatMap { story in stories[story].scenes.indices.map { (story, $0) } }
-        for (place, (story, scene)) in draw.shuffled(scenes).enumerated() {
+        for (index, (story, scene)) in draw.shuffled(scenes).enumerated() {
             let others = draw.shuffled(stories.indices.filter { $0 != story }).prefix(3)
             let count = draw.integer(4...7)
             let turns = others.flatMap { remarks(on: $0, count: count, &draw) } + self.scene(scene, of: story)
             let content = turns.map { "\(names[$0.speaker]): \($0.text)" }.joined(separator: "\n")
-            let second = (timetable.endDay - 3 * (scenes.count - place)) * CalendarTime.secondsPerDay
+            let second = (timetable.endDay - 3 * (scenes.count - index)) * CalendarTime.secondsPerDay
             let id = timetable.uuid(&draw)
-            set.memories.append(EvalMemory(id: id, in: home, title: "Call \(place + 1)", content: content, at: second))
+            set.memories.append(EvalMemory(id: id, in: home, title: "Call \(index + 1)", content: content, at: second))
             for key in turns.compactMap(\.key) { holders[key] = id }
         }
         for (number, story) in stories.enumerated() {
-            for question in story.questions where question.kind == .talkDirect {
-                let ids = question.evidence.compactMap { holders["\(number) \($0)"] }
-                let text = named(question.text, story: number)
+            for query in story.questions where query.kind == .talkDirect {
+                let ids = query.evidence.compactMap { holders["\(number) \($0)"] }
+                let text = named(query.text, story: number)
                 set.questions.append(EvalQuestion(kind: .longEnding, text: text, namespace: home, evidence: ids))
             }
         }
         return set
     }
 
-    /// The scenes of each session. Those of one story keep their order and lie at least two sessions apart.
+    /// Assigns scenes to sessions. The scenes of one story stay in order and are at least two sessions apart.
     private func schedule(_ draw: inout Draw) -> [[(story: Int, scene: Int)]] {
         var sessions = [[(story: Int, scene: Int)]](repeating: [], count: Self.sessions)
         for (number, story) in stories.enumerated() {
@@ -106,7 +108,7 @@ struct Conversation {
                 sessions[scene * stretch + draw.integer(0...max(0, stretch - 2))].append((number, scene))
             }
         }
-        // The last of each stretch has small talk only.
+        // A story's scenes avoid the last session of each stretch, which leaves some sessions for small talk.
         return sessions.map { draw.shuffled($0) }
     }
 
@@ -132,14 +134,14 @@ struct Conversation {
         }
     }
 
-    /// The listener begins, and then they take turns.
+    /// Generates `count` turns of small talk about a story. The speakers alternate, starting with the listener.
     private func remarks(on story: Int, count: Int, _ draw: inout Draw) -> [Said] {
         (0..<count).map { turn in
-            let isTeller = turn % 2 == 1
-            let speaker = isTeller ? tellers[story] : 1 - tellers[story]
+            let isNarrator = turn % 2 == 1
+            let speaker = isNarrator ? tellers[story] : 1 - tellers[story]
             let other = draw.any(of: stories)
             let text = chatter.remark(
-                on: stories[story], beside: other, byTeller: isTeller, to: names[1 - speaker], &draw)
+                on: stories[story], beside: other, byTeller: isNarrator, to: names[1 - speaker], &draw)
             return Said(speaker: speaker, text: text)
         }
     }
@@ -157,7 +159,7 @@ struct Conversation {
 }
 
 extension Conversation {
-    /// Conversations in one layout after another, and the transcripts of the first.
+    /// Generates `count` conversations that cycle through the layouts, plus long transcripts of the first one.
     static func labelled(count: Int, _ timetable: Timetable, _ draw: inout Draw) throws -> LabelledSet {
         let stories = draw.split.part(of: try TextSection.all(in: "stories.txt").map(Story.init))
         let chatter = try Chatter()

@@ -1,19 +1,19 @@
-// Two turns of a conversation: a question in it, and an answer that means nothing alone.
+// Templates for two turns of a conversation: a question, and a reply that is meaningless without it.
 //
-// The answer must share no content word with the question that is asked about it much later, or the label check
-// discards that question.
+// The reply is the relevant memory. It must share no content word with the query, or the label check discards the
+// query.
 
 struct Dialogue: Sendable {
     var asking: String
     var answer: String
     var question: String
-    /// The kind of fact about the same service that would answer the question as well.
+    /// The name of a `FactKind` that would also be relevant to the query if stated about the same service.
     var rival: String?
 
-    init(_ asking: String, _ answer: String, _ question: String, rival: String? = nil) {
-        self.asking = asking
+    init(_ prompt: String, _ answer: String, _ query: String, rival: String? = nil) {
+        self.asking = prompt
         self.answer = answer
-        self.question = question
+        self.question = query
         self.rival = rival
     }
 }

@@ -1,9 +1,10 @@
-/// A diary in which the same things happen again and again, and questions that only the time tells apart.
+/// A diary of recurring events, with queries that differ only in a relative time such as "last week".
 ///
-/// A node reads "yesterday" against its own clock, so the diary ends today and is another one every day.
+/// A node resolves "yesterday" against its own clock, so the diary ends today and changes from day to day.
 struct Diary {
     private struct Habit {
-        /// `{when}` is empty, or says that it was the day before.
+        /// The memory's template. `{when}` becomes " yesterday" if the entry is written a day late, and is otherwise
+        /// empty.
         var entry: String
         var values: [String]
         var question: String
@@ -40,7 +41,7 @@ struct Diary {
         return diary.set
     }
 
-    /// 0 is Monday; 1970 began on a Thursday.
+    /// Returns the day of the week, where 0 is Monday. 1 January 1970 was a Thursday.
     private static func weekday(_ day: Int) -> Int { (day + 3) % 7 }
 
     private mutating func writeDays() {
@@ -84,7 +85,8 @@ struct Diary {
         }
     }
 
-    /// A third of the entries are written the day after.
+    /// Adds an entry for `day`, and one query for each phrase in `times`. A third of the entries are written a day
+    /// late.
     private mutating func write(_ habit: Habit, on day: Int, askedAs times: [String]) {
         let isLate = draw.chance(0.33)
         let content = habit.entry.replacing("{value}", with: draw.one(of: habit.values))

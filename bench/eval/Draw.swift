@@ -1,8 +1,8 @@
-// Chance that repeats itself: the same seed gives the same numbers on every system and with every compiler.
+// Deterministic sampling: the same seed gives the same numbers on every system and with every compiler.
 //
-// All draws are implemented here, because the standard library may change how it maps bits to ranges. This code also
-// decides which words of a table may be drawn. It must not use system randomness or depend on the order of hash
-// tables.
+// All sampling is implemented here, because the standard library may change how it maps random bits to ranges. This
+// file also divides the word tables into the development and held-out splits. It must not use system randomness or
+// depend on the iteration order of hash tables.
 
 /// SplitMix64: small, fast, and good enough to shuffle words.
 struct SeededRandom: Sendable {
@@ -18,19 +18,19 @@ struct SeededRandom: Sendable {
         return mixed ^ (mixed >> 31)
     }
 
-    /// A whole number of the range; the bias of the multiplication is below 2^-40 for ranges this small.
+    /// Returns a random integer in `range`. For the small ranges used here, the bias is below 2^-40.
     mutating func integer(_ range: ClosedRange<Int>) -> Int {
         let span = UInt64(range.upperBound - range.lowerBound) + 1
         return range.lowerBound + Int(next().multipliedFullWidth(by: span).high)
     }
 
-    /// From 0 up to but not including 1.
+    /// Returns a random number that is at least 0 and less than 1.
     mutating func fraction() -> Double { Double(next() >> 11) * 0x1p-53 }
 
     mutating func chance(_ probability: Double) -> Bool { fraction() < probability }
 }
 
-/// Draws from word tables, of which it sees only the part its split allows.
+/// Samples from word tables, using only the entries that belong to its split.
 struct Draw: Sendable {
     var random: SeededRandom
     let split: WordSplit
@@ -40,16 +40,17 @@ struct Draw: Sendable {
         self.split = split
     }
 
-    /// - Precondition: the table has entries.
+    /// Samples one entry from this split's part of `table`.
+    /// - Precondition: `table` is not empty.
     mutating func one<Entry>(of table: [Entry]) -> Entry {
         let part = split.part(of: table)
         return part[random.integer(0...(part.count - 1))]
     }
 
-    /// An entry of a list that is not a word table, whatever the split.
+    /// Samples one entry from the whole of `list`, ignoring the split.
     mutating func any<Entry>(of list: [Entry]) -> Entry { list[random.integer(0...(list.count - 1))] }
 
-    /// Different entries in random order; fewer when the table has no more.
+    /// Samples `count` entries without replacement from this split's part of `table`, or all of them if it has fewer.
     mutating func several<Entry>(_ count: Int, of table: [Entry]) -> [Entry] {
         Array(shuffled(split.part(of: table)).prefix(count))
     }
@@ -67,13 +68,14 @@ struct Draw: Sendable {
     mutating func fraction() -> Double { random.fraction() }
 }
 
-/// Which words a set may use. A ranking that was tuned on one half can be judged on words it never saw.
+/// The part of the word tables that a set uses. A ranking tuned on the development split can be evaluated on the
+/// held-out split, which has different words.
 enum WordSplit: String, Sendable, CaseIterable {
     case all
     case development
     case heldOut = "held-out"
 
-    /// Tables smaller than this are never divided: half of them would be no variety at all.
+    /// Tables with fewer entries are not split, because half of such a table would have too little variety.
     static let divisibleMin = 8
 
     /// The part of a table that this split may use.
@@ -85,7 +87,7 @@ enum WordSplit: String, Sendable, CaseIterable {
 }
 
 enum Words {
-    /// A table written as text: entries separated by commas, lines and blanks around them ignored.
+    /// Parses a comma-separated list. Entries are trimmed, and whitespace within an entry becomes a single space.
     static func list(_ text: String) -> [String] {
         text.split(separator: ",").map { entry in
             entry.split(whereSeparator: \.isWhitespace).joined(separator: " ")

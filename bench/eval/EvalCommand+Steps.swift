@@ -3,9 +3,9 @@ import ClusterTools
 import Foundation
 import JSON
 
-/// The steps of an evaluation, one after the other.
+/// The steps of an evaluation: generate the set, load it into a node, and measure each mode.
 ///
-/// A mode must not be measured after another one has changed the store.
+/// Measuring one mode must not change the store on which the next mode is measured.
 extension EvalCommand {
     struct MadeSet: Sendable {
         var set: LabelledSet
@@ -13,7 +13,7 @@ extension EvalCommand {
         var summary: JSONObject
     }
 
-    /// Makes the set and says what is in it.
+    /// Generates the labelled set, prints its statistics and, with `--write`, saves it.
     func makeSet() throws -> MadeSet {
         guard let split = WordSplit(rawValue: split), let endDay = EvalCommand.day(until) else {
             throw EvalError("the arguments were not validated")
@@ -23,10 +23,10 @@ extension EvalCommand {
         let generator = SetGenerator(seed: seed, split: split, sizes: sizes, endDay: endDay)
         let product = try languages ? generator.translations() : generator.product()
         var set = product.set
-        // The diary is left out of the fingerprint, because it moves with the day.
+        // The fingerprint excludes the diary, which depends on the current date.
         let fingerprint = set.fingerprint
         let today = Int(Date().timeIntervalSince1970) / CalendarTime.secondsPerDay
-        // With the same seed it would draw the ids that other memories have.
+        // The diary uses a different seed, because the same seed would repeat the ids of other memories.
         if !languages { set.append(Diary.labelled(today: today, Draw(seed: ~seed, split: split))) }
         let asked = kindList
         set.questions.removeAll { !asked.contains($0.kind) }
@@ -62,7 +62,7 @@ extension EvalCommand {
         return MadeSet(set: set, fingerprint: fingerprint, summary: summary)
     }
 
-    /// On the node that was named, or on one of our own, which ends whatever happens.
+    /// Evaluates the node at `--endpoint`, or starts one with `--serve` and stops it again even after an error.
     func evaluate(_ made: MadeSet) async throws {
         if let serve {
             let node = try await ServedNode.start(
@@ -86,8 +86,8 @@ extension EvalCommand {
         try await node.load(made.set.memories)
         try await node.waitForVectors()
         let measurement = Measurement(node: node, questions: made.set.questions)
-        if let question = made.set.questions.first, let mode = modeList.first,
-            try await !node.leavesNoTrace(question, mode: mode)
+        if let query = made.set.questions.first, let mode = modeList.first,
+            try await !node.leavesNoTrace(query, mode: mode)
         {
             print("\nnote: this node counts measuring as use; compare modes in runs of their own (--modes NAME)")
         }

@@ -5,51 +5,52 @@ import Foundation
 import JSON
 import Posix
 
-/// `mneme-eval`: makes a labelled set, asks a node its questions, says how well it remembered.
+/// `mneme-eval`: generates a labelled set, runs its queries against a node, and reports recall at k, mean reciprocal
+/// rank and latency.
 ///
 /// It stops any node that it started.
 @main
 struct EvalCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "mneme-eval", abstract: "Measure how well a node recalls what it was told.",
-        discussion: "Without --endpoint and --serve the set is only made, checked and, with --write, written.")
+        commandName: "mneme-eval", abstract: "Measure a node's retrieval quality on a generated, labelled set.",
+        discussion: "Without --endpoint or --serve, the set is only generated, checked and, with --write, saved.")
 
-    @Option(help: "A running node with an empty store, as host:port.")
+    @Option(help: "The host:port of a running node whose store is empty.")
     var endpoint: String?
-    @Option(help: "Path of a mneme executable; a node is started in a temporary directory and ended afterwards.")
+    @Option(help: "The path of a mneme executable to run as a temporary node during the evaluation.")
     var serve: String?
-    @Option(parsing: .unconditional, help: "Further flags for that node, separated by blanks.")
+    @Option(parsing: .unconditional, help: "Additional flags for the --serve node, separated by spaces.")
     var serveFlags = ""
-    @Option(help: "Makes another set.")
+    @Option(help: "The seed from which the set is generated.")
     var seed: UInt64 = 1
     @Option(
-        help: "Which half of the word tables to use: all, development or held-out. Tune on one, judge on the other.")
+        help: "The split of the word tables: all, development or held-out. Tune on development, then test on held-out.")
     var split = "all"
-    @Option(help: "Memories at least.")
+    @Option(help: "The minimum number of memories.")
     var memories = 8000
-    @Option(name: .customLong("questions"), help: "Questions of each generated kind at most.")
+    @Option(name: .customLong("questions"), help: "The maximum number of queries of each generated kind.")
     var questionsPerKind = 80
-    @Option(help: "Conversations between two people; each has the same stories, stored in another layout.")
+    @Option(help: "The number of two-person conversations. All have the same stories, in varying layouts.")
     var conversations = 3
-    @Flag(help: "A small set without rounds of use, for about a minute: overrules the sizes and --rounds.")
+    @Flag(help: "Run a small set in about a minute. Overrides the size options and sets --rounds to 0.")
     var quick = false
-    @Flag(help: "The multilingual set in place of the English one.")
+    @Flag(help: "Use the multilingual set instead of the English one.")
     var languages = false
-    @Option(help: "Ask only these kinds of questions, separated by commas; talk stands for all that begin with it.")
+    @Option(help: "Run only these kinds of query, separated by commas. A prefix, such as talk, selects every match.")
     var kinds: String?
-    @Option(help: "The last day of the simulated months, YYYY-MM-DD.")
+    @Option(help: "The last day of the simulated period, as YYYY-MM-DD.")
     var until = "2026-10-31"
-    @Option(help: "Rankings to measure, separated by commas.")
+    @Option(help: "The rankings to measure, separated by commas.")
     var modes = RecallMode.known.joined(separator: ",")
-    @Option(help: "How often all questions are recalled, with touching, before the second measurement.")
+    @Option(help: "The number of times that all queries run with access tracking before the second measurement.")
     var rounds = 4
-    @Option(help: "The ranking of the rounds of use.")
+    @Option(help: "The ranking to use during those rounds.")
     var useMode = "default"
-    @Flag(help: "Send none of the fields ranking, rerank, touch and explain.")
+    @Flag(help: "Omit the request fields ranking, rerank, touch and explain.")
     var plain = false
-    @Flag(help: "Ask for explanations too; they make answers longer.")
+    @Flag(help: "Also request score explanations, which make responses larger.")
     var explain = false
-    @Flag(help: "Print tables by kind of question for every mode.")
+    @Flag(help: "Print a table by kind of query for every mode.")
     var details = false
     @Option(help: "Write the set to this file, one JSON document per line.")
     var write: String?
@@ -80,7 +81,7 @@ struct EvalCommand: AsyncParsableCommand {
         return QuestionKind.allCases.filter { kind in Words.list(kinds).contains(where: kind.rawValue.hasPrefix) }
     }
 
-    /// Days since 1970 of a date, by looking: there are few.
+    /// Converts a YYYY-MM-DD date to days since 1970. The range of days is small enough for a linear search.
     static func day(_ text: String) -> Int? {
         (10_000...40_000).first { CalendarTime.isoDate($0 * CalendarTime.secondsPerDay) == text }
     }

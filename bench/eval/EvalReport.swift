@@ -1,20 +1,20 @@
 import ClusterTools
-/// The result as tables for people and as JSON for programs.
-///
-/// Figures are compared before they are rounded.
 import Foundation
 import JSON
 
+/// Formats the results as text tables and as JSON.
+///
+/// Differences are computed before the figures are rounded.
 struct EvalReport: Sendable {
     var fingerprint: String
     var before: [ModeResult]
-    /// Empty when nothing was used.
+    /// The results after the rounds of simulated use. Empty if there were no rounds.
     var after: [ModeResult]
     var rounds: Int
-    /// Of the node, after the first measurement.
+    /// The node's resident memory after the first measurement.
     var residentBytes: Int?
 
-    /// All modes side by side.
+    /// Formats the overall scores of all modes as one table.
     static func summary(_ results: [ModeResult]) -> String {
         var table = TextTable(columns("mode"))
         for result in results { table.add(row(result.mode.ranking, result.total)) }
@@ -24,7 +24,7 @@ struct EvalReport: Sendable {
         return table.text
     }
 
-    /// R@10 of each language, and of each pair of two, in all modes.
+    /// Formats recall at 10 in every mode, for each language and each cross-language pair.
     static func languages(_ results: [ModeResult]) -> String {
         var table = TextTable([("R@10", .left)] + results.map { ($0.mode.ranking, .right) })
         let names = Set(results.flatMap(\.byLanguage.keys)).sorted { ($0.count, $0) < ($1.count, $1) }
@@ -34,7 +34,8 @@ struct EvalReport: Sendable {
         return table.text
     }
 
-    /// The three kinds with the lowest R@10, each with two questions that found nothing.
+    /// Lists the three query kinds with the lowest recall at 10, each with up to two queries that had no relevant
+    /// result in the top 10.
     static func worst(_ result: ModeResult, of set: LabelledSet) -> String {
         func text(_ id: String?) -> String {
             guard let content = set.memories.first(where: { $0.id == id })?.content else { return "nothing" }
@@ -55,7 +56,7 @@ struct EvalReport: Sendable {
         return lines.joined(separator: "\n")
     }
 
-    /// One mode by kind of question and by scope.
+    /// Formats the scores of one mode by query kind and by scope.
     static func details(_ result: ModeResult) -> String {
         var table = TextTable(columns(result.mode.ranking))
         for kind in QuestionKind.allCases {
@@ -85,7 +86,7 @@ struct EvalReport: Sendable {
 
     private static func percent(_ share: Double) -> String { String(format: "%.1f", share * 100) }
 
-    /// What use changed: after minus before, recall in points of a hundred.
+    /// A table of the change in each score after simulated use. Changes in recall are in percentage points.
     var changes: String {
         var names: [(title: String, alignment: TextTable.Alignment)] = [("change by use", .left), ("kind", .left)]
         names += Score.depths.map { ("R@\($0)", .right) }

@@ -1,6 +1,6 @@
-/// Facts about home, health and belongings.
+/// Fact templates about home, health and belongings.
 ///
-/// Never choose a word because a ranking favours it.
+/// Do not choose words to favour a particular ranking.
 extension Facts {
     static let home: [FactKind] = [
         FactKind(

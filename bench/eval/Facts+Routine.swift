@@ -1,6 +1,6 @@
-/// Facts about work, habits, preferences and plans of a person.
+/// Fact templates about a person's work, habits, preferences and plans.
 ///
-/// Never choose a word because a ranking favours it.
+/// Do not choose words to favour a particular ranking.
 extension Facts {
     static let routine: [FactKind] = [
         FactKind(

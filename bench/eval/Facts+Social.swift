@@ -1,6 +1,6 @@
-/// Facts about other people, journeys, tastes and events.
+/// Fact templates about other people, journeys, tastes and events.
 ///
-/// Never choose a word because a ranking favours it.
+/// Do not choose words to favour a particular ranking.
 extension Facts {
     static let social: [FactKind] = [
         FactKind(

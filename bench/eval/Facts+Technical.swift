@@ -1,8 +1,8 @@
-/// Facts about systems and decisions, as agents of software teams keep them.
+/// Fact templates about systems and decisions, like those that a software team's agents store.
 ///
-/// Never choose a word because a ranking favours it.
+/// Do not choose words to favour a particular ranking.
 extension Facts {
-    /// `{place}` is the service, with its project's name or without.
+    /// In these templates, `{place}` is a service, with or without its project's name.
     static let engineering: [FactKind] = [
         FactKind(
             "build", titles: ["Build command", "How to build", "Local setup"],

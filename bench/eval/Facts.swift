@@ -1,17 +1,18 @@
-// The shape of a fact: how it is said and how it is asked for.
+// The template type for facts and their queries, and the filler text that surrounds facts.
 //
-// A question must not name its answer, so keep answer slots out of the questions in the fact tables.
+// A query must not contain its own answer, so query templates must not use the answer's slot.
 
-/// One kind of fact. A person or project has at most one fact of a kind, so that a question has one answer.
+/// The templates for one kind of fact. A person or service has at most one fact of each kind, so that a query has
+/// exactly one relevant memory.
 struct FactKind: Sendable {
-    /// Short, used as a tag now and then.
+    /// A short name, which is sometimes also used as a tag.
     var name: String
     var titles: [String]
-    /// Different ways to say it; each names all slots that questions use.
+    /// Alternative wordings of the memory. Each contains all the slots that the queries use.
     var statements: [String]
-    /// Share content words with the statements.
+    /// Query templates that share content words with the statements.
     var questions: [String]
-    /// Clauses for questions full of small words, without the opening.
+    /// Clauses for queries that consist mostly of stop words. Each is appended to one of `Facts.wordyOpenings`.
     var wordy: [String]
 
     init(_ name: String, titles: [String], statements: [String], questions: [String], wordy: [String]) {
@@ -24,7 +25,7 @@ struct FactKind: Sendable {
 }
 
 enum Facts {
-    /// Openings for questions that are mostly small words.
+    /// Opening phrases for queries that consist mostly of stop words.
     static let wordyOpenings = [
         "Can you tell me, if it has ever come up,", "I would like to know, if you still have it somewhere,",
         "Do you by any chance know", "Is there anything in there that says", "Would you be so kind as to look up",
@@ -35,7 +36,7 @@ enum Facts {
         "If I had to ask you for only one thing, it would be", "Out of everything you have been told, do you know",
     ]
 
-    /// What a person may say about an answer before or after giving it; carries nothing that is asked for.
+    /// Filler sentences that go before or after a fact. They are not relevant to any query.
     static let asides = [
         "That took longer than it should have.", "It was a relief, honestly.", "No need to do anything about it.",
         "It came up again over breakfast.", "Everybody had an opinion about it.", "It is fine for now.",
@@ -57,14 +58,14 @@ enum Facts {
         "There is no hurry.", "This should not be a surprise.", "That is all there is to say about it.",
     ]
 
-    /// What an assistant writes when it notes something down.
+    /// Prefixes that an assistant might put before a note.
     static let notePrefixes = [
         "Noted:", "For later:", "To remember:", "From today's chat:", "Learned today:", "Update:", "FYI:",
         "Note to self:",
         "Context:", "Mentioned while planning the week:",
     ]
 
-    /// Between a question and its answer.
+    /// Filler turns that go between a question and its reply in a dialogue.
     static let hesitations = [
         "Hm, let me think for a moment.", "Good question.", "Wait, I have to look.", "One second, the door.",
         "Did we not settle that?", "Again? All right.", "I knew you would ask.", "Hold on.",

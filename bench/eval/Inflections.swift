@@ -1,8 +1,8 @@
-// Words in one form in the memory and in another in the question.
+// Templates in which the memory and the query use different forms of the same word.
 //
-// The question must never repeat the form that the memory uses.
+// The query must not repeat the form that the memory uses.
 
-/// A verb and how a memory continues after it.
+/// The forms of a verb, and the phrase (`tail`) that follows the verb in a memory.
 struct Inflection: Sendable {
     var base: String
     var past: String
@@ -10,19 +10,19 @@ struct Inflection: Sendable {
     var tail: String
 }
 
-/// A sentence that uses one form, and a question that uses another.
+/// A memory template that uses one form of a word, and a query template that uses another.
 struct InflectionFrame: Sendable {
     var statement: String
     var question: String
 
-    init(_ statement: String, _ question: String) {
+    init(_ statement: String, _ query: String) {
         self.statement = statement
-        self.question = question
+        self.question = query
     }
 }
 
 enum Inflections {
-    /// `{base}`, `{past}` and `{continuous}` are the forms, `{tail}` the rest.
+    /// Templates for verbs. The slots are filled from the properties of an `Inflection` with the same names.
     static let frames = [
         InflectionFrame(
             "On {weekday} {subj} {past} {tail}, together with {friend}.", "Who was {continuous} with {obj}?"),
@@ -72,7 +72,7 @@ enum Inflections {
             base: words[0], past: words[1], continuous: words[2], tail: words.dropFirst(3).joined(separator: " "))
     }
 
-    /// Plural in the memory, singular in the question.
+    /// Nouns that are plural in the memory and singular in the query.
     static let plurals: [(plural: String, singular: String)] = [
         ("mice", "mouse"), ("knives", "knife"), ("geese", "goose"), ("children", "child"), ("leaves", "leaf"),
         ("stories", "story"), ("batteries", "battery"), ("shelves", "shelf"), ("teeth", "tooth"), ("wolves", "wolf"),
@@ -88,7 +88,7 @@ enum Inflections {
             "The {plural} came from {company}, {subj} said.", "Which company does each {singular} come from?"),
     ]
 
-    /// A verb in the memory, its noun in the question.
+    /// Verbs for the memory, each with the derived noun that the query uses.
     static let nominals: [(past: String, noun: String, tail: String)] = [
         ("arrived", "arrival", "by ferry"), ("refused", "refusal", "to sign the lease"),
         ("applied", "application", "for a market stall"), ("complained", "complaint", "about the drains"),

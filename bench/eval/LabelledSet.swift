@@ -1,10 +1,10 @@
-// What a labelled set is: memories, questions, and which memories answer which question.
+// The labelled set: memories, queries, and the relevant memories of each query.
 //
-// A set has a canonical byte form, over which its hash is computed.
+// A set has a canonical serialization, from which its fingerprint is computed.
 
 import JSON
 
-/// What makes a question hard; each kind is reported on its own.
+/// The retrieval difficulty that a query tests. Scores are reported separately for each kind.
 enum QuestionKind: String, Sendable, CaseIterable {
     case lexical
     case paraphrase
@@ -16,28 +16,28 @@ enum QuestionKind: String, Sendable, CaseIterable {
     case context
     case inflected
     case typos
-    /// In other languages than English, over the whole store.
+    /// Queries in languages other than English, run against the whole store.
     case languages
-    /// About a conversation: a fact in the words of its turn and in others, the date of an event, facts from several
-    /// sessions, something that has to be inferred, and what happened at a time that the question names.
+    /// The `talk` kinds are queries about a conversation. In order, they ask for a fact in the turn's own words, a
+    /// paraphrased fact, the date of an event, facts from several sessions, an inference, and an event at a given time.
     case talkDirect = "talk-direct"
     case talkFact = "talk-fact"
     case talkWhen = "talk-when"
     case talkSeveral = "talk-several"
     case talkOpen = "talk-open"
     case talkDated = "talk-dated"
-    /// About "yesterday" or "last month".
+    /// Queries with a relative time, such as "yesterday" or "last month".
     case recent
-    /// The answer stands at the end of a long memory.
+    /// The relevant passage is at the end of a long memory.
     case longEnding = "long-ending"
-    /// Of the multilingual set.
+    /// This kind and the next are the monolingual and cross-language queries of the multilingual set.
     case oneLanguage = "one-language"
     case twoLanguages = "two-languages"
 
     var isAboutConversation: Bool { rawValue.hasPrefix("talk-") }
 }
 
-/// One memory as it is imported.
+/// A memory of the set, with the fields that are imported into the node.
 struct EvalMemory: Sendable {
     var id: String
     var namespace: String
@@ -46,7 +46,7 @@ struct EvalMemory: Sendable {
     var tags: [String]
     var tier: String
     var priority: Int
-    /// In hundredths, so that no rounding can change the bytes.
+    /// The confidence as an integer percentage, so that floating-point rounding cannot change the serialization.
     var confidencePercent: Int
     var source: String
     var accessCount: Int
@@ -74,13 +74,13 @@ struct EvalMemory: Sendable {
         return object
     }
 
-    /// All that a full-text index sees of it.
+    /// The text that a full-text index covers: title, content and tags.
     var searchableText: String { ([title, content] + tags).joined(separator: " ") }
 }
 
 extension EvalMemory {
-    /// With usual values for all else.
-    /// - Parameter second: since 1970.
+    /// Creates a memory with default values for all other fields.
+    /// - Parameter second: The creation time, in seconds since 1970.
     init(id: String, in namespace: String, title: String, content: String, at second: Int) {
         self.init(
             id: id, namespace: namespace, title: title, content: content, tags: [], tier: "long", priority: 5,
@@ -89,15 +89,15 @@ extension EvalMemory {
     }
 }
 
-/// One question and the memories that answer it.
+/// A query and its relevant memories.
 struct EvalQuestion: Sendable {
     var kind: QuestionKind
     var text: String
-    /// nil asks the whole store.
+    /// The namespace to search, or nil to search the whole store.
     var namespace: String?
-    /// Ids, at least one.
+    /// The ids of the relevant memories. There is at least one.
     var evidence: [String]
-    /// In the multilingual set: the row of the table that it counts for.
+    /// In the multilingual set, the language or language pair under which the query is reported.
     var language: String?
 
     var json: JSONObject {
@@ -112,11 +112,11 @@ struct EvalQuestion: Sendable {
 }
 
 struct LabelledSet: Sendable {
-    /// Those of one namespace oldest first.
+    /// The memories, oldest first within each namespace.
     var memories: [EvalMemory]
     var questions: [EvalQuestion]
 
-    /// One JSON document per line: memories, then questions.
+    /// The canonical serialization: one JSON document per line, with the memories before the queries.
     var bytes: [UInt8] {
         var bytes: [UInt8] = []
         for object in memories.map(\.json) + questions.map(\.json) {
@@ -126,7 +126,7 @@ struct LabelledSet: Sendable {
         return bytes
     }
 
-    /// FNV-1a over the bytes: says that two sets are the same one, and nothing about secrecy.
+    /// The FNV-1a hash of `bytes`, which identifies the set. It is not a cryptographic hash.
     var fingerprint: String {
         var hash: UInt64 = 0xcbf2_9ce4_8422_2325
         for byte in bytes {
@@ -145,11 +145,11 @@ struct LabelledSet: Sendable {
     func questions(of kind: QuestionKind) -> [EvalQuestion] { questions.filter { $0.kind == kind } }
 }
 
-/// Dates without a time zone or a library that may change its mind.
+/// UTC date arithmetic and formatting, implemented here so that the set does not depend on a library's version.
 enum CalendarTime {
     static let secondsPerDay = 86_400
 
-    /// Year, month and day of a number of days since 1970-01-01 (the civil calendar by eras of 400 years).
+    /// Converts days since 1970-01-01 to a Gregorian date, using 400-year eras.
     static func date(day: Int) -> (year: Int, month: Int, day: Int) {
         let shifted = day + 719_468
         let era = (shifted >= 0 ? shifted : shifted - 146_096) / 146_097
@@ -162,7 +162,7 @@ enum CalendarTime {
         return (year, month, dayOfYear - (153 * shiftedMonth + 2) / 5 + 1)
     }
 
-    /// RFC 3339 with microseconds, as the server writes its own.
+    /// Formats an RFC 3339 timestamp with microseconds, in the server's format.
     static func timestamp(_ seconds: Int) -> String {
         let (year, month, day) = date(day: seconds / secondsPerDay)
         let rest = seconds % secondsPerDay
@@ -170,16 +170,16 @@ enum CalendarTime {
         return "\(year)-\(twoDigits(month))-\(twoDigits(day))T\(clock).000000+00:00"
     }
 
-    /// `2026-04-12`.
+    /// Formats a date such as `2026-04-12`.
     static func isoDate(_ seconds: Int) -> String { String(timestamp(seconds).prefix(10)) }
 
-    /// `April 2026`.
+    /// Formats a month such as `April 2026`.
     static func monthName(_ seconds: Int) -> String {
         let (year, month, _) = date(day: seconds / secondsPerDay)
         return "\(Words.months[month - 1]) \(year)"
     }
 
-    /// `April 12, 2026` or `12 April 2026`.
+    /// Formats a date such as `April 12, 2026` or `12 April 2026`.
     static func dayName(_ seconds: Int, monthFirst: Bool) -> String {
         let (year, month, day) = date(day: seconds / secondsPerDay)
         return monthFirst ? "\(Words.months[month - 1]) \(day), \(year)" : "\(day) \(monthName(seconds))"

@@ -1,12 +1,12 @@
-/// Memories and questions in other languages, some of which set no blanks between words.
+/// Memories and queries in languages other than English, some of which have no spaces between words.
 ///
-/// The texts were written and labelled by a language model. A question is a sentence of its own and shares some words
-/// with its answer; the other memories of the language are its rivals. No text may contain an English word that an
-/// English question could ask for.
+/// The texts are model-written and model-labelled. Each query is a separate sentence that shares some words with its
+/// relevant memory, and the language's other memories act as distractors. No text may contain an English word that
+/// could match an English query.
 struct LanguageTexts: Sendable {
-    /// ISO 639.
+    /// The ISO 639 language code.
     var code: String
-    /// Each memory with its question.
+    /// Each memory with the query to which it is relevant.
     var pairs: [(memory: String, question: String)]
 
     static let all: [LanguageTexts] = [
@@ -108,15 +108,15 @@ struct LanguageTexts: Sendable {
             ]),
     ]
 
-    /// Those of all languages, one namespace for each, so that rivals are of the same language.
+    /// Builds the set for all languages, with one namespace per language.
     static func labelled(_ timetable: Timetable, _ draw: inout Draw) -> LabelledSet {
         var set = LabelledSet(memories: [], questions: [])
         let second = (timetable.endDay - 30) * CalendarTime.secondsPerDay
         for language in all {
-            for (place, pair) in language.pairs.enumerated() {
+            for (index, pair) in language.pairs.enumerated() {
                 let memory = EvalMemory(
                     id: timetable.uuid(&draw), in: "languages/\(language.code)",
-                    title: "\(language.code) \(place + 1)", content: pair.memory, at: second + place)
+                    title: "\(language.code) \(index + 1)", content: pair.memory, at: second + index)
                 set.memories.append(memory)
                 set.questions.append(
                     EvalQuestion(kind: .languages, text: pair.question, namespace: nil, evidence: [memory.id]))

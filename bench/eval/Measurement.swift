@@ -1,39 +1,39 @@
-// How well a mode found the evidence, and how fast.
+// Retrieval quality and latency metrics, and the loop that collects them for each mode.
 //
-// Averages must never be taken over different sets of questions.
+// Averages are comparable only if they are taken over the same queries.
 
 import JSON
 
-/// Averages over some questions.
+/// Recall at k, mean reciprocal rank and latency over a group of queries.
 struct Score: Sendable {
     var questions = 0
-    /// Sums; divided only when read.
+    /// The sum of per-query recall for each cutoff k. `recall(at:)` divides it by the number of queries.
     private var recallSums: [Int: Double] = [:]
     private var reciprocalRankSum = 0.0
     private var nanoseconds: [Int64] = []
 
     static let depths = [5, 10, 20]
 
-    mutating func add(_ question: EvalQuestion, _ reply: RecallNode.Reply) {
+    mutating func add(_ query: EvalQuestion, _ reply: RecallNode.Reply) {
         questions += 1
-        let evidence = Set(question.evidence)
+        let relevant = Set(query.evidence)
         for depth in Score.depths {
-            let found = evidence.intersection(reply.ids.prefix(depth)).count
-            recallSums[depth, default: 0] += Double(found) / Double(evidence.count)
+            let found = relevant.intersection(reply.ids.prefix(depth)).count
+            recallSums[depth, default: 0] += Double(found) / Double(relevant.count)
         }
-        if let first = reply.ids.firstIndex(where: { evidence.contains($0) }) {
+        if let first = reply.ids.firstIndex(where: { relevant.contains($0) }) {
             reciprocalRankSum += 1 / Double(first + 1)
         }
         nanoseconds.append(reply.nanoseconds)
     }
 
-    /// The share of a question's evidence among the first memories, on average.
+    /// Returns the mean recall at k: the fraction of a query's relevant memories among the top `depth` results.
     func recall(at depth: Int) -> Double { questions == 0 ? 0 : (recallSums[depth] ?? 0) / Double(questions) }
 
-    /// Of the first evidence; 0 when none is among the first 20.
+    /// The mean of 1 / rank of the first relevant result. A query with none in the top 20 contributes 0.
     var meanReciprocalRank: Double { questions == 0 ? 0 : reciprocalRankSum / Double(questions) }
 
-    /// In milliseconds; the value that this share of the questions does not exceed.
+    /// Returns the latency quantile in milliseconds. For example, a `share` of 0.95 gives the 95th percentile.
     func latency(share: Double) -> Double {
         let sorted = nanoseconds.sorted()
         guard !sorted.isEmpty else { return 0 }
@@ -52,33 +52,33 @@ struct Score: Sendable {
     }
 }
 
-/// One mode asked every question once.
+/// The scores from running every query once in one mode.
 struct ModeResult: Sendable {
     var mode: RecallMode
     var total = Score()
     var byKind: [QuestionKind: Score] = [:]
-    /// The part of each kind that was asked of the whole store: the harder half, which an average would hide.
+    /// The scores of each kind for whole-store queries only. These are harder, which the overall average would hide.
     var byKindWholeStore: [QuestionKind: Score] = [:]
-    /// Questions to the whole store, and those within a namespace.
+    /// The scores of whole-store queries. `withinNamespace` covers the remaining queries.
     var wholeStore = Score()
     var withinNamespace = Score()
-    /// All kinds of questions about conversations together.
+    /// The combined scores of all queries about conversations.
     var conversations = Score()
     var byLanguage: [String: Score] = [:]
-    /// Questions with none of their evidence among the first ten, and the id of what came first.
+    /// The queries with no relevant result in the top 10, each with the id of its top result.
     var misses: [(question: EvalQuestion, first: String?)] = []
 
-    mutating func add(_ question: EvalQuestion, _ reply: RecallNode.Reply) {
-        total.add(question, reply)
-        byKind[question.kind, default: Score()].add(question, reply)
-        if question.kind.isAboutConversation { conversations.add(question, reply) }
-        if let language = question.language { byLanguage[language, default: Score()].add(question, reply) }
-        if Set(question.evidence).isDisjoint(with: reply.ids.prefix(10)) { misses.append((question, reply.ids.first)) }
-        if question.namespace == nil {
-            wholeStore.add(question, reply)
-            byKindWholeStore[question.kind, default: Score()].add(question, reply)
+    mutating func add(_ query: EvalQuestion, _ reply: RecallNode.Reply) {
+        total.add(query, reply)
+        byKind[query.kind, default: Score()].add(query, reply)
+        if query.kind.isAboutConversation { conversations.add(query, reply) }
+        if let language = query.language { byLanguage[language, default: Score()].add(query, reply) }
+        if Set(query.evidence).isDisjoint(with: reply.ids.prefix(10)) { misses.append((query, reply.ids.first)) }
+        if query.namespace == nil {
+            wholeStore.add(query, reply)
+            byKindWholeStore[query.kind, default: Score()].add(query, reply)
         } else {
-            withinNamespace.add(question, reply)
+            withinNamespace.add(query, reply)
         }
     }
 
@@ -98,29 +98,29 @@ struct ModeResult: Sendable {
     }
 }
 
-/// Asks every question in every mode.
+/// Runs all queries against a node, one mode at a time.
 struct Measurement: Sendable {
     let node: RecallNode
     let questions: [EvalQuestion]
     private static let warmUp = 20
 
     func measure(_ mode: RecallMode) async throws -> ModeResult {
-        for question in questions.prefix(Measurement.warmUp) {
-            _ = try await node.ask(question, mode: mode, touches: false)
+        for query in questions.prefix(Measurement.warmUp) {
+            _ = try await node.ask(query, mode: mode, touches: false)
         }
         var result = ModeResult(mode: mode)
-        for question in questions {
+        for query in questions {
             try Task.checkCancellation()
-            result.add(question, try await node.ask(question, mode: mode, touches: false))
+            result.add(query, try await node.ask(query, mode: mode, touches: false))
         }
         return result
     }
 
-    /// All questions once, leaving traces as an agent's recalls do.
+    /// Runs every query once with access tracking on, so that the store changes as it would under an agent's use.
     func use(_ mode: RecallMode) async throws {
-        for question in questions {
+        for query in questions {
             try Task.checkCancellation()
-            _ = try await node.ask(question, mode: mode, touches: true)
+            _ = try await node.ask(query, mode: mode, touches: true)
         }
     }
 }

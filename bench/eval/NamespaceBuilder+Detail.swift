@@ -1,6 +1,6 @@
-/// Questions where a detail decides: which sibling, which token, which time, which of several memories.
+/// Generates near-duplicate, exact-token, multi-evidence and temporal queries, with their memories and distractors.
 ///
-/// Siblings must differ in the detail that is asked for.
+/// Near-duplicates must differ in the detail that the query names.
 extension NamespaceBuilder {
     mutating func plantClusters() {
         let table = member.isProject ? Clusters.technical : Clusters.personal
@@ -9,7 +9,7 @@ extension NamespaceBuilder {
 
     private mutating func plant(_ cluster: Cluster) {
         let (shared, asked) = placeSlots(named: member.manner.identifier != nil)
-        // What does not vary is drawn once.
+        // The slots that all siblings share are sampled once.
         var fixed = shared
         for name in Template.slotNames(cluster.statement) where !cluster.varying.contains(name) {
             _ = fixed.value(name, &draw)
@@ -27,11 +27,11 @@ extension NamespaceBuilder {
         }
         for sibling in siblings.prefix(2) {
             var slots = sibling.slots
-            let double = self.double(of: slots, in: cluster, namespace: index)
+            let lookalike = self.double(of: slots, in: cluster, namespace: index)
             if let place = asked["place"] { slots["place"] = place }
             let text = fill(draw.any(of: cluster.questions), &slots, voice: member.manner.question)
-            let rivals = siblings.map(\.draft.key).filter { $0 != sibling.draft.key } + [double]
-            ask(PendingQuestion(kind: .nearDuplicate, text: text, evidence: [sibling.draft.key], rivals: rivals))
+            let distractors = siblings.map(\.draft.key).filter { $0 != sibling.draft.key } + [lookalike]
+            ask(PendingQuestion(kind: .nearDuplicate, text: text, evidence: [sibling.draft.key], rivals: distractors))
         }
     }
 
@@ -43,7 +43,8 @@ extension NamespaceBuilder {
         return sibling
     }
 
-    /// The same details, but about another person or another service, with another answer.
+    /// Adds a distractor with the same identifying detail as `original`, but about another person or service and with a
+    /// newly sampled answer. Returns its key.
     private mutating func double(of original: Slots, in cluster: Cluster, namespace: Int) -> Int {
         var slots = original
         for name in cluster.varying.dropFirst() { slots[name] = nil }
@@ -63,7 +64,7 @@ extension NamespaceBuilder {
             let token = slots.value(entry.slot, &draw)
             let statement = draw.integer(0...(entry.statements.count - 1))
             let memory = tokenMemory(entry, statement, &slots)
-            var rivals: [Int] = []
+            var distractors: [Int] = []
             for _ in 0..<draw.integer(1...3) {
                 var other = placeSlots(named: false).statement
                 let similar =
@@ -71,12 +72,13 @@ extension NamespaceBuilder {
                     ? namesake(of: token) : Typos.confusable(token, &draw)
                 guard similar != token else { continue }
                 other[entry.slot] = similar
-                rivals.append(tokenMemory(entry, draw.integer(0...(entry.statements.count - 1)), &other))
+                distractors.append(tokenMemory(entry, draw.integer(0...(entry.statements.count - 1)), &other))
             }
-            let question = fill(entry.questions[min(statement, entry.questions.count - 1)], &slots, voice: .someone)
+            let query = fill(entry.questions[min(statement, entry.questions.count - 1)], &slots, voice: .someone)
             ask(
                 PendingQuestion(
-                    kind: .exactTokens, text: question, evidence: [memory], rivals: rivals, token: token), global: 0.9)
+                    kind: .exactTokens, text: query, evidence: [memory], rivals: distractors, token: token), global: 0.9
+            )
         }
     }
 
@@ -88,7 +90,7 @@ extension NamespaceBuilder {
         return memory.key
     }
 
-    /// Shares the first or the last name.
+    /// Returns a name that shares the first or the last name with `name`.
     private mutating func namesake(of name: String) -> String {
         let parts = name.split(separator: " ").map(String.init)
         return draw.chance(0.5)
@@ -112,12 +114,12 @@ extension NamespaceBuilder {
             plantDecoys(for: collection, slots, namespace: index)
             if let place = asked["place"] { slots["place"] = place }
             asked = slots
-            let question = fill(draw.any(of: collection.questions), &asked, voice: member.manner.question)
-            ask(PendingQuestion(kind: .multiEvidence, text: question, evidence: keys))
+            let query = fill(draw.any(of: collection.questions), &asked, voice: member.manner.question)
+            ask(PendingQuestion(kind: .multiEvidence, text: query, evidence: keys))
         }
     }
 
-    /// Memories about the person, company or tool that the evidence shares, which answer nothing.
+    /// Adds distractors that mention the same person, company or tool as the relevant memories.
     private mutating func plantDecoys(for collection: Collection, _ slots: Slots, namespace: Int) {
         let names = ["person", "company", "noun", "instrument", "relative", "tool", "database"]
         let shared = names.compactMap { slots[$0] }
@@ -151,7 +153,7 @@ extension NamespaceBuilder {
         return memory.key
     }
 
-    /// What a topic's statements share.
+    /// Samples the slots that all of a topic's statements share, which are all but the answer slot.
     private mutating func commonSlots(_ topic: ChangingTopic) -> Slots {
         var slots = Slots()
         for template in topic.statements {
@@ -186,19 +188,19 @@ extension NamespaceBuilder {
         let clause = draw.any(of: wantsLast ? Timelines.nowClauses : Timelines.firstClauses)
         var plain = Slots()
         let text = "\(fill(topic.question, &plain, voice: member.manner.question)) \(clause)?"
-        let evidence = wantsLast ? keys[2] : keys[0]
-        ask(PendingQuestion(kind: .temporal, text: text, evidence: [evidence], rivals: keys.filter { $0 != evidence }))
+        let relevant = wantsLast ? keys[2] : keys[0]
+        ask(PendingQuestion(kind: .temporal, text: text, evidence: [relevant], rivals: keys.filter { $0 != relevant }))
     }
 
     private mutating func plantMonths(_ topic: ChangingTopic) {
         let common = commonSlots(topic)
         let keys = [0.02, 0.27, 0.52, 0.77].map { say(topic, at: $0 + 0.1 * draw.fraction(), common) }
-        let evidence = draw.any(of: keys)
+        let relevant = draw.any(of: keys)
         var plain = Slots()
         let text = "\(fill(topic.question, &plain, voice: member.manner.question)) in {monthOf}?"
         ask(
             PendingQuestion(
-                kind: .temporal, text: text, evidence: [evidence], rivals: keys.filter { $0 != evidence },
-                monthOf: evidence))
+                kind: .temporal, text: text, evidence: [relevant], rivals: keys.filter { $0 != relevant },
+                monthOf: relevant))
     }
 }

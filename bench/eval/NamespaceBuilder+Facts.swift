@@ -1,6 +1,6 @@
-/// Facts and the questions that ask for them plainly, wordily or with typing errors; and all the talk around them.
+/// Generates facts with their lexical, wordy and misspelt queries, and the small talk that surrounds them.
 ///
-/// Each kind of fact is stated at most once for a person.
+/// Each kind of fact is stated at most once per person or service.
 extension NamespaceBuilder {
     mutating func plantFacts() {
         let kinds = member.isProject ? Facts.engineering : Facts.everyday
@@ -8,7 +8,7 @@ extension NamespaceBuilder {
             plantFact(kind)
         }
         if member.isProject {
-            // Other services have facts of the same kind: the question names its own.
+            // Give other services facts of the same kinds, so that the service named in the query matters.
             for _ in 0..<2 {
                 for kind in draw.several(scaled(10), of: kinds) { plantFact(kind) }
             }
@@ -28,7 +28,7 @@ extension NamespaceBuilder {
         let heading = title(kind.titles, &slots, voice: voice)
         let fact = draft(dressed(statement), title: heading, tag: draw.chance(0.3) ? kind.name : nil)
         if draw.chance(0.15) {
-            // Somebody asked for it before it was known: shares all words and answers nothing.
+            // Add a distractor phrased as a question about the fact. It matches the query's words but lacks the answer.
             let early = draft(question(kind.questions, slots, asked: asked))
             place([early])
         }
@@ -53,14 +53,15 @@ extension NamespaceBuilder {
         }
     }
 
-    /// - Parameter asked: holds the place as questions name it.
+    /// Fills a randomly chosen query template from `slots`.
+    /// - Parameter asked: Supplies the wording of `{place}` that queries use.
     private mutating func question(_ templates: [String], _ slots: Slots, asked: Slots) -> String {
         var slots = slots
         if let place = asked["place"] { slots["place"] = place }
         return fill(draw.any(of: templates), &slots, voice: member.manner.question)
     }
 
-    /// The same kind of fact about somebody else: what makes it matter whose fact it is.
+    /// Adds a distractor that states the same kind of fact about another person, so that the query's subject matters.
     private mutating func plantFactOfAnother(_ kind: FactKind) {
         let first = draw.chance(0.5)
         let name = "\(draw.one(of: first ? Words.namesShe : Words.namesHe)) \(draw.one(of: Words.lastNames))"
@@ -71,24 +72,25 @@ extension NamespaceBuilder {
         place([draft(dressed(statement), title: heading)])
     }
 
-    /// Scope is decided by the clean text; then words that the evidence shares are misspelt.
+    /// Adds `question` with typos in words that it shares with the relevant memory. The scope is chosen before the
+    /// typos are added.
     private mutating func askMisspelt(_ question: PendingQuestion, fact: Draft) {
         ask(question)
         guard var asked = questions.popLast() else { return }
         let known = Set(ContentWords.words("\(fact.title ?? "") \(fact.content)"))
-        var pieces = asked.text.split(separator: " ").map(String.init)
-        let places = pieces.indices.filter { index in
-            let letters = pieces[index].filter(\.isLetter)
+        var words = asked.text.split(separator: " ").map(String.init)
+        let candidates = words.indices.filter { index in
+            let letters = words[index].filter(\.isLetter)
             return letters.count >= 5 && known.contains(letters.lowercased())
         }
-        let wrong = draw.shuffled(Array(places)).prefix(places.count > 3 ? 2 : 1)
+        let wrong = draw.shuffled(Array(candidates)).prefix(candidates.count > 3 ? 2 : 1)
         guard !wrong.isEmpty else { return }
         for index in wrong {
-            let end = pieces[index].lastIndex { $0.isLetter } ?? pieces[index].startIndex
-            let word = String(pieces[index][...end])
-            pieces[index] = Typos.misspelt(word, &draw) + pieces[index][pieces[index].index(after: end)...]
+            let end = words[index].lastIndex { $0.isLetter } ?? words[index].startIndex
+            let word = String(words[index][...end])
+            words[index] = Typos.misspelt(word, &draw) + words[index][words[index].index(after: end)...]
         }
-        asked.text = pieces.joined(separator: " ")
+        asked.text = words.joined(separator: " ")
         questions.append(asked)
     }
 

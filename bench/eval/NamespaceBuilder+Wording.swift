@@ -1,6 +1,7 @@
-/// Questions that say it in other words: synonyms, other forms of a word, and the turn after.
+/// Generates queries that are worded differently from their relevant memory: paraphrases, inflected forms, and queries
+/// that match only the preceding turn.
 ///
-/// A pair is dropped if its words overlap where they should differ.
+/// A query is dropped if it shares words with the memory where they should differ.
 extension NamespaceBuilder {
     mutating func plantParaphrases() {
         let technical: [SynonymCategory] = [.software, .failure, .person, .place, .occasion]
@@ -8,7 +9,7 @@ extension NamespaceBuilder {
         for _ in 0..<scaled(12) {
             let category = draw.any(of: member.isProject ? technical : everyday)
             let pair = draw.one(of: Synonyms.table(category))
-            // Both expressions count as used, so that no second memory answers the question.
+            // Skip a pair if either expression is already in use, so that only one memory is relevant to the query.
             guard !hasComeUp(pair.plain), markUsed("synonym \(pair.other)") else { continue }
             plant(pair, frame: draw.any(of: ParaphraseFrames.table(category)))
         }
@@ -20,12 +21,12 @@ extension NamespaceBuilder {
         slots["o"] = pair.other
         let voice = member.manner.statement
         let statement = dressed(fill(frame.statement, &slots, voice: voice))
-        let question = fill(frame.question, &slots, voice: member.manner.anonymous)
+        let query = fill(frame.question, &slots, voice: member.manner.anonymous)
         let heading = draw.chance(0.5) ? draw.one(of: SmallTalk.titles) : nil
         let memory = draft(statement, title: heading)
         place([memory])
-        guard ContentWords.shared(question, "\(heading ?? "") \(statement)").isEmpty else { return }
-        ask(PendingQuestion(kind: .paraphrase, text: question, evidence: [memory.key]), global: 0)
+        guard ContentWords.shared(query, "\(heading ?? "") \(statement)").isEmpty else { return }
+        ask(PendingQuestion(kind: .paraphrase, text: query, evidence: [memory.key]), global: 0)
     }
 
     mutating func plantInflections() {
@@ -67,7 +68,7 @@ extension NamespaceBuilder {
         let text = fill(frame.question, &slots, voice: member.manner.question)
         let forms = ["base", "past", "continuous", "singular", "noun"].compactMap { given[$0] }
         let asked = Set(ContentWords.tokens(text)).intersection(forms)
-        // "cut" and its like have one form for everything: nothing is inflected then.
+        // Skip verbs such as "cut", whose forms are identical, because the query would not test inflection.
         guard !asked.isEmpty, asked.isDisjoint(with: ContentWords.tokens(statement)) else { return }
         ask(PendingQuestion(kind: .inflected, text: text, evidence: [memory.key]), global: 0.3)
     }
@@ -77,23 +78,23 @@ extension NamespaceBuilder {
         for dialogue in draw.several(scaled(4), of: table) {
             var slots = placeSlots(named: false).statement
             if let rival = dialogue.rival, isUsed("fact \(rival) \(slots["service"] ?? "")") { continue }
-            // A service is asked about once, so that the question has one answer.
+            // Use each dialogue once per service, so that only one memory is relevant to the query.
             guard markUsed("dialogue \(dialogue.asking) \(slots["service"] ?? "")") else { continue }
             let voice = member.manner.statement
             let asking = draft(fill(dialogue.asking, &slots, voice: voice))
             var answer = draft(fill(dialogue.answer, &slots, voice: voice))
             answer.isAssistant = true
-            let question = fill(dialogue.question, &slots, voice: voice)
+            let query = fill(dialogue.question, &slots, voice: voice)
             let after = draft(draw.one(of: Facts.asides))
             switch draw.integer(0...9) {
             case 0, 1: place([asking, draft(draw.one(of: Facts.hesitations)), answer])
             case 2, 3, 4, 5: place([asking, answer, after])
             default: place([asking, answer])
             }
-            guard ContentWords.shared(question, answer.content).isEmpty else { continue }
+            guard ContentWords.shared(query, answer.content).isEmpty else { continue }
             ask(
                 PendingQuestion(
-                    kind: .context, text: question, evidence: [answer.key], contextKey: asking.key), global: 0)
+                    kind: .context, text: query, evidence: [answer.key], contextKey: asking.key), global: 0)
         }
     }
 }

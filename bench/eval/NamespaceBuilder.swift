@@ -1,43 +1,43 @@
-// Collects what one person or project says, and the questions about it.
+// Collects the draft memories of one persona, and the queries about them.
 //
-// Drafts are grouped into turns that belong together. They get times and ids later, when all drafts are known.
+// Consecutive turns form a group. Timestamps and ids are assigned later, when all drafts are known.
 
-/// A memory before it has a time and an id.
+/// A memory that has no timestamp or id yet.
 struct Draft: Sendable {
     var key: Int
-    /// nil: it is called after its turn.
+    /// If nil, `Timetable` derives a title from the turn or the content.
     var title: String?
     var content: String
     var tag: String?
-    /// Whether the assistant says it, where speakers are shown.
+    /// Whether the speaker is the assistant. It matters only if the persona shows speaker prefixes.
     var isAssistant = false
 }
 
-/// Drafts that follow each other directly.
+/// Drafts that form consecutive turns of a conversation.
 struct DraftGroup: Sendable {
-    /// When, from 0 to 1 of the whole period.
+    /// The group's time as a fraction of the simulated period, from 0 to 1.
     var position: Double
-    /// Index into the cast member's namespaces.
+    /// An index into the persona's namespaces.
     var namespace: Int
     var drafts: [Draft]
 }
 
-/// A question whose evidence has no ids yet.
+/// A query that refers to its relevant memories by draft key, because they have no ids yet.
 struct PendingQuestion: Sendable {
     var kind: QuestionKind
-    /// May hold `{monthOf}`.
+    /// The query text, which may still contain the placeholder `{monthOf}`.
     var text: String
     var namespace: String?
     var evidence: [Int]
-    /// Memories that look like evidence and are none; the label check compares them.
+    /// The keys of similar but non-relevant memories, which the label check compares with the relevant one.
     var rivals: [Int] = []
     /// The draft whose month replaces `{monthOf}`.
     var monthOf: Int?
-    /// The turn before the evidence, or the event that decides which memory is evidence.
+    /// The key of the turn before the relevant memory, or of the event that determines which memory is relevant.
     var contextKey: Int?
-    /// A text that must stand in question and evidence alike.
+    /// A token that must occur in both the query and the relevant memory.
     var token: String?
-    /// What makes the question fit for the whole store; its owner's alone.
+    /// The name or token that makes the query unambiguous in the whole store. No other persona may use it.
     var identifier: String?
     var homes: [String] = []
 }
@@ -51,10 +51,10 @@ struct NamespaceBuilder {
     private var contents: [Int: String] = [:]
     private var namespaceOf: [Int: Int] = [:]
     private var used: Set<String> = []
-    /// Of everything said so far.
+    /// The stems of all drafts added so far.
     private var saidStems: Set<String> = []
 
-    /// - Parameter firstKey: keys are unique over the whole set.
+    /// - Parameter firstKey: The first draft key to assign. Keys are unique across the whole set.
     init(member: CastMember, draw: Draw, firstKey: Int) {
         self.member = member
         self.draw = draw
@@ -63,18 +63,18 @@ struct NamespaceBuilder {
 
     var endKey: Int { nextKey }
 
-    /// `base` memories of a kind, more or fewer by the member's size.
+    /// Scales the count `base` by the persona's size factor, rounding up or down at random.
     mutating func scaled(_ base: Double) -> Int {
         let exact = base * member.size
         return Int(exact) + (draw.chance(exact - Double(Int(exact))) ? 1 : 0)
     }
 
-    /// - Returns: false when something of this name is there already.
+    /// Records `name` as used. Returns false if it was already used.
     mutating func markUsed(_ name: String) -> Bool { used.insert(name).inserted }
 
     func isUsed(_ name: String) -> Bool { used.contains(name) }
 
-    /// Whether the subject has come up: what was said about it could answer a question too.
+    /// Whether an earlier draft shares a stem with `words`, and so could also be relevant to a query about them.
     func hasComeUp(_ words: String) -> Bool { !saidStems.isDisjoint(with: ContentWords.stems(words)) }
 
     // MARK: Drafts
@@ -85,7 +85,7 @@ struct NamespaceBuilder {
         return draft
     }
 
-    /// Puts drafts into the story, one after the other, at a random time unless one is given.
+    /// Adds `drafts` as consecutive turns. The time and the namespace are random unless they are given.
     mutating func place(_ drafts: [Draft], at position: Double? = nil, namespace: Int? = nil) {
         let index = namespace ?? draw.integer(0...(member.namespaces.count - 1))
         for draft in drafts {
@@ -96,7 +96,7 @@ struct NamespaceBuilder {
         groups.append(DraftGroup(position: position ?? draw.fraction(), namespace: index, drafts: drafts))
     }
 
-    /// A statement with what people say around it: alone, with a remark or two, or deep in a long memory.
+    /// Returns `statement` unchanged, with a little filler text, or occasionally inside a long passage of small talk.
     mutating func dressed(_ statement: String) -> String {
         let sentence = Template.capitalized(statement)
         if draw.chance(0.07) {
@@ -114,7 +114,7 @@ struct NamespaceBuilder {
         }
     }
 
-    /// Sentences nobody asks about.
+    /// Generates sentences that are not relevant to any query.
     mutating func smallTalk(_ count: Int) -> [String] {
         let templates = member.isProject ? SmallTalk.technical : SmallTalk.personal
         return draw.several(count, of: templates).map { template in
@@ -123,7 +123,7 @@ struct NamespaceBuilder {
         }
     }
 
-    /// A heading: of the subject, neutral, or none.
+    /// Randomly returns a title from `templates`, a neutral title, or nil.
     mutating func title(_ templates: [String], _ slots: inout Slots, voice: Voice) -> String? {
         switch draw.integer(0...9) {
         case 0, 1, 2, 3, 4:
@@ -138,10 +138,11 @@ struct NamespaceBuilder {
         Template.fill(template, voice: voice, slots: &slots, draw: &draw)
     }
 
-    // MARK: Services and questions
+    // MARK: Services and queries
 
-    /// Slots that begin with a place: a service of the project, with the project's name or without.
-    /// - Returns: whether the name is there.
+    /// Picks one of a project's services and fills the `service` and `place` slots for a statement and for its query.
+    /// For a person, both results are empty.
+    /// - Parameter named: Whether `place` includes the project's name.
     mutating func placeSlots(named: Bool) -> (statement: Slots, question: Slots) {
         var statement = Slots()
         var question = Slots()
@@ -157,24 +158,25 @@ struct NamespaceBuilder {
         return (statement, question)
     }
 
-    /// Adds a question with the widest scope that still has one answer.
-    mutating func ask(_ question: PendingQuestion, global: Double = 0.65) {
-        var question = question
-        let identifiers = [question.token, member.manner.identifier].compactMap { $0 }
+    /// Adds a query and chooses its scope. If it and its relevant memories contain a unique name or token, it searches
+    /// the whole store with probability `global`. Otherwise it searches one namespace.
+    mutating func ask(_ query: PendingQuestion, global: Double = 0.65) {
+        var query = query
+        let identifiers = [query.token, member.manner.identifier].compactMap { $0 }
         let isUnique = identifiers.contains { identifier in
-            question.text.range(ofText: identifier) != nil
-                && question.evidence.allSatisfy { contents[$0]?.range(ofText: identifier) != nil }
+            query.text.range(ofText: identifier) != nil
+                && query.evidence.allSatisfy { contents[$0]?.range(ofText: identifier) != nil }
         }
-        question.identifier = question.token ?? member.manner.identifier
+        query.identifier = query.token ?? member.manner.identifier
         if !isUnique || !draw.chance(global) {
-            let home = question.evidence.first.flatMap { namespaceOf[$0] } ?? 0
-            // What a project as a whole knows is found from the parts of it.
+            let home = query.evidence.first.flatMap { namespaceOf[$0] } ?? 0
+            // A memory in a project's parent namespace is also visible from the child namespaces.
             let canDescend = home == 0 && member.namespaces.count > 1
             let index = canDescend && draw.chance(0.5) ? draw.integer(1...(member.namespaces.count - 1)) : home
-            question.namespace = member.namespaces[index]
+            query.namespace = member.namespaces[index]
         }
-        question.homes = member.namespaces
-        question.text = Template.capitalized(question.text)
-        questions.append(question)
+        query.homes = member.namespaces
+        query.text = Template.capitalized(query.text)
+        questions.append(query)
     }
 }

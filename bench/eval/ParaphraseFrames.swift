@@ -1,15 +1,15 @@
-// Sentence frames for paraphrased questions: the memory and the question share no content word.
+// Sentence templates for paraphrase queries, in which the memory and the query share no content word.
 //
-// The label check discards a question that repeats a word, so a table full of such frames would yield no questions.
+// The label check discards a query that repeats a word of its memory, so a template that does so yields no queries.
 
-/// `{w}` is the word of the memory, `{o}` the other expression in the question.
+/// A memory template and its query template. `{w}` is the memory's word, and `{o}` is its synonym in the query.
 struct ParaphraseFrame: Sendable {
     var statement: String
     var question: String
 
-    init(_ statement: String, _ question: String) {
+    init(_ statement: String, _ query: String) {
         self.statement = statement
-        self.question = question
+        self.question = query
     }
 }
 

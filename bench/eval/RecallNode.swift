@@ -1,34 +1,35 @@
-// The node under test, as the evaluation uses it: importing the set and asking questions.
+// A client for the node under test, which imports the set and runs queries.
 //
-// Each question is timed and sends only the fields that its mode asks for. An error never counts as an empty answer.
+// Each query is timed and sends only the fields that its mode needs. An error is never scored as an empty result.
 
 import Client
 import JSON
 
-/// One way of asking.
+/// A ranking configuration to evaluate.
 struct RecallMode: Hashable, Sendable {
-    /// Sent as `ranking`, but for `rerank`: the default ranking with the reranker, which no other mode uses.
+    /// The value of the request's `ranking` field. The exception is `rerank`, which sends the default ranking and is
+    /// the only mode that enables the reranker.
     var ranking: String
     static let known = ["keyword", "vector", "compat", "default", "rerank"]
     var reranks: Bool { ranking == "rerank" }
 }
 
 struct RecallNode: Sendable {
-    /// What one question brought.
+    /// The results and latency of one query.
     struct Reply: Sendable {
-        /// Best first.
+        /// The ids of the results, in rank order.
         var ids: [String]
         var nanoseconds: Int64
-        /// How often the best memory had been recalled before.
+        /// The access count of the top result.
         var firstAccessCount: Int?
     }
 
     static let limit = 20
-    /// Of an import: below the 1000 memories and the 2 MiB of the contract.
+    /// The number of memories per import request, chosen to stay below the API's limits of 1000 memories and 2 MiB.
     private static let batchMax = 500
 
     let client: MemoryClient
-    /// Leaves out `ranking`, `rerank`, `touch` and `explain`, for servers that do not know them.
+    /// Whether to omit `ranking`, `rerank`, `touch` and `explain`, for servers that do not support them.
     let isPlain: Bool
     let explains: Bool
 
@@ -40,29 +41,31 @@ struct RecallNode: Sendable {
         self.explains = explains
     }
 
-    /// Refuses a store that has memories: their answers would count against the set's.
+    /// Throws if the store already has memories, because they would compete with those of the set.
     func requireEmptyStore() async throws {
-        let answer = try await client.send(ClientRequest(method: "GET", target: "/api/v1/memories?limit=1"))
-        let document = try parsed(answer, "list")
+        let result = try await client.send(ClientRequest(method: "GET", target: "/api/v1/memories?limit=1"))
+        let document = try parsed(result, "list")
         guard document["memories"]?.arrayValue?.isEmpty == true else {
-            throw EvalError("the store at \(answer.endpoint) is not empty; give the evaluation a store of its own")
+            throw EvalError("the store at \(result.endpoint) is not empty; give the evaluation a store of its own")
         }
     }
 
-    /// A node without a reranker answers `rerank=true` as it does any recall, which would look like no gain.
+    /// Throws if the node has no reranker. Such a node ignores `rerank=true`, which would look as if reranking had no
+    /// effect.
     func requireReranker() async throws {
-        let answer = try await client.send(ClientRequest(method: "GET", target: "/api/v1/capabilities"))
-        guard try parsed(answer, "capabilities")["features"]?["cross_encoder_reranking"] == true else {
+        let result = try await client.send(ClientRequest(method: "GET", target: "/api/v1/capabilities"))
+        guard try parsed(result, "capabilities")["features"]?["cross_encoder_reranking"] == true else {
             throw EvalError("the node has no reranker; run `mneme model fetch`, or leave rerank out of --modes")
         }
     }
 
-    /// Waits until every memory has its vector, if the node makes any; it does so in the background after an import.
+    /// Waits until the node has embedded every memory, which it does in the background after an import. Returns
+    /// immediately if the node does not compute embeddings.
     func waitForVectors() async throws {
         let deadline = ContinuousClock.now + .seconds(1_800)
         while true {
-            let answer = try await client.send(ClientRequest(method: "GET", target: "/cluster/v1/status"))
-            let document = try parsed(answer, "status")
+            let result = try await client.send(ClientRequest(method: "GET", target: "/cluster/v1/status"))
+            let document = try parsed(result, "status")
             guard let count = document["vectors"]?["count"]?.integerValue,
                 let memories = document["vectors"]?["memories"]?.integerValue, count < memories
             else { return }
@@ -73,10 +76,10 @@ struct RecallNode: Sendable {
         }
     }
 
-    /// What the node's metrics say; nil for a server that has no such figure.
+    /// Returns the node's resident memory from its metrics, or nil if the server does not report it.
     func residentBytes() async throws -> Int? {
-        let answer = try await client.send(ClientRequest(method: "GET", target: "/metrics"))
-        let line = answer.response.bodyText.split(separator: "\n").first {
+        let result = try await client.send(ClientRequest(method: "GET", target: "/metrics"))
+        let line = result.response.bodyText.split(separator: "\n").first {
             $0.hasPrefix("process_resident_memory_bytes")
         }
         return line?.split(separator: " ").last.flatMap { Double($0) }.flatMap { Int(exactly: $0.rounded()) }
@@ -89,22 +92,22 @@ struct RecallNode: Sendable {
             rest = rest.dropFirst(RecallNode.batchMax)
             var body = JSONObject()
             body["memories"] = .array(batch.map { .object($0.json) })
-            let answer = try await client.send(
+            let result = try await client.send(
                 ClientRequest(
                     method: "POST", target: "/api/v1/import", body: JSONValue.object(body).encoded(),
                     idempotencyKey: IdempotencyKey.random()))
-            let document = try parsed(answer, "import")
+            let document = try parsed(result, "import")
             guard document["imported"]?.integerValue == batch.count else {
-                throw EvalError("not everything was imported: \(answer.response.bodyText.prefix(500))")
+                throw EvalError("not everything was imported: \(result.response.bodyText.prefix(500))")
             }
         }
     }
 
-    func ask(_ question: EvalQuestion, mode: RecallMode, touches: Bool) async throws -> Reply {
+    func ask(_ query: EvalQuestion, mode: RecallMode, touches: Bool) async throws -> Reply {
         var body = JSONObject()
-        body["context"] = .string(question.text)
+        body["context"] = .string(query.text)
         body["limit"] = .integer(Int64(RecallNode.limit))
-        if let namespace = question.namespace { body["namespace"] = .string(namespace) }
+        if let namespace = query.namespace { body["namespace"] = .string(namespace) }
         if !isPlain {
             body["ranking"] = .string(mode.reranks ? "default" : mode.ranking)
             body["rerank"] = .bool(mode.reranks)
@@ -113,11 +116,11 @@ struct RecallNode: Sendable {
         }
         let request = ClientRequest(method: "POST", target: "/api/v1/recall", body: JSONValue.object(body).encoded())
         let began = ContinuousClock.now
-        let answer = try await client.sendOnce(request, to: 0)
+        let result = try await client.sendOnce(request, to: 0)
         let (seconds, attoseconds) = (ContinuousClock.now - began).components
-        let document = try parsed(answer, "recall with ranking \(mode.ranking)")
+        let document = try parsed(result, "recall with ranking \(mode.ranking)")
         guard let memories = document["memories"]?.arrayValue else {
-            throw EvalError("an answer without memories: \(answer.response.bodyText.prefix(500))")
+            throw EvalError("an answer without memories: \(result.response.bodyText.prefix(500))")
         }
         return Reply(
             ids: memories.compactMap { $0["id"]?.stringValue },
@@ -125,19 +128,19 @@ struct RecallNode: Sendable {
             firstAccessCount: memories.first?["access_count"]?.integerValue)
     }
 
-    /// Whether measuring leaves no trace. A server that does not know `touch` counts every answer as use, and then each
-    /// mode is measured on a store that the ones before it have changed.
-    func leavesNoTrace(_ question: EvalQuestion, mode: RecallMode) async throws -> Bool {
-        let first = try await ask(question, mode: mode, touches: false)
-        // Use may be written down later than the answer is sent.
+    /// Whether queries with `touch` off leave access counts unchanged. A server that ignores `touch` records every
+    /// result as an access, so each mode would be measured on a store that earlier modes have changed.
+    func leavesNoTrace(_ query: EvalQuestion, mode: RecallMode) async throws -> Bool {
+        let first = try await ask(query, mode: mode, touches: false)
+        // The node may record an access after it has sent the response.
         try await Task.sleep(for: .seconds(1))
-        let second = try await ask(question, mode: mode, touches: false)
+        let second = try await ask(query, mode: mode, touches: false)
         return first.ids.first != second.ids.first || first.firstAccessCount == second.firstAccessCount
     }
 
-    private func parsed(_ answer: MemoryClient.Answer, _ what: String) throws -> JSONValue {
-        guard answer.response.status == 200 else {
-            throw EvalError("\(what): \(answer.response.status) \(answer.response.bodyText.prefix(500))")
+    private func parsed(_ result: MemoryClient.Answer, _ what: String) throws -> JSONValue {
+        guard result.response.status == 200 else {
+            throw EvalError("\(what): \(result.response.status) \(result.response.bodyText.prefix(500))")
         }
         return try JSONValue.parse(answer.response.bodyBytes)
     }

@@ -3,17 +3,18 @@ import ClusterTools
 import Foundation
 import Posix
 
-/// A node of our own for one evaluation, in a directory of its own.
+/// A node that runs as a child process in a temporary directory for one evaluation.
 ///
-/// Afterwards the node is stopped and its files are removed.
+/// `stop()` terminates the process and removes the directory.
 struct ServedNode: Sendable {
     let endpoint: Endpoint
     private let child: ChildProcess
     private let directory: TemporaryDirectory
 
-    /// - Parameter executable: path of `mneme`.
-    /// - Parameter flags: further ones of `mneme serve`.
-    /// - Throws: `EvalError` with the node's output when it does not serve within a minute.
+    /// Starts a node and waits until it is ready.
+    /// - Parameter executable: The path of `mneme`.
+    /// - Parameter flags: Additional flags for `mneme serve`.
+    /// - Throws: `EvalError` with the node's output if the node exits or is not ready within a minute.
     static func start(executable: String, flags: [String]) async throws -> ServedNode {
         let directory = try TemporaryDirectory(prefix: "mneme-eval")
         let output = directory.path + "/output"
@@ -51,7 +52,8 @@ struct ServedNode: Sendable {
         throw EvalError("the node did not serve:\n" + (try String(contentsOfFile: output, encoding: .utf8)))
     }
 
-    /// From `mneme: node 1 ready: http://127.0.0.1:PORT (…)`; a line that is still being written is not taken.
+    /// Parses the port from `mneme: node 1 ready: http://127.0.0.1:PORT (…)`. Returns nil if the port is not completely
+    /// written yet.
     private static func announcedPort(in text: String) -> Int? {
         guard let mark = text.range(of: "ready: http://127.0.0.1:") else { return nil }
         let digits = text[mark.upperBound...].prefix { $0.isNumber }
@@ -73,7 +75,7 @@ struct ServedNode: Sendable {
     }
 }
 
-/// Why there is no result.
+/// An error that aborts the evaluation.
 struct EvalError: Error, CustomStringConvertible {
     let description: String
     init(_ description: String) { self.description = description }

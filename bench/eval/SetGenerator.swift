@@ -1,4 +1,4 @@
-/// Makes the labelled set: a cast, what its members say over months, and questions with known answers.
+/// Generates the labelled set: personas, several months of their memories, and queries with known relevant memories.
 ///
 /// The result depends only on the seed, the split, the sizes and the end date.
 struct SetGenerator {
@@ -8,7 +8,8 @@ struct SetGenerator {
         var conversations = 3
     }
 
-    /// What was made, and what the label check threw away and why.
+    /// The generated set, the number of queries discarded for each reason, and the number of valid queries of each kind
+    /// before sampling.
     struct Product {
         var set: LabelledSet
         var dropped: [String: Int]
@@ -20,7 +21,7 @@ struct SetGenerator {
     let sizes: Sizes
     let endDay: Int
 
-    /// The multilingual set, which is measured by itself because it needs another model.
+    /// Generates the multilingual set, which is evaluated separately because it needs a different model.
     func translations() throws -> Product {
         var draw = Draw(seed: seed, split: split)
         return Product(set: try Translation.labelled(Timetable(endDay: endDay), &draw), dropped: [:], candidates: [:])
@@ -35,26 +36,26 @@ struct SetGenerator {
         let check = LabelCheck(
             memories: memories, identifiers: Set(builders.compactMap(\.member.manner.identifier)))
         var dropped: [String: Int] = [:]
-        var sound: [PendingQuestion] = []
-        for var question in builders.flatMap(\.questions) {
-            if let key = question.monthOf, let memory = memories[key] {
+        var valid: [PendingQuestion] = []
+        for var query in builders.flatMap(\.questions) {
+            if let key = query.monthOf, let memory = memories[key] {
                 let month = CalendarTime.monthName(memory.createdAt)
-                question.text = question.text.replacing("{monthOf}", with: month)
+                query.text = query.text.replacing("{monthOf}", with: month)
             }
-            if let problem = check.problem(question) {
-                dropped["\(question.kind.rawValue): \(problem)", default: 0] += 1
+            if let problem = check.problem(query) {
+                dropped["\(query.kind.rawValue): \(problem)", default: 0] += 1
             } else {
-                sound.append(question)
+                valid.append(query)
             }
         }
-        sound = withoutDoubles(sound, &dropped)
+        valid = withoutDoubles(valid, &dropped)
         var candidates: [QuestionKind: Int] = [:]
-        for question in sound { candidates[question.kind, default: 0] += 1 }
+        for query in valid { candidates[query.kind, default: 0] += 1 }
         let chosen = QuestionKind.allCases.flatMap { kind in
-            draw.shuffled(sound.filter { $0.kind == kind }).prefix(sizes.questionsPerKind)
+            draw.shuffled(valid.filter { $0.kind == kind }).prefix(sizes.questionsPerKind)
         }
         let ordered = entries.sorted { ($0.memory.createdAt, $0.key) < ($1.memory.createdAt, $1.key) }
-        // Last, so that they change nothing of what is drawn before.
+        // These are generated after the main set, so that they do not change its random sequence.
         let languages = LanguageTexts.labelled(timetable, &draw)
         var set = LabelledSet(
             memories: ordered.map(\.memory) + languages.memories,
@@ -63,7 +64,7 @@ struct SetGenerator {
         return Product(set: set, dropped: dropped, candidates: candidates)
     }
 
-    /// People and projects, three to one, until there is enough.
+    /// Generates three people for every project, with their memories and queries, until there are enough memories.
     private func tell(_ draw: inout Draw) -> [NamespaceBuilder] {
         var cast = Cast()
         var builders: [NamespaceBuilder] = []
@@ -79,7 +80,7 @@ struct SetGenerator {
                 member = cast.person(number: people, &draw)
                 people += 1
             }
-            // A sequence of its own: what one member says does not shift what the next one says.
+            // Each persona has its own random stream, so that changes to its memories do not affect the next persona.
             let own = Draw(seed: draw.random.next(), split: split)
             var builder = NamespaceBuilder(member: member, draw: own, firstKey: key)
             builder.plantFacts()
@@ -88,7 +89,7 @@ struct SetGenerator {
             builder.plantTokens()
             builder.plantCollections()
             builder.plantTimelines()
-            // After all that could answer their questions too, before what answers nothing.
+            // These two check that no earlier memory mentions their words, so they run after all but the small talk.
             builder.plantParaphrases()
             builder.plantInflections()
             builder.plantSmallTalk()
@@ -99,24 +100,24 @@ struct SetGenerator {
         return builders
     }
 
-    /// A text asked twice in one scope would have two answers; neither stays.
+    /// Removes all queries whose text occurs more than once in the same scope, because their labels would conflict.
     private func withoutDoubles(
-        _ questions: [PendingQuestion], _ dropped: inout [String: Int]
+        _ queries: [PendingQuestion], _ dropped: inout [String: Int]
     ) -> [PendingQuestion] {
         var counts: [String: Int] = [:]
-        for question in questions { counts["\(question.namespace ?? "") \(question.text)", default: 0] += 1 }
-        return questions.filter { question in
-            guard counts["\(question.namespace ?? "") \(question.text)"] == 1 else {
-                dropped["\(question.kind.rawValue): asked twice", default: 0] += 1
+        for query in queries { counts["\(query.namespace ?? "") \(query.text)", default: 0] += 1 }
+        return queries.filter { query in
+            guard counts["\(query.namespace ?? "") \(query.text)"] == 1 else {
+                dropped["\(query.kind.rawValue): asked twice", default: 0] += 1
                 return false
             }
             return true
         }
     }
 
-    private func finished(_ question: PendingQuestion, _ memories: [Int: EvalMemory]) -> EvalQuestion? {
-        let ids = question.evidence.compactMap { memories[$0]?.id }
-        guard ids.count == question.evidence.count else { return nil }
-        return EvalQuestion(kind: question.kind, text: question.text, namespace: question.namespace, evidence: ids)
+    private func finished(_ query: PendingQuestion, _ memories: [Int: EvalMemory]) -> EvalQuestion? {
+        let ids = query.evidence.compactMap { memories[$0]?.id }
+        guard ids.count == query.evidence.count else { return nil }
+        return EvalQuestion(kind: query.kind, text: query.text, namespace: query.namespace, evidence: ids)
     }
 }

@@ -1,7 +1,7 @@
-/// What a slot of a template may hold.
+/// Generates the values for template slots.
 ///
-/// Slots are filled from word tables or with made-up numbers, codes and dates. Values must vary widely and must not
-/// exist outside this set: telephone numbers, for example, belong to no real range.
+/// Slots are filled from word tables or with invented numbers, codes and dates. Values must vary widely and must not
+/// refer to anything outside this set. Telephone numbers, for example, are not in a real range.
 enum SlotValues {
     private static let tables: [String: [String]] = [
         "relative": Words.relatives, "role": Words.roles, "profession": Words.professions, "city": Words.cities,
@@ -16,7 +16,8 @@ enum SlotValues {
         "format": Words.formats, "pattern": Words.patterns, "reason": Words.reasons, "metric": Words.metricsNames,
     ]
 
-    /// - Precondition: the slot exists; a template that names another one is a mistake in this program.
+    /// Samples a value for the slot `name`.
+    /// - Precondition: The slot exists. A template with an unknown slot is a programming error.
     static func value(_ name: String, _ draw: inout Draw) -> String {
         if let table = tables[name] { return draw.one(of: table) }
         if let text = composed(name, &draw) ?? number(name, &draw) ?? code(name, &draw) { return text }

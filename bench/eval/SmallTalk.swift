@@ -1,6 +1,6 @@
-/// Memories that nobody asks about: greetings, opinions, half-made plans, and talk about the same things as the facts.
+/// Templates for non-relevant memories: greetings, opinions, vague plans, and remarks on the same topics as the facts.
 ///
-/// None of them may answer a question, so they are all wishes, questions, hearsay or noise.
+/// None may be relevant to a query, so they are all wishes, questions, hearsay or noise.
 enum SmallTalk {
     static let personal = [
         "Good morning! First a {drink}, then the list for today.", "Thanks, that was helpful. Talk to you tomorrow.",
@@ -71,7 +71,7 @@ enum SmallTalk {
         "Old wiki page about the {service} is outdated, archived it.",
     ]
 
-    /// Neutral headings that give nothing away.
+    /// Neutral titles that reveal nothing about the content.
     static let titles = [
         "Note", "Memo", "Diary", "Small things", "Loose ends", "Today", "Misc", "Scratch", "Jotted down", "In passing",
         "Remark", "Aside", "Catching up", "Odds and ends", "Overheard", "Journal", "Entry", "Snippet", "Thoughts",

@@ -1,15 +1,14 @@
-// Pairs of a word and another expression for the same thing, by what can be done with it.
+// Synonym pairs for paraphrase queries, grouped by the sentence templates that they fit.
 //
-// They are used for paraphrased questions. The two expressions must share no word, and a careful reader must take them
-// for the same thing in the sentence frames that use them.
+// The two expressions of a pair must share no word, and must clearly mean the same thing in those templates.
 
-/// The memory says `plain`, the question says `other`.
+/// A synonym pair. The memory uses `plain`, and the query uses `other`.
 struct Synonym: Sendable {
     var plain: String
     var other: String
 }
 
-/// What a pair can be used for; each has its own sentence frames.
+/// The semantic category of a pair. Each category has its own templates in `ParaphraseFrames`.
 enum SynonymCategory: Int, CaseIterable, Sendable {
     case object
     case person
@@ -39,7 +38,7 @@ enum Synonyms {
         }
     }
 
-    /// Reads `plain = other; plain = other`.
+    /// Parses a list in the format `plain = other; plain = other`.
     static func pairs(_ text: String) -> [Synonym] {
         text.split(separator: ";").compactMap { entry in
             let sides = entry.split(separator: "=").map { side in

@@ -1,6 +1,6 @@
-// The files in `texts/`, which hold prose that would be unreadable as Swift literals.
+// Parsers for the files in `texts/`, which hold prose that would be unreadable as Swift literals.
 //
-// Each file explains its own lines at its top. All share one frame: `//` comments, and sections that begin with `#`.
+// Each file starts with a description of its line format. All use `//` for comments and `#` for section headings.
 
 import Foundation
 
@@ -8,7 +8,8 @@ struct TextSection: Sendable {
     var heading: String
     var lines: [String] = []
 
-    /// - Parameter name: of a file in the directory `texts` beside this source file.
+    /// Reads all sections of a text file.
+    /// - Parameter name: The name of a file in the `texts` directory next to this source file.
     static func all(in name: String) throws -> [TextSection] {
         let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(path: "texts/\(name)")
         var sections: [TextSection] = []
@@ -25,14 +26,14 @@ struct TextSection: Sendable {
     }
 }
 
-/// What one of two friends lives through, told in scenes that lie weeks apart.
+/// A storyline that one of two friends narrates in scenes that are weeks apart.
 struct Story: Sendable {
     struct Turn: Sendable {
         var isTeller: Bool
         var text: String
-        /// What questions call it; nil when it answers none.
+        /// The label by which queries refer to this turn, or nil if it is not relevant to any query.
         var label: String?
-        /// How many days before the turn the event lies that it tells of.
+        /// The number of days between the event that the turn describes and the turn itself.
         var daysBefore = 0
     }
     struct Question: Sendable {
@@ -76,7 +77,7 @@ struct Story: Sendable {
     }
 }
 
-/// Talk that answers nothing, though it has the names and the topics that questions have.
+/// Generates small talk that has the same names and topics as the queries, but is not relevant to any of them.
 struct Chatter: Sendable {
     private let tables: [String: [String]]
 
@@ -90,7 +91,7 @@ struct Chatter: Sendable {
         draw.one(of: tables[table] ?? [""]).replacing("{you}", with: listener)
     }
 
-    /// One to three sentences about a story.
+    /// Generates one to three sentences of small talk about a story.
     func remark(on story: Story, beside other: Story, byTeller: Bool, to listener: String, _ draw: inout Draw) -> String
     {
         let body = line(byTeller ? "teller" : "listener", to: listener, &draw)

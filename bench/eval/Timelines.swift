@@ -1,29 +1,30 @@
-// Facts that change: before and after an event, at first and now, in one month and in another.
+// Templates for temporal queries, which ask for a value before or after an event, for its first or latest version, or
+// for its version in a given month.
 //
-// A statement must not name the event; only time connects the two.
+// A statement must not mention the event, so that only their timestamps relate the two.
 
-/// Something that is said again and again with another value.
+/// A fact that is stated several times, each time with a newly sampled value.
 struct ChangingTopic: Sendable {
     var titles: [String]
-    /// Ways to say it; each names the answer slot.
+    /// Alternative wordings of the memory. Each contains the answer slot.
     var statements: [String]
-    /// Without the time; followed by a clause of time.
+    /// The start of the query, to which a time clause is appended.
     var question: String
-    /// The slot that changes.
+    /// The name of the slot whose value changes.
     var answer: String
-    /// The kind of fact that would answer the question as well.
+    /// The name of a `FactKind` that would also be relevant to the query.
     var rival: String?
 
-    init(_ titles: [String], _ statements: [String], _ question: String, answer: String, rival: String? = nil) {
+    init(_ titles: [String], _ statements: [String], _ query: String, answer: String, rival: String? = nil) {
         self.titles = titles
         self.statements = statements
-        self.question = question
+        self.question = query
         self.answer = answer
         self.rival = rival
     }
 }
 
-/// A turning point.
+/// An event, with the time clauses that refer to the periods before and after it.
 struct TurningPoint: Sendable {
     var statement: String
     var before: String

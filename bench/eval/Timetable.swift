@@ -1,14 +1,14 @@
 import JSON
 
-/// Turns groups of drafts into conversations with times, titles, tags and ids.
+/// Turns groups of drafts into conversations, and assigns timestamps, titles, tags and ids.
 ///
-/// Drafts that were placed in order keep that order.
+/// The drafts of a group keep their order.
 struct Timetable {
-    /// The last day of the story, as days since 1970.
+    /// The last day of the simulated period, in days since 1970.
     let endDay: Int
     static let days = 240
 
-    /// A memory together with the key questions know it by.
+    /// A memory with the draft key by which pending queries refer to it.
     struct Entry {
         var key: Int
         var memory: EvalMemory
@@ -25,7 +25,7 @@ struct Timetable {
     private func entries(
         _ groups: [DraftGroup], member: CastMember, namespace: String, _ draw: inout Draw
     ) -> [Entry] {
-        // By place in the list where positions are equal: sorting must not depend on the library.
+        // Break ties by index, so that the order does not depend on the standard library's sort algorithm.
         let order = groups.indices.sorted {
             (groups[$0].position, $0) < (groups[$1].position, $1)
         }
@@ -42,8 +42,8 @@ struct Timetable {
             clock = max(clock + 3600, start(at: groups[first].position, &draw))
             for (turn, draft) in drafts.enumerated() {
                 clock += draw.integer(12...140)
-                let place = Turn(conversation: conversation, number: turn + 1, second: clock)
-                var memory = finished(draft, member: member, namespace: namespace, turn: place, &draw)
+                let position = Turn(conversation: conversation, number: turn + 1, second: clock)
+                var memory = finished(draft, member: member, namespace: namespace, turn: position, &draw)
                 memory.title = unique(memory.title, &titles)
                 entries.append(Entry(key: draft.key, memory: memory))
             }
@@ -114,7 +114,7 @@ struct Timetable {
         var text = (0..<32).map { _ in draw.any(of: digits) }
         text[12] = "4"
         text[16] = draw.any(of: ["8", "9", "a", "b"])
-        for place in [20, 16, 12, 8] { text.insert("-", at: place) }
+        for offset in [20, 16, 12, 8] { text.insert("-", at: offset) }
         return String(text)
     }
 }

@@ -1,7 +1,9 @@
-/// The multilingual set: the same memories and questions in every language of `texts/languages.txt`.
+/// One language of the multilingual set. `texts/languages.txt` has the same model-labelled memories and queries in
+/// every language.
 ///
-/// Five distractors have the words of each question and the answer has few or none, so meaning has to find it. Each
-/// question is asked of its own language, and across two: in English of the others, and in the others of English.
+/// Five distractors contain each query's words, while the relevant memory has few or none, so only semantic retrieval
+/// can find it. Each query runs against the memories in its own language. In addition, English queries run against
+/// every other language, and the other languages' queries run against English.
 struct Translation {
     private struct Item {
         var memory: String
@@ -9,7 +11,7 @@ struct Translation {
         var topic: String
     }
 
-    /// The items that weights may be tuned on come first.
+    /// The number of leading items that form the development split. The rest are the held-out split.
     private static let developmentCount = 90
 
     private let code: String
@@ -58,17 +60,17 @@ struct Translation {
         return set
     }
 
-    /// - Returns: all of them in a random order, and the ids of the answers in the order of the items.
+    /// Returns this language's memories and distractors in random order, and the id of each item's relevant memory.
     private func memories(_ timetable: Timetable, _ draw: inout Draw) -> ([EvalMemory], answers: [String]) {
         let texts =
             items.map(\.memory)
             + items.flatMap { item in distractors.map { $0.replacing("{topic}", with: item.topic) } }
         let ids = texts.map { _ in timetable.uuid(&draw) }
         let start = (timetable.endDay - texts.count) * CalendarTime.secondsPerDay
-        let memories = draw.shuffled(Array(texts.indices)).enumerated().map { place, number in
+        let memories = draw.shuffled(Array(texts.indices)).enumerated().map { index, number in
             EvalMemory(
-                id: ids[number], in: namespace, title: "\(place + 1)", content: texts[number],
-                at: start + place * CalendarTime.secondsPerDay)
+                id: ids[number], in: namespace, title: "\(index + 1)", content: texts[number],
+                at: start + index * CalendarTime.secondsPerDay)
         }
         return (memories, Array(ids.prefix(items.count)))
     }

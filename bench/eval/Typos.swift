@@ -1,9 +1,9 @@
-/// Slips of the keyboard and of the ear.
+/// Generates keyboard typos and phonetic misspellings.
 ///
-/// Words of fewer than four letters are never misspelt, and a misspelling always differs from its word.
+/// Words of fewer than four letters are never misspelt, and a misspelling always differs from the original word.
 enum Typos {
     private static let keyboard = ["qwertyuiop", "asdfghjkl", "zxcvbnm"]
-    /// Ways a word is written by ear.
+    /// Substitutions that produce phonetic misspellings.
     private static let sounds = [
         ("ph", "f"), ("ck", "k"), ("ie", "ei"), ("ei", "ie"), ("ss", "s"), ("tt", "t"), ("ll", "l"), ("nn", "n"),
         ("mm", "m"),
@@ -29,37 +29,38 @@ enum Typos {
 
     private static func slip(_ letters: [Character], _ draw: inout Draw) -> String {
         var letters = letters
-        // The first letter is rarely wrong.
-        let place = draw.integer(1...(letters.count - 2))
+        // Keep the first letter, because real typos rarely affect it.
+        let index = draw.integer(1...(letters.count - 2))
         switch draw.integer(0...3) {
-        case 0: letters.swapAt(place, place + 1)
-        case 1: letters.remove(at: place)
-        case 2: letters.insert(letters[place], at: place)
-        default: letters[place] = neighbour(of: letters[place], &draw)
+        case 0: letters.swapAt(index, index + 1)
+        case 1: letters.remove(at: index)
+        case 2: letters.insert(letters[index], at: index)
+        default: letters[index] = neighbour(of: letters[index], &draw)
         }
         return String(letters)
     }
 
     private static func neighbour(of letter: Character, _ draw: inout Draw) -> Character {
         for row in keyboard.map({ Array($0) }) {
-            guard let place = row.firstIndex(of: letter) else { continue }
-            let choices = [place - 1, place + 1].filter { row.indices.contains($0) }
+            guard let index = row.firstIndex(of: letter) else { continue }
+            let choices = [index - 1, index + 1].filter { row.indices.contains($0) }
             return row[draw.any(of: choices)]
         }
         return letter
     }
 
-    /// A token that is easily taken for this one: one digit or letter is another, or two are swapped.
+    /// Returns a token that is easily confused with `token`: one digit is replaced, or two are swapped. A token without
+    /// digits is misspelt instead.
     static func confusable(_ token: String, _ draw: inout Draw) -> String {
         var letters = Array(token)
         let digits = letters.indices.filter { letters[$0].isNumber }
         guard !digits.isEmpty else { return misspelt(token, &draw) }
         for _ in 0..<12 {
-            let place = draw.any(of: digits)
-            if draw.chance(0.4), let other = digits.first(where: { $0 > place && letters[$0] != letters[place] }) {
-                letters.swapAt(place, other)
+            let index = draw.any(of: digits)
+            if draw.chance(0.4), let other = digits.first(where: { $0 > index && letters[$0] != letters[index] }) {
+                letters.swapAt(index, other)
             } else {
-                letters[place] = draw.any(of: Array("123456789"))
+                letters[index] = draw.any(of: Array("123456789"))
             }
             if String(letters) != token { break }
         }
@@ -68,7 +69,7 @@ enum Typos {
 }
 
 extension String {
-    /// The first place of another text, compared by characters.
+    /// Returns the range of the first occurrence of `text`, comparing by character.
     func range(ofText text: String) -> Range<String.Index>? {
         var start = startIndex
         while start < endIndex {

@@ -1,8 +1,4 @@
-/// Who a sentence speaks about, and templates that agree with it.
-///
-/// It handles pronouns and verb agreement, and fills `{slots}`. No brace may remain in a finished text.
-///
-/// How one person appears in sentences.
+/// The pronouns and verb agreement with which sentence templates refer to one subject.
 struct Voice: Sendable, Equatable {
     enum Number: Sendable {
         case first
@@ -12,14 +8,14 @@ struct Voice: Sendable, Equatable {
     var subject: String
     var possessive: String
     var object: String
-    /// my, her, his, their
+    /// The possessive pronoun: "my", "her", "his" or "their".
     var their: String
     var number: Number
 
     static let speaker = Voice(subject: "I", possessive: "my", object: "me", their: "my", number: .first)
     static let user = Voice(
         subject: "the user", possessive: "the user's", object: "the user", their: "their", number: .singular)
-    /// For questions that must not name anybody.
+    /// The voice for queries that must not contain a name.
     static let someone = Voice(
         subject: "they", possessive: "their", object: "them", their: "their", number: .plural)
 
@@ -28,7 +24,7 @@ struct Voice: Sendable, Equatable {
             subject: name, possessive: name + "'s", object: name, their: their, number: .singular)
     }
 
-    /// The word for a grammar token; nil when it is none.
+    /// Returns the word for a grammar token such as `subj`, or nil if `token` is not a grammar token.
     func word(_ token: String) -> String? {
         switch token {
         case "subj": subject
@@ -51,7 +47,7 @@ struct Voice: Sendable, Equatable {
         }
     }
 
-    /// `v:like|likes`
+    /// Picks the agreeing verb form from a token such as `v:like|likes`.
     private func verb(_ token: String) -> String? {
         guard token.hasPrefix("v:") else { return nil }
         let forms = token.dropFirst(2).split(separator: "|").map(String.init)
@@ -60,7 +56,7 @@ struct Voice: Sendable, Equatable {
     }
 }
 
-/// The values that the slots of one fact were given: the same slot means the same thing in statement and question.
+/// The slot values of one fact, which ensure that a slot has the same value in the statement and in the query.
 struct Slots: Sendable {
     private var values: [String: String] = [:]
 
@@ -69,7 +65,7 @@ struct Slots: Sendable {
         set { values[name] = newValue }
     }
 
-    /// The value of a slot, drawn when it has none yet; `city2` is a city other than `city`.
+    /// Returns a slot's value, sampling it on first use. A numbered slot such as `city2` avoids the value of `city`.
     mutating func value(_ name: String, _ draw: inout Draw) -> String {
         if let value = values[name] { return value }
         let base = String(name.reversed().drop { $0.isNumber }.reversed())
@@ -85,8 +81,9 @@ struct Slots: Sendable {
     }
 }
 
+/// Fills the `{slots}` and grammar tokens of sentence templates. No brace may remain in the result.
 enum Template {
-    /// Replaces every `{token}`; a token with a capital gives a capital.
+    /// Replaces every `{token}` in `template`. A capitalized token produces a capitalized value.
     static func fill(_ template: String, voice: Voice, slots: inout Slots, draw: inout Draw) -> String {
         var text = ""
         var rest = Substring(template)
@@ -103,7 +100,7 @@ enum Template {
         return text + rest
     }
 
-    /// "a" becomes "an" where the word that follows wants it.
+    /// Changes a trailing "a" in `text` to "an" if `word` starts with a, e, i or o.
     private static func withArticle(_ text: String, before word: String) -> String {
         guard let first = word.lowercased().first, "aeio".contains(first) else { return text }
         let isArticle = text == "a " || text == "A " || text.hasSuffix(" a ") || text.hasSuffix(" A ")
@@ -112,11 +109,11 @@ enum Template {
 
     static func capitalized(_ text: String) -> String { text.prefix(1).uppercased() + text.dropFirst() }
 
-    /// The slots a template names, without grammar tokens.
+    /// Returns the names of the slots in `template`, excluding grammar tokens.
     static func slotNames(_ template: String) -> [String] {
-        template.split(separator: "{").dropFirst().compactMap { piece in
-            guard let close = piece.firstIndex(of: "}") else { return nil }
-            let token = String(piece[..<close])
+        template.split(separator: "{").dropFirst().compactMap { part in
+            guard let close = part.firstIndex(of: "}") else { return nil }
+            let token = String(part[..<close])
             let plain = token.prefix(1).lowercased() + token.dropFirst()
             return Voice.speaker.word(plain) == nil ? plain : nil
         }

@@ -1,7 +1,7 @@
-/// Names of people and what they are to each other.
+/// Word tables of personal names, relationships and professions.
 ///
-/// The names come from many languages and are not meant to be those of real people. A first name decides the pronoun,
-/// so it may appear in only one list.
+/// The names come from many languages and are not meant to be those of real people. A first name determines the
+/// pronoun, so it may appear in only one list.
 extension Words {
     static let namesShe = list(
         """

@@ -1,4 +1,4 @@
-/// The vocabulary of software teams.
+/// Word tables for the memories of software teams.
 ///
 /// The names of projects and services are invented. Nothing here may describe a real company's systems.
 extension Words {

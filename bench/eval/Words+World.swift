@@ -1,6 +1,6 @@
-/// Places, organisations and the things of a household.
+/// Word tables of places, organisations and everyday objects.
 ///
-/// Everyday facts are filled with these nouns. A word must not imply a fact by itself.
+/// They fill the slots of everyday facts. No word may imply a fact on its own.
 extension Words {
     static let cities = list(
         """
