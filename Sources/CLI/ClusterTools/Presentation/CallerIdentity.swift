@@ -26,7 +26,7 @@ public enum CallerIdentity {
     public static func validate(_ id: String) throws(ToolError) {
         guard isValid(id) else {
             throw ToolError(
-                "invalid agent_id '\(id)': 1 to \(idBytesMax) of letters, digits and _ - : @ . / are allowed")
+                "invalid agent_id '\(id)': use 1 to \(idBytesMax) characters from letters, digits and _ - : @ . /")
         }
     }
 

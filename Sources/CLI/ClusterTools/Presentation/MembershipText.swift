@@ -14,12 +14,12 @@ public enum MembershipText {
                 "\(member.id)", member.address.isEmpty ? "-" : member.address, role(member, cluster),
                 "\(member.priority)", member.matchIndex.map { "\($0)" } ?? "-",
                 member.lagEntries.map { "\($0)" } ?? "-",
-                member.lastContactMilliseconds.map { "\($0) ms" } ?? "-", member.incarnation ?? "not heard of yet",
+                member.lastContactMilliseconds.map { "\($0) ms" } ?? "-", member.incarnation ?? "unknown",
             ])
         }
-        var lines = ["cluster \(cluster.clusterID), term \(cluster.term), as node \(cluster.nodeID) knows it"]
+        var lines = ["cluster \(cluster.clusterID), term \(cluster.term), as reported by node \(cluster.nodeID)"]
         if let identity = cluster.identity { lines[0] += "; identity \(identity)" }
-        if cluster.isJoint { lines.append("a change of voters is under way") }
+        if cluster.isJoint { lines.append("a membership change is in progress (joint consensus)") }
         return lines.map(\.escapedLine).joined(separator: "\n") + "\n" + table.text
     }
 
@@ -35,7 +35,7 @@ public enum MembershipText {
     public static func outcome(_ answer: MembershipAnswer, _ what: String) -> String {
         let voters = answer.cluster.members.filter { $0.role == "voter" }.map { "\($0.id)" }.joined(separator: " ")
         guard answer.isFinished else {
-            return "under way: \(what); \(answer.pending). Watch it with: mneme cluster members"
+            return "under way: \(what); \(answer.pending). Check the progress with: mneme cluster members"
         }
         return "done: \(what); voters are \(voters)"
     }

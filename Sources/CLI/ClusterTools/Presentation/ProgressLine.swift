@@ -45,7 +45,7 @@ public final class ProgressLine: Sendable {
         }
     }
 
-    /// Removes the indicator permanently. Invocation this before printing anything else.
+    /// Removes the indicator permanently. Call this before printing anything else.
     public func finish() {
         state.withLock { state in
             Self.clear(&state)

@@ -17,10 +17,10 @@ enum TransportText {
                 plain.append("\(client["address"]?.stringValue ?? "?") (\(client["seconds_ago"]?.text ?? "?") s ago)")
             }
             let days = list("certificates").compactMap { $0["days_left"]?.integerValue }.min()
-            let nobody = mode("nodes") == "off" ? "-" : "nobody"
+            let placeholder = mode("nodes") == "off" ? "-" : "none"
             table.add([
                 "node \(report.nodeID)", mode("nodes"), mode("clients"), days.map { "\($0)" } ?? "-",
-                plain.isEmpty ? nobody : plain.joined(separator: ", "),
+                plain.isEmpty ? placeholder : plain.joined(separator: ", "),
             ])
             for problem in list("problems") {
                 warnings += "\nWARNING: node \(report.nodeID): \(problem.stringValue?.escapedLine ?? "")"
