@@ -1,14 +1,14 @@
-# Three nodes on one machine, on 127.0.0.1:9077 to 9079. In the directory of this file:
+# Three nodes on one machine, on 127.0.0.1:9077 to 9079. Run in this file's directory:
 #   echo "MNEME_API_KEY=$(openssl rand -hex 32)" > .env
 #   docker compose up --wait
-# `docker compose down` keeps the data; with --volumes it deletes them.
+# `docker compose down` keeps the data; add --volumes to delete it.
 name: mneme
 
 x-node: &node
   image: ${MNEME_IMAGE:-mneme:0.2.0}
-  # The image comes from `docker load`. A registry's image of this name would be somebody else's.
+  # The image comes from `docker load`. A registry image with this name would belong to a third party.
   pull_policy: ${MNEME_PULL_POLICY:-never}
-  # Each service adds its number as its command.
+  # Each service appends its node id through `command`.
   entrypoint:
     - /usr/bin/mneme
     - serve
@@ -21,11 +21,11 @@ x-node: &node
     - --peer=2=mneme-2:9177
     - --peer=3=mneme-3:9177
   secrets: [mneme-key]
-  # For the health check, and for `docker compose exec mneme-1 mneme …`.
+  # Used by the health check and by `docker compose exec mneme-1 mneme …`.
   environment:
     MNEME_API_KEY: ${MNEME_API_KEY:?write it into .env, as the top of compose.yaml shows}
     MNEME_ENDPOINTS: 127.0.0.1:9077
-  # A read needs a leader, so this passes once the cluster serves.
+  # A read needs a leader, so this check passes once the cluster is available.
   healthcheck:
     test: [CMD, /usr/bin/mneme, list, --limit=1, --namespace=health-check, --timeout=3]
     interval: 5s

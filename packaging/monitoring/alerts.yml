@@ -1,4 +1,4 @@
-# Alerts for Prometheus. Each cluster is one job, whose name begins with "mneme".
+# Prometheus alerting rules. Each cluster is one scrape job whose name begins with "mneme".
 groups:
   - name: mneme
     rules:
@@ -7,8 +7,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No node of {{ $labels.job }} leads, so it takes no writes."
-          description: "Bring a majority of the nodes back; mneme cluster status shows who is missing."
+          summary: "{{ $labels.job }} has no leader and cannot accept writes."
+          description: "Bring a majority of the nodes back online. mneme cluster status shows which nodes are unreachable."
 
       - alert: MnemeTwoClusters
         expr: count by (job) (count by (job, cluster_id) (mneme_build_info)) > 1 or count by (job) (count by (job, cluster_identity) (mneme_build_info{cluster_identity!=""})) > 1
@@ -16,7 +16,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The nodes of {{ $labels.job }} belong to different clusters, and clients may write to either."
-          description: "mneme cluster status names them. After a restore, stop the nodes of the former cluster for good."
+          description: "mneme cluster status lists the clusters. After a restore, permanently stop the previous cluster's nodes."
 
       - alert: MnemeNodeDown
         expr: up{job=~"mneme.*"} == 0
@@ -24,14 +24,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped."
-          description: "Look at the node's log. If it runs, check the key and the certificate of Prometheus."
+          description: "Check the node's log. If the node is running, check the API key and TLS settings that Prometheus uses."
 
       - alert: MnemeNodeCutOff
         expr: mneme_raft_has_leader == 0 and on (job) max by (job) (mneme_raft_is_leader) == 1
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not hear the leader."
+          summary: "{{ $labels.instance }} has lost contact with the leader."
           description: "Check the network between the Raft ports."
 
       - alert: MnemeFollowerSilent
@@ -39,16 +39,16 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.follower }} of {{ $labels.job }} does not answer the leader."
-          description: "Start it, or replace it; the cluster now survives one failure less."
+          summary: "Node {{ $labels.follower }} of {{ $labels.job }} is not responding to the leader."
+          description: "Restart or replace the node. Until then, the cluster tolerates one fewer failure."
 
       - alert: MnemeNodeBehind
         expr: mneme_raft_applied_index < on (job) group_left () max by (job) (mneme_raft_commit_index offset 1m)
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has not applied what was committed a minute ago."
-          description: "Look at its disk and its CPU."
+          summary: "{{ $labels.instance }} has not applied entries that were committed a minute ago."
+          description: "Check the node's disk and CPU load."
 
       - alert: MnemeFrequentElections
         expr: max by (job) (delta(mneme_raft_term[15m])) > 4
@@ -63,15 +63,15 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has too little room for new writes."
-          description: "Free or enlarge its disk."
+          summary: "{{ $labels.instance }} has too little disk space to accept new writes."
+          description: "Free disk space, or enlarge the disk."
 
       - alert: MnemeDiskFilling
         expr: predict_linear(mneme_raft_storage_free_bytes[1h], 6 * 3600) < mneme_raft_storage_wanted_bytes
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} will refuse writes within six hours."
+          summary: "{{ $labels.instance }} is predicted to run low on disk space and refuse writes within six hours."
           description: "Enlarge its disk, or purge the archive."
 
       - alert: MnemeNoRoomForSnapshot
@@ -79,32 +79,32 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has no room for a copy of its database."
-          description: "Enlarge its disk; a node that falls far behind needs such a copy."
+          summary: "{{ $labels.instance }} has too little disk space for a snapshot of its database."
+          description: "Enlarge its disk. A node that falls far behind needs a snapshot to catch up."
 
       - alert: MnemeStorageProblem
         expr: mneme_storage_problem == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Work of the kind {{ $labels.kind }} waits or fails on {{ $labels.instance }}."
-          description: "mneme cluster status says why."
+          summary: "Storage work ({{ $labels.kind }}) is blocked or failing on {{ $labels.instance }}."
+          description: "mneme cluster status shows the cause."
 
       - alert: MnemeSlowDisk
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(mneme_raft_log_sync_seconds_bucket[5m]))) > 0.25
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "1 % of the syncs on {{ $labels.instance }} take more than 250 ms."
-          description: "Give the node a faster disk, or one of its own."
+          summary: "The p99 log sync latency on {{ $labels.instance }} is above 250 ms."
+          description: "Give the node a faster or dedicated disk."
 
       - alert: MnemeSlowRequests
         expr: histogram_quantile(0.99, sum by (job, route, le) (rate(mneme_http_request_seconds_bucket{route=~"(GET|POST) /api/v1/(memories|memories/.id.|recall|search)"}[5m]))) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "1 % of {{ $labels.route }} take more than a second in {{ $labels.job }}."
-          description: "Compare with the time of a sync and the CPU on the dashboard."
+          summary: "The p99 latency of {{ $labels.route }} in {{ $labels.job }} is above one second."
+          description: "Check the log sync latency and CPU usage on the dashboard."
 
       - alert: MnemeErrors
         expr: sum by (job, instance) (rate(mneme_http_requests_total{status="5xx"}[5m])) / sum by (job, instance) (rate(mneme_http_requests_total[5m])) > 0.05
@@ -112,7 +112,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} fails more than 5 % of its requests."
-          description: "The answers and its log say why."
+          description: "Check the error responses and the node's log for the cause."
 
       - alert: MnemeClockOff
         expr: abs(mneme_clock_offset_seconds) > 5 or mneme_clock_disputed == 1
@@ -120,14 +120,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} differs from those of the other nodes."
-          description: "Run a time service; expired memories are not collected while no majority agrees."
+          description: "Synchronize the clocks, for example with NTP. Expired memories are not collected until a majority agrees on the time."
 
       - alert: MnemeCertificateExpiring
         expr: mneme_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The certificate for {{ $labels.use }} of {{ $labels.instance }} expires within 14 days."
+          summary: "The TLS certificate ({{ $labels.use }}) of {{ $labels.instance }} expires within 14 days."
           description: "Run mneme certs renew, and copy the files to the node."
 
       - alert: MnemeCertificateRefused
@@ -136,28 +136,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot use its new certificate files."
-          description: "mneme cluster status says what is wrong with them."
+          description: "mneme cluster status shows why the files were rejected."
 
       - alert: MnemeOpenToNetwork
         expr: mneme_keys_open_to_network == 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} serves the network without keys."
-          description: "Make a key with mneme keys create."
+          summary: "{{ $labels.instance }} accepts requests from the network without authentication."
+          description: "Create an API key with mneme keys create."
 
       - alert: MnemeFilesRunningOut
         expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) mneme_build_info
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses more than 80 % of its open files."
-          description: "Raise its limit of open files."
+          summary: "{{ $labels.instance }} uses more than 80 % of its open file limit."
+          description: "Raise the node's open file limit."
 
       - alert: MnemeFederationBehind
         expr: mneme_peer_lag_seconds > 900
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.peer }} has taken nothing from {{ $labels.job }} for 15 minutes."
-          description: "GET /cluster/v1/status on the leader has the last problem."
+          summary: "Federation peer {{ $labels.peer }} has not acknowledged any changes from {{ $labels.job }} for 15 minutes."
+          description: "GET /cluster/v1/status on the leader shows the most recent error."

@@ -1,4 +1,4 @@
-# One job for each cluster. The alerts expect its name to begin with "mneme".
+# Use one scrape job per cluster. The alerts expect the job name to begin with "mneme".
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -8,7 +8,7 @@ rule_files:
 
 scrape_configs:
   - job_name: mneme
-    # With keys, a file that holds one with the role "monitor" in **:
+    # If authentication is required, use a key file whose key has the role "monitor" in all namespaces (**):
     #   authorization: {credentials_file: /etc/prometheus/mneme.key}
     # With TLS:
     #   scheme: https

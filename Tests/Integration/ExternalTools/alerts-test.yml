@@ -1,4 +1,4 @@
-# For `promtool test rules`: an hour in which all is well fires nothing, and one in which all is wrong fires every alert.
+# For `promtool test rules`: an hour of healthy metrics fires no alert, and an hour of unhealthy ones fires every alert.
 rule_files: [../../../packaging/monitoring/alerts.yml]
 tests:
   - interval: 1m

@@ -1,27 +1,27 @@
 image:
-  # Where you have pushed the image. There is no public one.
+  # The repository to which you pushed the image. There is no public image.
   repository: ""
-  # The chart's version unless given. VERSION-model has the embedding model.
+  # Defaults to the chart's appVersion. The tag VERSION-model includes the embedding model.
   tag: ""
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# Three survive the loss of one node, five of two. To change this number later, set `founded` first.
+# Three nodes tolerate one failure, and five tolerate two. To change this number later, set `founded` first.
 nodes: 3
 
-# Set this once the cluster has served. A pod with an empty volume then joins it as a new member, instead of trying to
-# found it. That is how a node is added, and how one is replaced whose volume is lost.
+# Set this once the cluster has bootstrapped. A pod with an empty volume then joins as a new member instead of trying to
+# bootstrap again. This is required to add a node, or to replace a node whose volume was lost.
 founded: false
 
-# A secret of yours with the administrator's key under `key`. Without one, the chart makes and keeps RELEASE-key.
-# Tools that only render templates, such as Argo CD, would make another key each time, and need this.
+# An existing Secret with the administrator's key under `key`. By default, the chart creates and keeps RELEASE-key.
+# Set this for tools that only render templates, such as Argo CD, which would otherwise generate a new key each time.
 existingKeySecret: ""
 
-# A secret with ca.crt, and node-N.crt and node-N.key for each pod N: TLS for clients and between the nodes.
+# Enables TLS for clients and between nodes: a Secret with ca.crt, plus node-N.crt and node-N.key for each pod N.
 tlsSecret: ""
 
 storage:
-  # 2.5 times the data.
+  # Allow 2.5 times the size of the data.
   size: 10Gi
   className: ""
 
@@ -29,10 +29,10 @@ service:
   type: ClusterIP
   port: 9077
 
-# Lets only the nodes reach the port between nodes, which without TLS trusts whoever connects.
+# Restricts the Raft port to the cluster's own pods. Without TLS, that port accepts unauthenticated connections.
 networkPolicy: true
 
-# Further flags of `mneme serve`, such as --allow-host=memory.example.org.
+# Additional flags for `mneme serve`, such as --allow-host=memory.example.org.
 extraArgs: []
 
 resources:
@@ -43,5 +43,5 @@ resources:
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []
-# Unless given, the pods prefer different machines.
+# By default, the pods prefer to run on different machines.
 affinity: {}

@@ -1,4 +1,4 @@
-{{/* Short enough for the suffixes that Kubernetes adds to the labels of a StatefulSet. */}}
+{{/* The name is truncated to leave space for the suffixes that Kubernetes adds to the labels of a StatefulSet. */}}
 {{- define "mneme.name" -}}
 {{- ternary .Release.Name (printf "%s-mneme" .Release.Name) (contains "mneme" .Release.Name) | trunc 50 | trimSuffix "-" -}}
 {{- end -}}
@@ -14,7 +14,7 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 
-{{/* What follows a pod's name in its address. The resolver's search list adds the domain of the Kubernetes cluster. */}}
+{{/* The DNS suffix of a pod's address. The resolver's search list adds the domain of the Kubernetes cluster. */}}
 {{- define "mneme.domain" -}}
 {{ include "mneme.name" . }}-nodes.{{ .Release.Namespace }}.svc
 {{- end -}}

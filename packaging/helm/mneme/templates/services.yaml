@@ -1,4 +1,4 @@
-# For clients: any node takes any request.
+# The service for clients. Any node can handle any request.
 apiVersion: v1
 kind: Service
 metadata:
@@ -12,7 +12,7 @@ spec:
       port: {{ .Values.service.port }}
       targetPort: http
 ---
-# A name for each pod, also before it is ready.
+# A headless service that gives each pod a DNS name, even before the pod is ready.
 apiVersion: v1
 kind: Service
 metadata:

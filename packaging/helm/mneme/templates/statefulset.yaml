@@ -16,9 +16,9 @@ spec:
   replicas: {{ .Values.nodes }}
   ordinals:
     start: 1
-  # A cluster is founded only when all its founders are up. Updates still go one pod at a time.
+  # A cluster bootstraps only when all its initial members are running. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
-  # Time for a restarted node to catch up before the next one stops.
+  # Gives a restarted node time to catch up before the next one stops.
   minReadySeconds: 15
   selector:
     matchLabels: {{- include "mneme.selector" . | nindent 6 }}
@@ -84,7 +84,7 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
-            # The others are for joining, and for `kubectl exec POD -- mneme …`.
+            # The remaining variables are used for joining and by `kubectl exec POD -- mneme …`.
             - name: MNEME_ENDPOINTS
               value: {{ include "mneme.endpoints" . }}
             - name: MNEME_API_KEY
@@ -101,8 +101,8 @@ spec:
               containerPort: 9077
             - name: raft
               containerPort: 9177
-          # There is no probe of liveness: a node that cannot go on ends by itself, and one that replays a long log
-          # must not be killed for it.
+          # There is no liveness probe. A node exits by itself after a fatal error, and a node that is replaying a long
+          # log must not be killed.
           readinessProbe:
             periodSeconds: 5
             timeoutSeconds: 3
