@@ -4,7 +4,8 @@ import Fuzzers
 
 /// `mneme-fuzz`: runs the fuzzers on large numbers of adversarial inputs.
 ///
-/// If an input crashes the process, that input is named on standard error.
+/// Failed inputs are listed on standard output after each target. An input that crashes the process is not identified;
+/// find it by narrowing the range with `--first` and `--count`.
 @main
 struct MnemeFuzz: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

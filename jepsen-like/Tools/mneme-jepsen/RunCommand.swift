@@ -18,7 +18,7 @@ struct RunCommand: AsyncParsableCommand {
     var database = "mneme"
     @Flag(help: "etcd only: use serializable reads, which may be stale.")
     var serializableReads = false
-    @Option(help: ArgumentHelp("Deliberate bug to enable in a test build: M01 to M91.", visibility: .hidden))
+    @Option(help: ArgumentHelp("Deliberate bug to enable in a test build, by mutant id.", visibility: .hidden))
     var mutant: String?
     @Option(help: ArgumentHelp("Numbers of the nodes that have the bug. (default: all)", visibility: .hidden))
     var mutantNodes: String?

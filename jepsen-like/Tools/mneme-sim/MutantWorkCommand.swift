@@ -14,7 +14,7 @@ struct MutantWorkCommand: ParsableCommand {
             "Run seeds with one mutant injected and print one line per seed. Used by other commands and for debugging.",
         shouldDisplay: false)
 
-    @Option(help: "The mutant, M01 to M76, or M00 for none.")
+    @Option(help: "The id of the mutant, or M00 for none.")
     var mutant: MutantLabel
     @Option(help: "Use the recipes of this mutant instead.")
     var recipesOf: MutantLabel?
