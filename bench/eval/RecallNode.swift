@@ -142,6 +142,6 @@ struct RecallNode: Sendable {
         guard result.response.status == 200 else {
             throw EvalError("\(what): \(result.response.status) \(result.response.bodyText.prefix(500))")
         }
-        return try JSONValue.parse(answer.response.bodyBytes)
+        return try JSONValue.parse(result.response.bodyBytes)
     }
 }
