@@ -5,7 +5,7 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
-/// A caller's rights hold at the door, and in the operations behind it.
+/// Permissions are enforced by the router, and again by the operations behind it.
 struct AccessTests {
     private static func request(_ route: Route) -> APIRequest {
         APIRequest(
@@ -13,18 +13,18 @@ struct AccessTests {
             path: route.pattern.split(separator: "/").map { $0.hasPrefix("{") ? "/1" : "/\($0)" }.joined())
     }
 
-    @Test func `each route wants the access that its row names, and no other`() async throws {
+    @Test func `each route requires exactly the permission that it declares`() async throws {
         let operations = MemoryOperations(service: try LocalService())
         for route in Route.all {
             let without = await MemoryAPI(operations, rights: Access.all.subtracting(route.access)).respond(
                 to: Self.request(route))
             #expect((without.status == 403) == (route.access != .open), "\(route.label)")
             let with = await MemoryAPI(operations, rights: route.access).respond(to: Self.request(route))
-            #expect(!with.text.contains("no right"), "\(route.label)")
+            #expect(!with.reportsMissingPermission, "\(route.label)")
         }
     }
 
-    @Test func `operations work without HTTP, and refuse by themselves`() async throws {
+    @Test func `operations check permissions when they are called without HTTP`() async throws {
         let service = try LocalService()
         let operations = MemoryOperations(service: service)
         var input = CreateInput()
@@ -37,10 +37,10 @@ struct AccessTests {
         #expect(try await operations.list(ListQuery(agentID: "ada"), Caller(rights: .read)).value.count == 1)
     }
 
-    @Test func `a cluster whose members were not all heard yet answers every read`() async throws {
-        let contract = try Contract(featureLevel: 0)
+    @Test func `no GET route returns a server error at feature level 0`() async throws {
+        let fixture = try Contract(featureLevel: 0)
         for route in Route.all where route.method == "GET" {
-            #expect(await contract.api.respond(to: Self.request(route)).status < 500, "\(route.label)")
+            #expect(await fixture.api.respond(to: Self.request(route)).status < 500, "\(route.label)")
         }
     }
 }

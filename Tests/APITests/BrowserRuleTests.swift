@@ -3,9 +3,9 @@ import Testing
 
 @testable import TestSupport
 
-/// Which requests of browsers are refused, and that programs are not.
+/// Browser requests with an unknown host or origin are refused, and requests from other clients are not.
 @Suite struct BrowserRuleTests {
-    /// - Parameter fields: `name=value`, with blanks between them.
+    /// - Parameter fields: Request headers as space-separated `name=value` pairs.
     private func refusal(_ fields: String, isEncrypted: Bool = false) -> String? {
         var rule = BrowserRule()
         rule.allow("https://Console.example:8443/")
@@ -24,7 +24,7 @@ import Testing
         "host=console.example accept-language=de", "host=127.0.0.1:1 origin=https://console.example",
         "host=mneme:9077 user-agent=Deno/2.8.0 accept-language=* accept-encoding=gzip,br",
     ])
-    func `programs, addresses and allowed names pass`(fields: String) { #expect(refusal(fields) == nil) }
+    func `non-browser clients, IP addresses and allowed names pass`(fields: String) { #expect(refusal(fields) == nil) }
 
     @Test(arguments: [
         "host=other.example:1 user-agent=Mozilla/5.0", "host=other.example user-agent=curl/8 accept-language=*",
@@ -32,11 +32,11 @@ import Testing
         "host=127.0.0.1:1 origin=http://10.0.0.9", "host=localhost origin=http://console.example.other.example",
         "host=other.example user-agent=Deno/2.8.0 accept-language=* accept-encoding=identity",
     ])
-    func `a foreign name is refused with the flag that allows it`(fields: String) {
+    func `an unknown host name is refused with a hint about --allow-host`(fields: String) {
         #expect(refusal(fields)?.contains("--allow-host ") == true)
     }
 
-    @Test func `under TLS the certificate stands for the host, and the origin still counts`() {
+    @Test func `with TLS any host name is accepted, but the origin is still checked`() {
         #expect(refusal("host=db.example origin=https://db.example", isEncrypted: true) == nil)
         for origin in ["http://db.example", "https://other.example", "null"] {
             #expect(refusal("host=db.example origin=\(origin)", isEncrypted: true) != nil)

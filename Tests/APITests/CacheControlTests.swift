@@ -4,7 +4,7 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
-/// No response that depends on the store or on the caller may be kept by a cache.
+/// Responses that depend on the store or on the caller must not be cached.
 struct CacheControlTests {
     private func cacheControl(port: Int, _ request: String) async throws -> [String] {
         let responses = try await RawClient.exchange(port: port, answers: 1, [request])

@@ -4,27 +4,27 @@ import Testing
 
 @testable import TestSupport
 
-/// The files of the console are in the executable, and are served without a key. `make console` tries them in a browser.
+/// The console's files are embedded in the executable and served without a key. `make console` tests them in a browser.
 struct ConsoleRouteTests {
     private static let folder =
         URL(fileURLWithPath: #filePath).deletingLastPathComponent().path
         + "/../../Sources/Server/Console/CConsolePage/page"
 
-    @Test func `a closed node serves every file of the page as it is, under a strict policy`() async throws {
+    @Test func `every console file is served unchanged, without a key and with a strict CSP`() async throws {
         let node = try await KeyedNode.closed()
         let names = try FileManager.default.contentsOfDirectory(atPath: Self.folder).filter { !$0.hasPrefix(".") }
         #expect(names.contains("index.html"))
         for name in names {
-            let answer = await node.ask("GET /console/\(name)", by: nil)
-            let isSame = Data(answer.body) == FileManager.default.contents(atPath: "\(Self.folder)/\(name)")
-            #expect(answer.status == 200 && isSame, "is \(name) listed in console_page.c?")
-            #expect(answer.headers["content-type"] != "application/octet-stream")
-            let policy = try #require(answer.headers["content-security-policy"])
+            let response = await node.ask("GET /console/\(name)", by: nil)
+            let isSame = Data(response.body) == FileManager.default.contents(atPath: "\(Self.folder)/\(name)")
+            #expect(response.status == 200 && isSame, "is \(name) listed in console_page.c?")
+            #expect(response.headers["content-type"] != "application/octet-stream")
+            let policy = try #require(response.headers["content-security-policy"])
             #expect(policy.hasPrefix("default-src 'none'") && !policy.contains("unsafe") && !policy.contains("*"))
         }
     }
 
-    @Test func `the page opens no way to anything else`() async throws {
+    @Test func `the console path does not bypass authentication for other paths`() async throws {
         let node = try await KeyedNode.closed()
         await node.expect(200, "GET /console/", by: nil)
         await node.expect(404, "GET /console/../api/v1/memories", by: nil)
@@ -34,14 +34,14 @@ struct ConsoleRouteTests {
         await node.with("host", "other.example").with("user-agent", "Mozilla/5.0").expect(403, "GET /console/", by: nil)
     }
 
-    @Test func `a browser is led to the page, while for programs the root stays unknown`() async throws {
+    @Test func `the root redirects a browser to the console and returns 404 to other clients`() async throws {
         let node = try KeyedNode()
         #expect(await node.ask("GET /console", by: nil).headers["location"] == "console/")
         #expect(await node.with("accept", "text/html,*/*").ask("GET /", by: nil).headers["location"] == "console/")
         await node.with("accept", "*/*").expect(404, "GET /", by: nil)
     }
 
-    @Test func `a browser that has the page is not sent it again`() async throws {
+    @Test func `a request with the page's ETag returns 304`() async throws {
         let node = try KeyedNode()
         let tag = try #require(await node.ask("GET /console/", by: nil).headers["etag"])
         await node.with("if-none-match", tag).expect(304, "GET /console/", by: nil)

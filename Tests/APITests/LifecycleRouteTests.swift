@@ -6,163 +6,163 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
-/// Promote, forget, consolidate, collect, archive and back (http-api §5.6, §8; semantics §2.4, §2.5, §2.9, §2.10).
+/// Promote, forget, consolidate, gc, archive and restore (http-api §5.6, §8; semantics §2.4, §2.5, §2.9, §2.10).
 @Suite struct LifecycleRouteTests {
-    private static func memory(_ contract: Contract, _ id: String) async -> JSONValue? {
-        await contract.send("GET", "/api/v1/memories/\(id)").json["memory"]
+    private static func memory(_ fixture: Contract, _ id: String) async -> JSONValue? {
+        await fixture.send("GET", "/api/v1/memories/\(id)").json["memory"]
     }
 
-    @Test("promote makes a memory long and takes its expiry away; a prefix will do")
+    @Test("promote moves a memory to the long tier, clears its expiry, and accepts an id prefix")
     func promote() async throws {
-        let contract = try Contract()
-        let id = try await contract.create(#"{"title":"t","content":"c","tier":"short"}"#)
-        contract.clock.advance(seconds: 5)
-        let response = await contract.send("POST", "/api/v1/memories/\(id.prefix(8))/promote")
+        let fixture = try Contract()
+        let id = try await fixture.create(#"{"title":"t","content":"c","tier":"short"}"#)
+        fixture.clock.advance(seconds: 5)
+        let response = await fixture.send("POST", "/api/v1/memories/\(id.prefix(8))/promote")
         #expect(response.status == 200)
         #expect(response.text == #"{"id":"\#(id)","promoted":true,"tier":"long"}"#)
-        let memory = await Self.memory(contract, id)
+        let memory = await Self.memory(fixture, id)
         #expect(memory?["tier"] == "long" && memory?["expires_at"] == nil)
         #expect(memory?["updated_at"] == "2026-01-02T03:04:10.123456789+00:00")
         #expect(
-            await contract.send("POST", "/api/v1/memories/00000000-0000-4000-8000-000000000000/promote").status == 404)
+            await fixture.send("POST", "/api/v1/memories/00000000-0000-4000-8000-000000000000/promote").status == 404)
     }
 
-    @Test("forget needs a condition, combines them, and archives whole rows, metadata included")
+    @Test("forget requires a filter, combines filters, and archives whole rows including metadata")
     func forget() async throws {
-        let contract = try Contract()
+        let fixture = try Contract()
         for (namespace, title) in [("a", "red lantern"), ("a", "blue harbour"), ("b", "red harbour")] {
-            _ = try await contract.create(
+            _ = try await fixture.create(
                 #"{"title":"\#(title)","content":"c","namespace":"\#(namespace)","metadata":{"k":1}}"#)
         }
-        let none = await contract.send("POST", "/api/v1/forget", json: "{}")
+        let none = await fixture.send("POST", "/api/v1/forget", json: "{}")
         #expect(none.status == 400)
         #expect(none.errorText == "at least one of namespace, pattern, or tier is required")
-        // v0.6.3 would delete the rows that hold the word "empty".
-        _ = try await contract.create(#"{"title":"an empty room","content":"c"}"#)
-        let wordless = await contract.send("POST", "/api/v1/forget", json: #"{"pattern":" *() OR "}"#)
+        // For a pattern without words, v0.6.3 deletes the rows that contain the word "empty".
+        _ = try await fixture.create(#"{"title":"an empty room","content":"c"}"#)
+        let wordless = await fixture.send("POST", "/api/v1/forget", json: #"{"pattern":" *() OR "}"#)
         #expect(wordless.status == 400)
 
-        let one = await contract.send("POST", "/api/v1/forget", json: #"{"namespace":"a","pattern":"lantern red"}"#)
+        let one = await fixture.send("POST", "/api/v1/forget", json: #"{"namespace":"a","pattern":"lantern red"}"#)
         #expect(one.text == #"{"deleted":1}"#)
-        let archive = await contract.send("GET", "/api/v1/archive").json
+        let archive = await fixture.send("GET", "/api/v1/archive").json
         #expect(archive["count"] == 1)
         let row = archive["archived"]?.arrayValue?.first
         #expect(row?["archive_reason"] == "forget" && row?["title"] == "red lantern")
         #expect(row?["metadata"]?["k"] == 1)
 
-        let bySDK = await contract.send("POST", "/api/v1/forget?namespace=b")
+        let bySDK = await fixture.send("POST", "/api/v1/forget?namespace=b")
         #expect(bySDK.text == #"{"deleted":1}"#)
-        #expect(await contract.send("POST", "/api/v1/forget", json: #"{"tier":"none"}"#).status == 422)
+        #expect(await fixture.send("POST", "/api/v1/forget", json: #"{"tier":"none"}"#).status == 422)
     }
 
-    @Test("a pattern meets what was stored in the same batch and not what was deleted in it")
+    @Test("a forget pattern matches rows of a bulk store, and does not match rows that are already forgotten")
     func forgetWithinBatch() async throws {
-        let contract = try Contract()
-        _ = await contract.send(
+        let fixture = try Contract()
+        _ = await fixture.send(
             "POST", "/api/v1/memories/bulk",
             json: #"[{"title":"x","content":"walnut"},{"title":"y","content":"walnut"}]"#)
-        #expect(await contract.send("POST", "/api/v1/forget", json: #"{"pattern":"walnut"}"#).text == #"{"deleted":2}"#)
-        #expect(await contract.send("POST", "/api/v1/forget", json: #"{"pattern":"walnut"}"#).text == #"{"deleted":0}"#)
+        #expect(await fixture.send("POST", "/api/v1/forget", json: #"{"pattern":"walnut"}"#).text == #"{"deleted":2}"#)
+        #expect(await fixture.send("POST", "/api/v1/forget", json: #"{"pattern":"walnut"}"#).text == #"{"deleted":0}"#)
     }
 
-    @Test("consolidate replaces its sources in one step, keeps what they had, and refuses before it removes")
+    @Test("consolidate replaces its sources atomically, merges their fields, and removes nothing on an error")
     func consolidate() async throws {
-        let contract = try Contract()
-        let first = try await contract.create(
+        let fixture = try Contract()
+        let first = try await fixture.create(
             #"{"title":"a","content":"1","tags":["y","x"],"priority":3,"metadata":{"p":1,"q":1}}"#,
             headers: [("X-Agent-Id", "ada")])
-        let second = try await contract.create(
+        let second = try await fixture.create(
             #"{"title":"b","content":"2","tags":["z","x"],"priority":8,"metadata":{"q":2}}"#,
             headers: [("X-Agent-Id", "bob")])
-        func ask(_ ids: [String], title: String) async -> APIResponse {
+        func consolidate(_ ids: [String], title: String) async -> APIResponse {
             let list = JSONValue.array(ids.map { .string($0) }).text
-            return await contract.send(
+            return await fixture.send(
                 "POST", "/api/v1/consolidate", headers: [("X-Agent-Id", "cyd")],
                 json: #"{"ids":\#(list),"title":"\#(title)","summary":"both"}"#)
         }
-        #expect(await ask([first], title: "m").errorText == "need at least 2 memory IDs")
-        #expect(await ask([first, first], title: "m").errorText == "duplicate memory ID: \(first)")
-        #expect(await ask([first, "nobody"], title: "m").status == 404)
-        #expect(await ask([first, second], title: "a").status == 409)
-        #expect(await Self.memory(contract, second)?["title"] == "b")
+        #expect(await consolidate([first], title: "m").errorText == "need at least 2 memory IDs")
+        #expect(await consolidate([first, first], title: "m").errorText == "duplicate memory ID: \(first)")
+        #expect(await consolidate([first, "nobody"], title: "m").status == 404)
+        #expect(await consolidate([first, second], title: "a").status == 409)
+        #expect(await Self.memory(fixture, second)?["title"] == "b")
 
-        let response = await ask([first, second], title: "m")
+        let response = await consolidate([first, second], title: "m")
         #expect(response.status == 201 && response.json["consolidated"] == 2)
         let id = try #require(response.json["id"]?.stringValue)
-        let memory = try #require(await Self.memory(contract, id))
+        let memory = try #require(await Self.memory(fixture, id))
         #expect(memory["tags"] == ["x", "y", "z"] && memory["priority"] == 8 && memory["confidence"] == 1.0)
         #expect(memory["tier"] == "long" && memory["expires_at"] == nil && memory["source"] == "consolidation")
         #expect(
             memory["metadata"]?.text
                 == #"{"agent_id":"cyd","consolidated_from_agents":["ada","bob"],"derived_from":["\#(first)","\#(second)"],"#
                 + #""p":1,"q":2}"#)
-        #expect(await contract.send("GET", "/api/v1/memories/\(first)").status == 404)
-        #expect(await contract.send("GET", "/api/v1/archive").json["count"] == 2)
+        #expect(await fixture.send("GET", "/api/v1/memories/\(first)").status == 404)
+        #expect(await fixture.send("GET", "/api/v1/archive").json["count"] == 2)
     }
 
-    @Test("gc moves what has expired to the archive, in as many commands as it takes, and nothing else")
+    @Test("gc archives only expired memories, in as many commands as needed")
     func collect() async throws {
-        let contract = try Contract()
+        let fixture = try Contract()
         let count = MemoryAPI.collectBatchForTests + 7
         for start in stride(from: 0, to: count, by: 400) {
             let rows = (start..<min(count, start + 400)).map {
                 #"{"title":"t\#($0)","content":"c","ttl_secs":60}"#
             }
-            _ = await contract.send("POST", "/api/v1/memories/bulk", json: "[\(rows.joined(separator: ","))]")
+            _ = await fixture.send("POST", "/api/v1/memories/bulk", json: "[\(rows.joined(separator: ","))]")
         }
-        let kept = try await contract.create(#"{"title":"kept","content":"c","ttl_secs":3600}"#)
-        contract.clock.advance(seconds: 61)
-        let response = await contract.send("POST", "/api/v1/gc")
+        let kept = try await fixture.create(#"{"title":"kept","content":"c","ttl_secs":3600}"#)
+        fixture.clock.advance(seconds: 61)
+        let response = await fixture.send("POST", "/api/v1/gc")
         #expect(response.text == #"{"expired_deleted":\#(count)}"#)
-        #expect(await contract.send("GET", "/api/v1/archive/stats").json["archived_total"] == .integer(Int64(count)))
-        #expect(await contract.send("GET", "/api/v1/memories/\(kept)").status == 200)
-        #expect(await contract.send("POST", "/api/v1/gc").text == #"{"expired_deleted":0}"#)
+        #expect(await fixture.send("GET", "/api/v1/archive/stats").json["archived_total"] == .integer(Int64(count)))
+        #expect(await fixture.send("GET", "/api/v1/memories/\(kept)").status == 200)
+        #expect(await fixture.send("POST", "/api/v1/gc").text == #"{"expired_deleted":0}"#)
     }
 
-    @Test("archive takes whole ids, says what is missing, and restore brings a row back as long")
+    @Test("archive accepts full ids and reports missing ones, and restore returns a row in the long tier")
     func archiveAndRestore() async throws {
-        let contract = try Contract()
-        let id = try await contract.create(#"{"title":"t","content":"c","tags":["x"],"tier":"short"}"#)
-        let other = try await contract.create(#"{"title":"o","content":"c"}"#)
-        _ = await contract.send("POST", "/api/v1/links", json: #"{"source_id":"\#(id)","target_id":"\#(other)"}"#)
-        let invalid = await contract.send("POST", "/api/v1/archive", json: #"{"ids":["\#(id)"," "]}"#)
+        let fixture = try Contract()
+        let id = try await fixture.create(#"{"title":"t","content":"c","tags":["x"],"tier":"short"}"#)
+        let other = try await fixture.create(#"{"title":"o","content":"c"}"#)
+        _ = await fixture.send("POST", "/api/v1/links", json: #"{"source_id":"\#(id)","target_id":"\#(other)"}"#)
+        let invalid = await fixture.send("POST", "/api/v1/archive", json: #"{"ids":["\#(id)"," "]}"#)
         #expect(invalid.status == 400 && invalid.errorText?.hasPrefix("invalid id ") == true)
-        let response = await contract.send(
+        let response = await fixture.send(
             "POST", "/api/v1/archive", json: #"{"ids":["\#(id)","nobody"],"reason":"cleanup"}"#)
         #expect(response.text == #"{"archived":["\#(id)"],"count":1,"missing":["nobody"],"reason":"cleanup"}"#)
-        let row = await contract.send("GET", "/api/v1/archive?namespace=global").json["archived"]?.arrayValue?.first
+        let row = await fixture.send("GET", "/api/v1/archive?namespace=global").json["archived"]?.arrayValue?.first
         #expect(row?["tags"] == #"["x"]"# && row?["last_accessed_at"] == .null && row?["tier"] == "short")
-        #expect(await contract.send("GET", "/api/v1/links/\(other)").json["links"] == [])
-        #expect(await contract.send("GET", "/api/v1/archive?limit=0").errorText == "limit must be >= 1")
+        #expect(await fixture.send("GET", "/api/v1/links/\(other)").json["links"] == [])
+        #expect(await fixture.send("GET", "/api/v1/archive?limit=0").errorText == "limit must be >= 1")
 
-        // The title is taken meanwhile: v0.6.3 answers 500.
-        let blocker = try await contract.create(#"{"title":"t","content":"new"}"#)
-        let conflict = await contract.send("POST", "/api/v1/archive/\(id)/restore")
+        // Another memory has taken the title in the meantime. v0.6.3 returns 500 in this case.
+        let blocker = try await fixture.create(#"{"title":"t","content":"new"}"#)
+        let conflict = await fixture.send("POST", "/api/v1/archive/\(id)/restore")
         #expect(conflict.status == 409 && conflict.errorText?.contains(blocker) == true)
-        _ = await contract.send("DELETE", "/api/v1/memories/\(blocker)")
+        _ = await fixture.send("DELETE", "/api/v1/memories/\(blocker)")
         #expect(
-            await contract.send("POST", "/api/v1/archive/\(id)/restore").text == #"{"id":"\#(id)","restored":true}"#)
-        let memory = await Self.memory(contract, id)
+            await fixture.send("POST", "/api/v1/archive/\(id)/restore").text == #"{"id":"\#(id)","restored":true}"#)
+        let memory = await Self.memory(fixture, id)
         #expect(memory?["tier"] == "long" && memory?["expires_at"] == nil && memory?["tags"] == ["x"])
-        let again = await contract.send("POST", "/api/v1/archive/\(id)/restore")
+        let again = await fixture.send("POST", "/api/v1/archive/\(id)/restore")
         #expect(again.status == 404 && again.errorText == "not found in archive")
     }
 
-    @Test("purge is by age or of everything; a negative age is the caller's mistake")
+    @Test("purge removes archived rows by age or all of them, and a negative age returns 400")
     func purge() async throws {
-        let contract = try Contract()
-        let id = try await contract.create(#"{"title":"t","content":"c"}"#)
-        _ = await contract.send("POST", "/api/v1/archive", json: #"{"ids":["\#(id)"]}"#)
-        #expect(await contract.send("DELETE", "/api/v1/archive?older_than_days=1").text == #"{"purged":0}"#)
-        #expect(await contract.send("DELETE", "/api/v1/archive?older_than_days=-1").status == 400)
-        #expect(await contract.send("DELETE", "/api/v1/archive?older_than_days=x").status == 400)
-        contract.clock.advance(seconds: 2 * 86_400)
-        #expect(await contract.send("DELETE", "/api/v1/archive?older_than_days=1").text == #"{"purged":1}"#)
-        #expect(await contract.send("DELETE", "/api/v1/archive").text == #"{"purged":0}"#)
+        let fixture = try Contract()
+        let id = try await fixture.create(#"{"title":"t","content":"c"}"#)
+        _ = await fixture.send("POST", "/api/v1/archive", json: #"{"ids":["\#(id)"]}"#)
+        #expect(await fixture.send("DELETE", "/api/v1/archive?older_than_days=1").text == #"{"purged":0}"#)
+        #expect(await fixture.send("DELETE", "/api/v1/archive?older_than_days=-1").status == 400)
+        #expect(await fixture.send("DELETE", "/api/v1/archive?older_than_days=x").status == 400)
+        fixture.clock.advance(seconds: 2 * 86_400)
+        #expect(await fixture.send("DELETE", "/api/v1/archive?older_than_days=1").text == #"{"purged":1}"#)
+        #expect(await fixture.send("DELETE", "/api/v1/archive").text == #"{"purged":0}"#)
     }
 }
 
 extension MemoryAPI {
-    /// What one command of `gc` removes at most.
+    /// The maximum number of memories that one `gc` command removes.
     static var collectBatchForTests: Int { 500 }
 }

@@ -4,91 +4,91 @@ import Testing
 
 @testable import TestSupport
 
-/// Notify, inbox, sessions, subscriptions, export and import, and what SDKs of v0.6.3 send (http-api §8, §15, §16, §20).
+/// Notify, inbox, sessions, subscriptions, export, import, and v0.6.3 SDK formats (http-api §8, §15, §16, §20).
 @Suite struct MessageRouteTests {
-    @Test("a message reaches the inbox under its sender's own name, in both forms, and is read only by recall")
+    @Test("a message in either request format reaches the inbox with its sender, and listing leaves it unread")
     func messages() async throws {
-        let contract = try Contract()
-        let sent = await contract.send(
+        let fixture = try Contract()
+        let sent = await fixture.send(
             "POST", "/api/v1/notify", headers: [("X-Agent-Id", "ada")],
             json: #"{"target_agent_id":"bob","title":"Hi","payload":"hello","priority":99}"#)
         #expect(sent.status == 201 && sent.json["from"] == "ada" && sent.json["namespace"] == "_messages/bob")
-        let typed = await contract.send(
+        let typed = await fixture.send(
             "POST", "/api/v1/notify", json: #"{"to":"bob","subject":"Re","body":"again","agent_id":"cyd"}"#)
         #expect(typed.status == 201 && typed.json["to"] == "bob")
-        let inbox = await contract.send("GET", "/api/v1/inbox?agent_id=bob&unread_only=true").json
+        let inbox = await fixture.send("GET", "/api/v1/inbox?agent_id=bob&unread_only=true").json
         #expect(inbox["count"] == 2 && inbox["agent_id"] == "bob" && inbox["unread_only"] == true)
         let first = inbox["messages"]?.arrayValue?.first
         #expect(first?["from"] == "ada" && first?["payload"] == "hello" && first?["priority"] == 10)
         #expect(first?["read"] == false)
-        #expect(await contract.send("GET", "/api/v1/inbox", headers: [("X-Agent-Id", "bob")]).json["count"] == 2)
-        #expect(await contract.send("GET", "/api/v1/inbox").json["count"] == 0)
+        #expect(await fixture.send("GET", "/api/v1/inbox", headers: [("X-Agent-Id", "bob")]).json["count"] == 2)
+        #expect(await fixture.send("GET", "/api/v1/inbox").json["count"] == 0)
         let cases = [
             (#"{"title":"t","payload":"p"}"#, 422), (#"{"target_agent_id":"b c","title":"t","payload":"p"}"#, 400),
             (#"{"target_agent_id":"b","title":"t"}"#, 400),
             (#"{"target_agent_id":"b","title":"t","payload":"p","tier":"x"}"#, 400),
-            // More segments than a namespace may have.
+            // The inbox namespace would exceed the maximum depth.
             (#"{"target_agent_id":"a/b/c/d/e/f/g/h","title":"t","payload":"p"}"#, 400),
         ]
         for (body, status) in cases {
-            #expect(await contract.send("POST", "/api/v1/notify", json: body).status == status, "\(body)")
+            #expect(await fixture.send("POST", "/api/v1/notify", json: body).status == status, "\(body)")
         }
     }
 
-    @Test("a session starts with the first memories and the standards, which are not among them")
+    @Test("session start returns the top memories and, separately, the standard")
     func session() async throws {
-        let contract = try Contract()
-        _ = await contract.send("POST", "/api/v1/namespaces/org/standard", json: "{}")
-        _ = try await contract.create(#"{"title":"t","content":"c","namespace":"org"}"#)
-        let response = await contract.send(
+        let fixture = try Contract()
+        _ = await fixture.send("POST", "/api/v1/namespaces/org/standard", json: "{}")
+        _ = try await fixture.create(#"{"title":"t","content":"c","namespace":"org"}"#)
+        let response = await fixture.send(
             "POST", "/api/v1/session/start", json: #"{"namespace":"org","agent_id":"ada"}"#
         ).json
         #expect(response["count"] == 1 && response["mode"] == "session_start" && response["agent_id"] == "ada")
         #expect(response["memories"]?.arrayValue?.first?["score"] == 0.0)
         #expect(response["standard"]?["title"] == "_standard:org" && response["standards"] == nil)
         #expect(response["session_id"]?.stringValue?.utf8.count == 36)
-        let plain = await contract.send("POST", "/api/v1/session/start", json: "{}").json
+        let plain = await fixture.send("POST", "/api/v1/session/start", json: "{}").json
         #expect(plain["count"] == 2 && plain["standard"] == nil && plain["agent_id"] == nil)
-        #expect(await contract.send("POST", "/api/v1/session/start").status == 415)
-        #expect(await contract.send("POST", "/api/v1/session/start", json: #"{"agent_id":""}"#).status == 400)
+        #expect(await fixture.send("POST", "/api/v1/session/start").status == 415)
+        #expect(await fixture.send("POST", "/api/v1/session/start", json: #"{"agent_id":""}"#).status == 400)
     }
 
-    @Test("subscriptions: both forms, the caller registered with it, removed by id, by path, or by namespace and owner")
+    @Test("subscribing accepts both formats and registers the caller, and removal works by id, path or owner")
     func subscriptions() async throws {
-        let contract = try Contract()
-        let made = await contract.send(
+        let fixture = try Contract()
+        let made = await fixture.send(
             "POST", "/api/v1/subscriptions", headers: [("X-Agent-Id", "ada")],
             json: #"{"url":"https://example.com/hook","secret":"s3cret","namespace_filter":"prod"}"#)
         #expect(made.status == 201 && made.json["events"] == "*" && made.json["created_by"] == "ada")
         #expect(made.json["namespace"] == "prod" && !made.text.contains("s3cret"))
         #expect(
-            await contract.send("GET", "/api/v1/agents").json["agents"]?.arrayValue?.first?["agent_type"]
+            await fixture.send("GET", "/api/v1/agents").json["agents"]?.arrayValue?.first?["agent_type"]
                 == "ai:generic")
-        let named = await contract.send("POST", "/api/v1/subscriptions", json: #"{"namespace":"dev","agent_id":"bob"}"#)
+        let named = await fixture.send("POST", "/api/v1/subscriptions", json: #"{"namespace":"dev","agent_id":"bob"}"#)
         #expect(named.json["url"] == "http://localhost/_ns/bob/dev" && named.json["agent_filter"] == "bob")
-        let bySDK = await contract.send(
+        let bySDK = await fixture.send(
             "POST", "/api/v1/subscriptions",
             json: #"{"callback_url":"https://example.com/x","events":["memory_store","*"]}"#)
         #expect(bySDK.status == 201 && bySDK.json["events"] == ["memory_store", "*"])
-        let all = await contract.send("GET", "/api/v1/subscriptions").json
+        let all = await fixture.send("GET", "/api/v1/subscriptions").json
         #expect(all["count"] == 3 && all["subscriptions"]?.arrayValue?.first?["events"] == "memory_store,*")
-        #expect(await contract.send("GET", "/api/v1/subscriptions?agent_id=ada").json["count"] == 1)
-        #expect(await contract.send("GET", "/api/v1/capabilities").json["hooks"]?["registered_count"] == 3)
+        #expect(await fixture.send("GET", "/api/v1/subscriptions?agent_id=ada").json["count"] == 1)
+        #expect(await fixture.send("GET", "/api/v1/capabilities").json["hooks"]?["registered_count"] == 3)
 
         let id = try #require(made.json["id"]?.stringValue)
         #expect(
-            await contract.send("DELETE", "/api/v1/subscriptions?id=\(id)").text == #"{"id":"\#(id)","removed":true}"#)
+            await fixture.send("DELETE", "/api/v1/subscriptions?id=\(id)").text == #"{"id":"\#(id)","removed":true}"#)
         #expect(
-            await contract.send("DELETE", "/api/v1/subscriptions?id=\(id)").text == #"{"id":"\#(id)","removed":false}"#)
-        let byOwner = await contract.send("DELETE", "/api/v1/subscriptions?namespace=dev&agent_id=bob").json
+            await fixture.send("DELETE", "/api/v1/subscriptions?id=\(id)").text == #"{"id":"\#(id)","removed":false}"#)
+        let byOwner = await fixture.send("DELETE", "/api/v1/subscriptions?namespace=dev&agent_id=bob").json
         #expect(byOwner["removed"] == true && byOwner["id"] == named.json["id"])
         let third = try #require(bySDK.json["id"]?.stringValue)
-        #expect(await contract.send("DELETE", "/api/v1/subscriptions/\(third)").json["removed"] == true)
-        #expect(await contract.send("DELETE", "/api/v1/subscriptions").status == 400)
+        #expect(await fixture.send("DELETE", "/api/v1/subscriptions/\(third)").json["removed"] == true)
+        #expect(await fixture.send("DELETE", "/api/v1/subscriptions").status == 400)
     }
 
     @Test(
-        "addresses that reach what is private are refused, in every spelling",
+        "private or malformed webhook URLs are refused in every notation",
         arguments: [
             "ftp://example.com/", "http://example.com/", "https://10.0.0.1/", "https://192.168.1.1/",
             "https://172.16.0.9/",
@@ -99,28 +99,28 @@ import Testing
             "https://example.com:99999/", "https://[::1",
         ])
     func refusedAddresses(_ url: String) async throws {
-        let contract = try Contract()
-        let response = await contract.send(
+        let fixture = try Contract()
+        let response = await fixture.send(
             "POST", "/api/v1/subscriptions", json: #"{"url":"\#(url)","agent_id":"ada"}"#)
         #expect(response.status == 400, "\(url): \(response.text)")
-        // Nothing is left of a refused request: v0.6.3 registers the caller all the same.
-        #expect(await contract.send("GET", "/api/v1/agents").json["count"] == 0)
+        // A refused request changes nothing, whereas v0.6.3 still registers the caller.
+        #expect(await fixture.send("GET", "/api/v1/agents").json["count"] == 0)
     }
 
     @Test(
-        "addresses that may be told",
+        "public HTTPS and loopback webhook URLs are accepted",
         arguments: [
             "https://example.com/hook?x=1", "https://8.8.8.8:8443/", "http://localhost:9000/x", "http://127.0.0.1/",
             "http://[::1]:80/",
             "https://[2606:4700::1111]/", "https://EXAMPLE.com./",
         ])
     func allowedAddresses(_ url: String) async throws {
-        let contract = try Contract()
-        let response = await contract.send("POST", "/api/v1/subscriptions", json: #"{"url":"\#(url)"}"#)
+        let fixture = try Contract()
+        let response = await fixture.send("POST", "/api/v1/subscriptions", json: #"{"url":"\#(url)"}"#)
         #expect(response.status == 201, "\(url): \(response.text)")
     }
 
-    @Test("an export goes back in as it came out, links and times included; taken titles merge")
+    @Test("an export can be imported with its links and times, and importing it again changes nothing")
     func exportAndImport() async throws {
         let from = try Contract()
         let a = try await from.create(#"{"title":"a","content":"1","tags":["x"],"ttl_secs":60,"metadata":{"k":[1]}}"#)
@@ -145,16 +145,16 @@ import Testing
         #expect(await from.send("GET", "/api/v1/export").json["memories"]?.arrayValue?.map { $0["title"] } == ["b"])
     }
 
-    @Test("an import reports each row that does not pass and takes the rest")
+    @Test("an import reports each invalid row and stores the others")
     func importErrors() async throws {
-        let contract = try Contract()
+        let fixture = try Contract()
         func row(_ id: String, _ changes: String = "") -> String {
             #"{"id":"\#(id)","tier":"mid","namespace":"n","title":"\#(id)","content":"c","tags":[],"priority":5,"#
                 + #""confidence":1,"#
                 + #""source":"api","access_count":3,"created_at":"2020-01-01T00:00:00Z","#
                 + #""updated_at":"2020-01-01T00:00:00Z"\#(changes)}"#
         }
-        let response = await contract.send(
+        let response = await fixture.send(
             "POST", "/api/v1/import",
             json: #"{"memories":[\#(row("a")),\#(row("b", #","expires_at":"soon""#)),\#(row("c", #","metadata":3"#))],"#
                 + #""links":[{"source_id":"a","target_id":"zz","relation":"related_to","created_at":"x"}]}"#)
@@ -162,32 +162,32 @@ import Testing
         #expect(
             response.json["errors"]
                 == [
-                    .string("b: expires_at is not valid RFC3339: 'soon' (write \(WrittenTime.forms))"),
+                    .string("b: expires_at is not valid RFC3339: 'soon' (use \(WrittenTime.forms))"),
                     "c: metadata must be a JSON object",
                     "link a -> zz: there is no memory zz",
                 ])
-        let kept = await contract.send("GET", "/api/v1/memories/a").json["memory"]
+        let kept = await fixture.send("GET", "/api/v1/memories/a").json["memory"]
         #expect(kept?["access_count"] == 3 && kept?["created_at"] == "2020-01-01T00:00:00+00:00")
-        #expect(await contract.send("POST", "/api/v1/import", json: #"{"memories":[{"id":"x"}]}"#).status == 422)
-        #expect(await contract.send("POST", "/api/v1/import", json: "{}").status == 422)
+        #expect(await fixture.send("POST", "/api/v1/import", json: #"{"memories":[{"id":"x"}]}"#).status == 422)
+        #expect(await fixture.send("POST", "/api/v1/import", json: "{}").status == 422)
     }
 
-    @Test("rows that a spreadsheet or a script has written again are read, and one that cannot be holds up no other")
+    @Test("an import accepts values reformatted by a spreadsheet or script, and skips only unreadable rows")
     func importedSpellings() async throws {
-        let contract = try Contract()
+        let fixture = try Contract()
         let times = #""created_at":"2025-01-01","updated_at":"2025-01-02 10:00""#
         func row(_ id: String, _ members: String) -> String {
             #"{"id":"\#(id)","namespace":"n","title":"\#(id)","content":"c",\#(times),\#(members)}"#
         }
         let odd = row("a", #""tier":" Long","priority":7.0,"confidence":"0.5","access_count":"3","tags":null"#)
         for path in ["/api/v1/import", "/cluster/v1/import"] {
-            let answer = await contract.send("POST", path, json: #"{"memories":[\#(odd)]}"#)
-            #expect(answer.json["imported"] == 1 && answer.json["errors"] == [], "\(answer.text)")
+            let response = await fixture.send("POST", path, json: #"{"memories":[\#(odd)]}"#)
+            #expect(response.json["imported"] == 1 && response.json["errors"] == [], "\(response.text)")
         }
-        let kept = await contract.send("GET", "/api/v1/memories/a").json
+        let kept = await fixture.send("GET", "/api/v1/memories/a").json
         #expect(kept["tier"] == "long" && kept["priority"] == 7 && kept["confidence"] == 0.5 && kept["tags"] == [])
         let rows = [row("b", #""tier":"forever""#), row("c", #""priority":7.5"#), row("d", #""tier":"mid""#)]
-        let mixed = await contract.send(
+        let mixed = await fixture.send(
             "POST", "/cluster/v1/import", json: #"{"memories":[\#(rows.joined(separator: ","))]}"#)
         #expect(mixed.json["created"] == 1, "\(mixed.text)")
         let errors = mixed.json["errors"]?.arrayValue?.compactMap(\.stringValue) ?? []
@@ -195,46 +195,46 @@ import Testing
         #expect(errors.last?.hasPrefix("c.priority: invalid type") == true, "\(errors)")
     }
 
-    @Test("an import that is too large is told what takes it")
+    @Test("an import that is too large suggests mneme import")
     func importTooLarge() async throws {
-        let contract = try Contract()
+        let fixture = try Contract()
         for path in ["/api/v1/import", "/cluster/v1/import"] {
-            let response = await contract.send(
+            let response = await fixture.send(
                 "POST", path, headers: [("content-type", "application/json")], bodyExceedsLimit: true)
             #expect(response.status == 413 && response.text.contains("mneme import FILE"), "\(response.text)")
         }
     }
 
-    @Test("SDK shapes: a memory's own fields beside `memory`, `memories` beside `results`, a wrapped bulk")
+    @Test("SDK formats work: top-level memory fields, memories beside results, and a wrapped bulk body")
     func supersets() async throws {
-        let contract = try Contract()
-        let id = try await contract.create(#"{"title":"lantern","content":"c"}"#)
-        let got = await contract.send("GET", "/api/v1/memories/\(id)").json
+        let fixture = try Contract()
+        let id = try await fixture.create(#"{"title":"lantern","content":"c"}"#)
+        let got = await fixture.send("GET", "/api/v1/memories/\(id)").json
         #expect(got["title"] == "lantern" && got["memory"]?["title"] == "lantern" && got["links"] == [])
-        let found = await contract.send("GET", "/api/v1/search?q=lantern").json
+        let found = await fixture.send("GET", "/api/v1/search?q=lantern").json
         #expect(found["memories"] == found["results"] && found["count"] == 1)
-        let bulk = await contract.send(
+        let bulk = await fixture.send(
             "POST", "/api/v1/memories/bulk", json: #"{"memories":[{"title":"x","content":"c"}]}"#)
         #expect(bulk.status == 200 && bulk.json["created"] == 1)
     }
 
-    @Test("while a member runs an earlier build, memories are served and the rest waits with a clear answer")
+    @Test("at feature level 0, memories are served and only level 0 commands are proposed")
     func earlierLevel() async throws {
-        let contract = try Contract(featureLevel: 0)
-        let id = try await contract.create(#"{"title":"t","content":"c"}"#)
-        #expect(await contract.send("GET", "/api/v1/links/\(id)").text == #"{"links":[]}"#)
-        #expect(await contract.send("GET", "/api/v1/pending").json["count"] == 0)
-        #expect(await contract.send("DELETE", "/api/v1/memories/\(id)").status == 200)
-        #expect(contract.service.submitted.allSatisfy { $0.command.featureLevel == 0 })
+        let fixture = try Contract(featureLevel: 0)
+        let id = try await fixture.create(#"{"title":"t","content":"c"}"#)
+        #expect(await fixture.send("GET", "/api/v1/links/\(id)").text == #"{"links":[]}"#)
+        #expect(await fixture.send("GET", "/api/v1/pending").json["count"] == 0)
+        #expect(await fixture.send("DELETE", "/api/v1/memories/\(id)").status == 200)
+        #expect(fixture.service.submitted.allSatisfy { $0.command.featureLevel == 0 })
     }
 
-    @Test("check_duplicate validates, and says that there is no embedder")
+    @Test("check_duplicate validates its input and returns 503 without an embedder")
     func duplicates() async throws {
-        let contract = try Contract()
-        let response = await contract.send("POST", "/api/v1/check_duplicate", json: #"{"title":"t","content":"c"}"#)
+        let fixture = try Contract()
+        let response = await fixture.send("POST", "/api/v1/check_duplicate", json: #"{"title":"t","content":"c"}"#)
         #expect(response.status == 503 && response.headers["retry-after"] == nil)
         #expect(response.errorText?.contains("memory_check_duplicate") == true)
         #expect(
-            await contract.send("POST", "/api/v1/check_duplicate", json: #"{"title":" ","content":"c"}"#).status == 400)
+            await fixture.send("POST", "/api/v1/check_duplicate", json: #"{"title":" ","content":"c"}"#).status == 400)
     }
 }

@@ -10,7 +10,7 @@ import Testing
 struct OpenAPITests {
     private static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path + "/../../"
 
-    @Test func `every route has one description in Sources/Server/API/OpenAPI, under a name of its own`() {
+    @Test func `every route has one uniquely named description in Sources/Server/API/OpenAPI`() {
         let described = RouteDescription.groups.flatMap(\.value)
         let (labels, routes) = (described.map(\.label), Route.all.map(\.label) + ["POST /mcp"])
         #expect(Set(routes).subtracting(labels) == [])
@@ -18,7 +18,7 @@ struct OpenAPITests {
         #expect(Set(labels).count == described.count && Set(described.map(\.name)).count == described.count)
     }
 
-    @Test func `a route without a description is listed all the same`() {
+    @Test func `a route without a description is still listed`() {
         let document = OpenAPIDocument.json(of: [Route("PUT", "/new/{id}", .write, { _ in APIResponse(status: 200) })])
         let operation = document["paths"]?["/new/{id}"]?["put"]
         #expect(operation?["x-mneme-roles"] == ["write"])
@@ -26,7 +26,7 @@ struct OpenAPITests {
     }
 
     @Test func `every field that a handler reads by name is in the document`() throws {
-        // These are other spellings of described fields, for the SDKs of v0.6.3.
+        // The v0.6.3 SDKs send these aliases for documented fields.
         let aliases: Set<Substring> = ["body", "callback_url"]
         let document = String(decoding: OpenAPIDocument.bytes, as: UTF8.self)
         var names: Set<Substring> = []
@@ -39,9 +39,9 @@ struct OpenAPITests {
         #expect(names.subtracting(aliases).filter { !document.contains("\"\($0)\"") } == [])
     }
 
-    @Test func `the copy in docs is what a node serves`() async throws {
+    @Test func `the copy in docs matches the document that a node serves`() async throws {
         let kept = try JSONValue.parse(Array(Data(contentsOf: URL(fileURLWithPath: Self.root + "docs/openapi.json"))))
         let isCurrent = try await Contract().send("GET", "/api/v2/openapi.json").json == kept
-        #expect(isCurrent, "make openapi writes docs/openapi.json anew")
+        #expect(isCurrent, "run make openapi to regenerate docs/openapi.json")
     }
 }

@@ -8,7 +8,8 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
-/// A request with `traceparent` leaves one line that ties its trace to the log, and no header can harm request or line.
+/// A request with `traceparent` logs one line that links its trace to a Raft log index. Malformed trace headers neither
+/// fail the request nor corrupt the line.
 struct TraceTests {
     private static let traceID = "7d1c0a55e3b94f2c8a6e41d09b37f5c2"
     private static let parent = "00-\(traceID)-5be1f07a93c2d846-01"
@@ -44,7 +45,7 @@ struct TraceTests {
         return await api.respond(to: APIRequest(method: method, path: path, headers: headers, body: Array(body.utf8)))
     }
 
-    @Test func `a traced write and a traced read name the index of the entry`() async throws {
+    @Test func `a traced write and a traced read log their index`() async throws {
         let stored = await ask("POST", "/api/v1/memories", #"{"title":"t","content":"c"}"#, parent: Self.parent)
         let index = try #require(stored.headers["x-mneme-applied-index"])
         var line = try #require(lines.take().first)
@@ -60,7 +61,7 @@ struct TraceTests {
         #expect(!line.values.joined().contains("secret-name"))
     }
 
-    @Test func `a tool's write names its index too`() async throws {
+    @Test func `a traced MCP write logs its index`() async throws {
         let call = #"""
             {"jsonrpc":"2.0","id":1,"method":"tools/call",
              "params":{"name":"memory_store","arguments":{"title":"t","content":"c"}}}
@@ -74,19 +75,19 @@ struct TraceTests {
             nil, "", String(parent.dropLast()) + "0", parent.uppercased(), parent + "-more", "ff" + parent.dropFirst(2),
             "00-\(String(repeating: "0", count: 32))-5be1f07a93c2d846-01", "00-\(traceID)-0000000000000000-01",
         ] as [String?])
-    func `a request that is not sampled, or not validly traced, is served without a line`(parent: String?) async {
+    func `an unsampled or invalid traceparent is served without a log line`(parent: String?) async {
         #expect(await ask("GET", "/api/v1/stats", parent: parent).status == 200)
         #expect(lines.take().isEmpty)
     }
 
-    @Test func `a later version is read as far as it is known, and two parents are none`() {
+    @Test func `a later traceparent version is parsed by its known fields, and two are ignored`() {
         let later = "cc" + Self.parent.dropFirst(2)
         #expect(TracedRequest(APIHeaders([("traceparent", later + "-more")]))?.traceID == Self.traceID)
         #expect(TracedRequest(APIHeaders([("traceparent", later + "more")])) == nil)
         #expect(TracedRequest(APIHeaders([("traceparent", Self.parent), ("traceparent", later)])) == nil)
     }
 
-    @Test func `whatever is changed in the headers, only bounded printable text is kept`() {
+    @Test func `mutated trace headers yield only printable text of bounded length`() {
         let (random, letters) = (SeededRandom(), Array("0af-,= \t\n\"é\u{1B}"))
         func pick(_ count: Int) -> Int { Int(random.next() % UInt64(count)) }
         for _ in 0..<500 {
@@ -101,13 +102,13 @@ struct TraceTests {
         }
     }
 
-    @Test func `the state of several headers is joined, and stands in quotes`() throws {
+    @Test func `several tracestate headers are joined and logged in quotes`() throws {
         let headers = [("traceparent", Self.parent), ("tracestate", "a=1 , ,b=\" status=200"), ("tracestate", "c=3")]
         log.write(try #require(TracedRequest(APIHeaders(headers))), .unknownPath, 404)
         #expect(lines.take().first?["tracestate"] == #""a=1,b=\" status=200,c=3""#)
     }
 
-    @Test func `lines beyond the bound of a second are counted in the next one`() throws {
+    @Test func `lines over the per-second limit are skipped and counted in the next line`() throws {
         let (trace, now) = (
             try #require(TracedRequest(APIHeaders([("traceparent", Self.parent)]))), ContinuousClock.now
         )
@@ -117,7 +118,7 @@ struct TraceTests {
         #expect(lines.take().first?["lines_skipped"] == "5")
     }
 
-    @Test func `a client sends the trace of its task, and leaves out what cannot be sent`() async throws {
+    @Test func `a client sends its task's trace headers and omits values that cannot be sent`() async throws {
         let client = MemoryClient(endpoints: [.default])
         let bytes = try await TraceHeaders.$current.withValue(TraceHeaders(parent: Self.parent + "\r\n", state: "a=é"))
         {

@@ -3,7 +3,7 @@ import Testing
 
 @testable import TestSupport
 
-/// Each rule of the contract's validation table, through the route, with its exact text.
+/// Checks each validation rule of the v0.6.3 API through its route, including the error text.
 @Suite("Validation")
 struct ValidationTests {
     private static func body(_ members: [(String, JSONValue)]) -> String {
@@ -52,7 +52,7 @@ struct ValidationTests {
         ("expires_at", "", "expires_at is not valid RFC3339"),
         (
             "expires_at", "07/24/2027",
-            "expires_at is not valid RFC3339: '07/24/2027' (write 2026-12-21T15:59:42+01:00, "
+            "expires_at is not valid RFC3339: '07/24/2027' (use 2026-12-21T15:59:42+01:00, "
         ),
         ("expires_at", "2026-01-01", "expires_at is in the past"),
         ("expires_at", "2026-01-02T03:04:05.123456788Z", "expires_at is in the past"),
@@ -68,14 +68,14 @@ struct ValidationTests {
         ("scope", "everyone", "invalid scope 'everyone'"), ("scope", "", "invalid scope ''"),
     ]
 
-    @Test("create refuses, names field and limit, and stores nothing", arguments: refusals)
+    @Test("create refuses an invalid field, names it and its limit, and stores nothing", arguments: refusals)
     func refused(_ field: String, _ value: JSONValue, _ text: String) async throws {
-        let contract = try Contract()
-        let response = await contract.send(
+        let fixture = try Contract()
+        let response = await fixture.send(
             "POST", "/api/v1/memories", json: ValidationTests.body([(field, value)]))
         #expect(response.status == 400)
         #expect(response.errorText?.hasPrefix(text) == true, "\(response.text)")
-        #expect(contract.service.submitted.isEmpty)
+        #expect(fixture.service.submitted.isEmpty)
     }
 
     static let accepted: [(String, JSONValue)] = [
@@ -89,17 +89,17 @@ struct ValidationTests {
         ("metadata", ["scope": "anything"]), ("agent_id", "A-z_9:@./"), ("agent_id", ""), ("scope", "collective"),
     ]
 
-    @Test("create takes everything up to the limits", arguments: accepted)
+    @Test("create accepts values up to the limits", arguments: accepted)
     func taken(_ field: String, _ value: JSONValue) async throws {
-        let contract = try Contract()
-        let response = await contract.send(
+        let fixture = try Contract()
+        let response = await fixture.send(
             "POST", "/api/v1/memories", json: ValidationTests.body([(field, value)]))
         #expect(response.status == 201, "\(response.text)")
     }
 
-    @Test("the first failing check is reported, in the order of the contract")
+    @Test("the first failing check is reported, in the same order as in v0.6.3")
     func order() async throws {
-        let contract = try Contract()
+        let fixture = try Contract()
         var fields: [(String, JSONValue)] = [
             ("title", ""), ("content", ""), ("namespace", ""), ("source", "x"), ("tags", [""]), ("priority", 0),
             ("confidence", 2), ("expires_at", "x"), ("ttl_secs", 0), ("metadata", 1), ("agent_id", " "), ("scope", "x"),
@@ -108,18 +108,18 @@ struct ValidationTests {
             "title", "content", "namespace", "invalid source", "tags", "priority", "confidence", "expires_at",
             "ttl_secs", "metadata", "invalid agent_id", "invalid scope",
         ]
-        for beginning in expected {
-            let response = await contract.send("POST", "/api/v1/memories", json: ValidationTests.body(fields))
+        for prefix in expected {
+            let response = await fixture.send("POST", "/api/v1/memories", json: ValidationTests.body(fields))
             #expect(response.status == 400)
-            #expect(response.errorText?.hasPrefix(beginning) == true, "\(response.text) is not about \(beginning)")
+            #expect(response.errorText?.hasPrefix(prefix) == true, "\(response.text) is not about \(prefix)")
             fields.removeFirst()
         }
-        let response = await contract.send("POST", "/api/v1/memories", json: ValidationTests.body(fields))
+        let response = await fixture.send("POST", "/api/v1/memories", json: ValidationTests.body(fields))
         #expect(response.status == 201)
     }
 
     @Test(
-        "update refuses the same things but takes a past expiry",
+        "update refuses the same invalid values but accepts an expiry in the past",
         arguments: [
             (#"{"title":" "}"#, "title cannot be empty"),
             (#"{"content":"a\rb"}"#, "content contains invalid characters"),
@@ -130,26 +130,26 @@ struct ValidationTests {
             (#"{"expires_at":"null"}"#, "expires_at is not valid RFC3339: 'null'"),
         ])
     func update(_ body: String, _ text: String) async throws {
-        let contract = try Contract()
-        let id = try await contract.create(#"{"title":"t","content":"c"}"#)
-        let response = await contract.send("PUT", "/api/v1/memories/\(id)", json: body)
+        let fixture = try Contract()
+        let id = try await fixture.create(#"{"title":"t","content":"c"}"#)
+        let response = await fixture.send("PUT", "/api/v1/memories/\(id)", json: body)
         #expect(response.status == 400)
         #expect(response.errorText?.hasPrefix(text) == true, "\(response.text)")
-        let past = await contract.send(
+        let past = await fixture.send(
             "PUT", "/api/v1/memories/\(id)", json: #"{"expires_at":"2001-01-01T00:00:00Z"}"#)
         #expect(past.status == 200)
     }
 
     @Test(
-        "ids in the path follow the id rule",
+        "ids in the path are validated",
         arguments: [
             ("%20", "id cannot be empty"), ("a%0Db", "id contains invalid characters"),
             (String(repeating: "x", count: 129), "id exceeds max length of 128 bytes"),
         ])
     func ids(_ id: String, _ text: String) async throws {
-        let contract = try Contract()
+        let fixture = try Contract()
         for (method, body) in [("GET", ""), ("DELETE", ""), ("PUT", "{}")] {
-            let response = await contract.send(method, "/api/v1/memories/\(id)", json: body)
+            let response = await fixture.send(method, "/api/v1/memories/\(id)", json: body)
             #expect(response.status == 400)
             #expect(response.errorText == text)
         }

@@ -6,7 +6,7 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
-/// Clients that leave, stop halfway, send garbage or do not read, and answers that are streams or files.
+/// Clients that disconnect, stall, send garbage or do not read, and responses that are streams or files.
 @Suite(.serialized) struct ConnectionTests {
     private static let get = "GET / HTTP/1.1\r\nHost: x\r\n\r\n"
     private static let megabyte = [UInt8](repeating: UInt8(ascii: "x"), count: 1 << 20)
@@ -21,7 +21,7 @@ import Testing
         }
     }
 
-    @Test func `a client that has stopped sending gets its whole answers`() async throws {
+    @Test func `a client that half-closes its connection still gets complete responses`() async throws {
         let (released, release) = AsyncStream.makeStream(of: Void.self)
         let handler: HTTPServer.Handler = { _ in
             for await _ in released {}
@@ -30,16 +30,16 @@ import Testing
         try await withListener(handler: handler) { port, _ in
             let client = try await HeldClient(port: port, Self.get + Self.get)
             try await client.channel.close(mode: .output).get()
-            // The listener has seen the end of that input when it has answered a later client.
+            // Once the listener has responded to a later client, it has seen the first client's end of input.
             _ = try await RawClient.exchange(port: port, answers: 1, ["garbage\r\n\r\n"])
             release.finish()
-            let answers = try await client.readToEnd().components(separatedBy: "done")
-            #expect(answers.map { $0.prefix(17) } == [answers[0].prefix(17), answers[0].prefix(17), ""])
-            #expect(answers[0].hasPrefix("HTTP/1.1 200 OK\r\n"))
+            let responses = try await client.readToEnd().components(separatedBy: "done")
+            #expect(responses.map { $0.prefix(17) } == [responses[0].prefix(17), responses[0].prefix(17), ""])
+            #expect(responses[0].hasPrefix("HTTP/1.1 200 OK\r\n"))
         }
     }
 
-    @Test func `a handler learns that its client has hung up`() async throws {
+    @Test func `a handler can see that its client has disconnected`() async throws {
         let (released, release) = AsyncStream.makeStream(of: Void.self)
         let seen = Mutex<ClientPresence?>(nil)
         let handler: HTTPServer.Handler = { request in
@@ -61,39 +61,39 @@ import Testing
         "Content-Length: 1\r\nContent-Length: 2\r\n\r\nab",
         "Content-Length: -1\r\n\r\n", "Transfer-Encoding: chunked\r\n\r\nzz\r\n", "Transfer-Encoding: gzip\r\n\r\n",
     ])
-    func `a framing that could be read in two ways is 400 in its turn, and ends the connection`(
+    func `ambiguous framing returns 400 after earlier responses and closes the connection`(
         rest: String
     ) async throws {
         try await withListener(handler: Self.plain) { port, _ in
             let bytes = Self.get + "POST / HTTP/1.1\r\nHost: x\r\n" + rest + Self.get
-            let answers = try await RawClient.exchange(port: port, answers: 3, [bytes])
-            #expect(answers.map(\.status) == [200, 400])
+            let responses = try await RawClient.exchange(port: port, answers: 3, [bytes])
+            #expect(responses.map(\.status) == [200, 400])
         }
     }
 
-    @Test func `a long pipeline is answered whole and in order, across its pauses`() async throws {
+    @Test func `a long pipeline gets all responses in order, across the server's pauses`() async throws {
         try await withListener(handler: { .text(200, $0.path) }) { port, _ in
             let paths = (0..<100).map { "/\($0)" }
             let requests = paths.map { "GET \($0) HTTP/1.1\r\nHost: x\r\n\r\n" }.joined()
-            let answers = try await RawClient.exchange(port: port, answers: paths.count, [requests])
-            #expect(answers.map(\.body) == paths)
+            let responses = try await RawClient.exchange(port: port, answers: paths.count, [requests])
+            #expect(responses.map(\.body) == paths)
         }
     }
 
-    @Test func `an offer of another protocol is answered, and the client is told to connect anew`() async throws {
+    @Test func `a request with an Upgrade header is served, and the connection is then closed`() async throws {
         try await withListener(handler: { .json(200, $0.body) }) { port, _ in
             let offer =
                 "POST / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: h2c\r\nContent-Length: 2\r\n\r\n{}"
-            let answers = try await RawClient.exchange(port: port, answers: 2, [offer])
-            #expect(answers.map(\.body) == ["{}"] && answers.first?.header("connection") == "close")
+            let responses = try await RawClient.exchange(port: port, answers: 2, [offer])
+            #expect(responses.map(\.body) == ["{}"] && responses.first?.header("connection") == "close")
         }
     }
 
-    @Test func `text in a header of an answer cannot begin another header`() async throws {
+    @Test func `a line break in a response header value cannot inject another header`() async throws {
         try await withListener(handler: { _ in APIResponse(status: 200, headers: APIHeaders([("a", "1\r\nb: 2")])) }) {
             port, _ in
-            let answer = try #require(try await RawClient.exchange(port: port, answers: 1, [Self.get]).first)
-            #expect(answer.header("a") == "1  b: 2" && answer.header("b") == nil)
+            let response = try #require(try await RawClient.exchange(port: port, answers: 1, [Self.get]).first)
+            #expect(response.header("a") == "1  b: 2" && response.header("b") == nil)
         }
     }
 
@@ -101,11 +101,11 @@ import Testing
         ("GET / HTTP/1.1", false, "2\r\nab\r\n1\r\nc\r\n0\r\n\r\n"), ("GET / HTTP/1.1", true, "2\r\nab\r\n1\r\nc\r\n"),
         ("GET / HTTP/1.0", false, "abc"), ("HEAD / HTTP/1.1", false, ""),
     ])
-    func `a stream is framed for its request, and lacks its end when it fails`(
+    func `a stream's framing matches the request, and a failed stream has no final chunk`(
         line: String, fails: Bool, body: String
     ) async throws {
         let handler = Self.streaming { writer in
-            for piece in ["ab", "", "c"] { try await writer.write(Array(piece.utf8)) }
+            for chunk in ["ab", "", "c"] { try await writer.write(Array(chunk.utf8)) }
             if fails { throw CancellationError() }
         }
         try await withListener(handler: handler) { port, _ in
@@ -114,7 +114,7 @@ import Testing
         }
     }
 
-    @Test func `a stream is made no faster than it is read, and a client that never reads is ended`() async throws {
+    @Test func `a stream respects backpressure, and a client that never reads is disconnected`() async throws {
         var options = HTTPServerOptions()
         options.sendTimeoutSeconds = 1
         let progress = Mutex((megabytes: 0, hasEnded: false))
@@ -135,7 +135,7 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `answers that nobody reads take bounded memory, and give way once they have stalled`(
+    func `unread responses use bounded memory and are dropped once they have stalled`(
         isStalled: Bool
     ) async throws {
         var options = HTTPServerOptions()
@@ -145,7 +145,7 @@ import Testing
             port, server in
             let silent = try await HeldClient(port: port)
             defer { silent.leave() }
-            try await waitUntil("the first answer is held") { try await server.load().heldBytes > large.count }
+            try await waitUntil("the first response is buffered") { try await server.load().heldBytes > large.count }
             try await waitUntil("the second client is served or refused") {
                 let text = try await HeldClient(port: port).readToEnd()
                 return isStalled ? text.utf8.count > large.count : text.hasPrefix("HTTP/1.1 503")
@@ -155,8 +155,7 @@ import Testing
         }
     }
 
-    @Test func `connections that say nothing or half a request leave nothing behind, and hold up no stop`() async throws
-    {
+    @Test func `idle or incomplete connections leak nothing and do not delay a stop`() async throws {
         try await withListener(handler: Self.plain) { port, server in
             for round in 0..<200 { try await HeldClient(port: port, String(Self.get.prefix(round % 20))).leave() }
             let silent = try await HeldClient(port: port, "")
@@ -168,7 +167,7 @@ import Testing
         }
     }
 
-    @Test func `a listener that is cancelled while clients connect ends with all of them`() async throws {
+    @Test func `cancelling the listener while clients connect closes all connections`() async throws {
         for _ in 0..<20 {
             let (ports, bound) = AsyncStream.makeStream(of: Int.self)
             let server = HTTPServer(host: "127.0.0.1", port: 0, onBound: { bound.yield($0) }, handler: Self.plain)
@@ -182,21 +181,21 @@ import Testing
         }
     }
 
-    @Test func `a static file has its type, is not sent twice, and no other path finds one`() async throws {
+    @Test func `a static file has a content type and an ETag, and no other path reaches it`() async throws {
         let files = StaticFiles(["/console/index.html": Array("<p>".utf8)])
         try await withListener(handler: { files.respond(to: $0) ?? APIResponse(status: 404) }) { port, _ in
-            func ask(_ line: String, _ header: String = "") async throws -> RawClient.Answer {
+            func fetch(_ line: String, _ header: String = "") async throws -> RawClient.Answer {
                 try #require(
                     try await RawClient.exchange(
                         port: port, answers: 1, ["\(line) HTTP/1.1\r\nHost: x\r\n\(header)\r\n"]
                     ).first)
             }
-            let page = try await ask("GET /console/")
+            let page = try await fetch("GET /console/")
             #expect(page.body == "<p>" && page.header("content-type") == "text/html; charset=utf-8")
-            #expect(try await ask("GET /console/", "If-None-Match: W/\(page.header("etag") ?? "")\r\n").status == 304)
-            #expect(try await ask("GET /console/", "If-None-Match: \"other\"\r\n").status == 200)
-            #expect(try await ask("GET /console/../console/index.html").status == 404)
-            #expect(try await ask("PUT /console/").status == 405)
+            #expect(try await fetch("GET /console/", "If-None-Match: W/\(page.header("etag") ?? "")\r\n").status == 304)
+            #expect(try await fetch("GET /console/", "If-None-Match: \"other\"\r\n").status == 200)
+            #expect(try await fetch("GET /console/../console/index.html").status == 404)
+            #expect(try await fetch("PUT /console/").status == 405)
         }
     }
 }

@@ -1,4 +1,4 @@
-// The listener over real sockets: framing, limits, keep-alive, stop, and an address in use.
+// Tests the HTTP listener over real sockets: framing, limits, keep-alive, shutdown, and a port that is in use.
 
 import Foundation
 import JSON
@@ -19,16 +19,16 @@ import Darwin
 @Suite("HTTP server")
 struct HTTPServerTests {
     private func withContract(_ body: (Int, Contract) async throws -> Void) async throws {
-        let contract = try Contract()
-        let api = contract.api
-        try await withListener(handler: { await api.respond(to: $0) }) { port, _ in try await body(port, contract) }
+        let fixture = try Contract()
+        let api = fixture.api
+        try await withListener(handler: { await api.respond(to: $0) }) { port, _ in try await body(port, fixture) }
     }
 
-    @Test("requests on one kept connection are answered in order, with length and date")
+    @Test("requests on a keep-alive connection get responses in order, with length and date")
     func keepAlive() async throws {
         try await withContract { port, _ in
             let create = #"{"title":"über","content":"c"}"#
-            let answers = try await RawClient.exchange(
+            let responses = try await RawClient.exchange(
                 port: port, answers: 3,
                 [
                     "POST /api/v1/memories HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
@@ -36,62 +36,62 @@ struct HTTPServerTests {
                     "GET /api/v1/memories?limit=1 HTTP/1.1\r\nhost: x\r\n\r\n",
                     "GET /nothing HTTP/1.1\r\nHost: x\r\n\r\n",
                 ])
-            #expect(answers.map(\.status) == [201, 200, 404])
-            #expect(answers[0].header("content-type") == "application/json")
-            #expect(answers[0].header("etag") == "\"2\"")
-            #expect(answers[0].header("vary")?.hasPrefix("origin") == true)
-            #expect(answers[0].header("date")?.hasSuffix(" GMT") == true)
-            #expect(answers[0].body.contains(#""title":"über""#))
-            #expect(answers[1].body.hasPrefix(#"{"count":1,"memories":[{"#))
-            #expect(answers[2].header("content-length") == "0")
+            #expect(responses.map(\.status) == [201, 200, 404])
+            #expect(responses[0].header("content-type") == "application/json")
+            #expect(responses[0].header("etag") == "\"2\"")
+            #expect(responses[0].header("vary")?.hasPrefix("origin") == true)
+            #expect(responses[0].header("date")?.hasSuffix(" GMT") == true)
+            #expect(responses[0].body.contains(#""title":"über""#))
+            #expect(responses[1].body.hasPrefix(#"{"count":1,"memories":[{"#))
+            #expect(responses[2].header("content-length") == "0")
         }
     }
 
-    @Test("pipelined requests are answered in order")
+    @Test("pipelined requests get responses in order")
     func pipelining() async throws {
         try await withContract { port, _ in
             let one = "GET /api/v1/health HTTP/1.1\r\nHost: x\r\n\r\n"
             let two = "GET /api/v1/capabilities HTTP/1.1\r\nHost: x\r\n\r\n"
-            let answers = try await RawClient.exchange(port: port, answers: 2, [one + two])
-            #expect(answers.count == 2)
-            #expect(answers[0].body.contains("ai-memory"))
-            #expect(answers[1].body.contains("schema_version"))
+            let responses = try await RawClient.exchange(port: port, answers: 2, [one + two])
+            #expect(responses.count == 2)
+            #expect(responses[0].body.contains("ai-memory"))
+            #expect(responses[1].body.contains("schema_version"))
         }
     }
 
-    @Test("a chunked body is put together")
+    @Test("a chunked body is reassembled")
     func chunked() async throws {
         try await withContract { port, _ in
             let head =
                 "POST /api/v1/memories HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
                 + "Transfer-Encoding: chunked\r\n\r\n"
-            let answers = try await RawClient.exchange(
+            let responses = try await RawClient.exchange(
                 port: port, answers: 1,
                 [head, "a\r\n{\"title\":\"\r\n", "13\r\nt\",\"content\":\"c\"}  \r\n", "0\r\n\r\n"])
-            #expect(answers[0].status == 201, "\(answers[0].body)")
+            #expect(responses[0].status == 201, "\(responses[0].body)")
         }
     }
 
-    @Test("a declared body over the limit is 413 before it is sent")
+    @Test("a declared length over the limit returns 413 before the body is sent")
     func declaredTooLarge() async throws {
-        try await withContract { port, contract in
-            let answers = try await RawClient.exchange(
+        try await withContract { port, fixture in
+            let responses = try await RawClient.exchange(
                 port: port, answers: 1,
                 [
                     "POST /api/v1/memories HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
                         + "Expect: 100-continue\r\nContent-Length: 99999999999\r\n\r\n"
                 ])
-            #expect(answers[0].status == 413)
-            #expect(answers[0].body.hasPrefix("Failed to buffer the request body: "))
-            #expect(contract.service.submitted.isEmpty)
+            #expect(responses[0].status == 413)
+            #expect(responses[0].body.hasPrefix("Failed to buffer the request body: "))
+            #expect(fixture.service.submitted.isEmpty)
         }
     }
 
-    @Test("a chunked body that grows over the limit is 413, and the connection can go on")
+    @Test("a chunked body that exceeds the limit returns 413, and the connection stays usable")
     func chunkedTooLarge() async throws {
         try await withContract { port, _ in
             let chunk = "8000\r\n" + String(repeating: "x", count: 0x8000) + "\r\n"
-            let answers = try await RawClient.exchange(
+            let responses = try await RawClient.exchange(
                 port: port, answers: 2,
                 [
                     "POST /api/v1/memories HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
@@ -99,46 +99,46 @@ struct HTTPServerTests {
                 ] + Array(repeating: chunk, count: 65) + [
                     "0\r\n\r\nGET /api/v1/health HTTP/1.1\r\nHost: x\r\n\r\n"
                 ])
-            #expect(answers.map(\.status) == [413, 200])
+            #expect(responses.map(\.status) == [413, 200])
         }
     }
 
-    @Test("Expect: 100-continue is answered before the body is sent")
+    @Test("Expect: 100-continue gets a 100 response before the final one")
     func expectContinue() async throws {
         try await withContract { port, _ in
             let body = #"{"title":"t","content":"c"}"#
-            let answers = try await RawClient.exchange(
+            let responses = try await RawClient.exchange(
                 port: port, answers: 2,
                 [
                     "POST /api/v1/memories HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
                         + "Expect: 100-continue\r\nContent-Length: \(body.utf8.count)\r\n\r\n", body,
                 ])
-            #expect(answers.map(\.status) == [100, 201])
+            #expect(responses.map(\.status) == [100, 201])
         }
     }
 
-    @Test("HEAD has the length of the body and no body")
+    @Test("HEAD returns the content length without a body")
     func head() async throws {
         try await withContract { port, _ in
-            let answers = try await RawClient.exchange(
+            let responses = try await RawClient.exchange(
                 port: port, answers: 2,
                 [
                     "HEAD /api/v1/health HTTP/1.1\r\nHost: x\r\n\r\n",
                     "GET /api/v1/health HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n",
                 ], headAt: [0])
-            #expect(answers[0].body.isEmpty)
-            #expect(answers[0].header("content-length") == answers[1].header("content-length"))
+            #expect(responses[0].body.isEmpty)
+            #expect(responses[0].header("content-length") == responses[1].header("content-length"))
         }
     }
 
-    @Test("headers beyond the limit and garbage are refused, and the server lives on")
+    @Test("oversized headers and garbage are refused, and the server keeps running")
     func garbage() async throws {
         try await withContract { port, _ in
             let large = "GET / HTTP/1.1\r\nHost: x\r\nX-Large: \(String(repeating: "x", count: 100_000))\r\n\r\n"
             let many = "GET / HTTP/1.1\r\nHost: x\r\n" + (0..<200).map { "X-\($0): y\r\n" }.joined() + "\r\n"
             for text in [large, many, "\u{0}\u{1}\u{2}garbage\r\n\r\n", "GET\r\n\r\n"] {
-                let answers = try await RawClient.exchange(port: port, answers: 1, [text])
-                #expect(answers.isEmpty || answers[0].status == 400)
+                let responses = try await RawClient.exchange(port: port, answers: 1, [text])
+                #expect(responses.isEmpty || responses[0].status == 400)
             }
             let alive = try await RawClient.exchange(
                 port: port, answers: 1, ["GET /api/v1/health HTTP/1.1\r\nHost: x\r\n\r\n"])
@@ -147,36 +147,36 @@ struct HTTPServerTests {
     }
 
     @Test(
-        "a connection ends with its answer when the request says so, or is of HTTP/1.0 and does not say otherwise",
+        "a connection closes after the response with Connection: close, and by default in HTTP/1.0",
         arguments: [
             "GET /api/v1/health HTTP/1.0\r\n\r\n", "GET /api/v1/health HTTP/1.0\r\nHost: x\r\n\r\n",
             "GET /api/v1/health HTTP/1.1\r\nHost: x\r\nConnection: Close\r\n\r\n",
         ])
     func closes(_ request: String) async throws {
         try await withContract { port, _ in
-            // Another answer never comes: what ends the wait is the end of the connection.
-            let answers = try await RawClient.exchange(port: port, answers: 2, [request])
-            #expect(answers.map(\.status) == [200])
+            // A second response never arrives, so the exchange returns only when the server closes.
+            let responses = try await RawClient.exchange(port: port, answers: 2, [request])
+            #expect(responses.map(\.status) == [200])
         }
     }
 
-    @Test("a connection of HTTP/1.0 that asks to be kept is kept")
+    @Test("an HTTP/1.0 connection stays open with Connection: keep-alive")
     func keptOnRequest() async throws {
         try await withContract { port, _ in
             let request = "GET /api/v1/health HTTP/1.0\r\nConnection: keep-alive\r\n\r\n"
-            let answers = try await RawClient.exchange(port: port, answers: 2, [request, request])
-            #expect(answers.map(\.status) == [200, 200])
+            let responses = try await RawClient.exchange(port: port, answers: 2, [request, request])
+            #expect(responses.map(\.status) == [200, 200])
         }
     }
 
-    @Test("HTTP/1.1 without a host, or with two, is 400 in its turn, and nothing behind it is read")
+    @Test("HTTP/1.1 with no Host header or two returns 400 in order, and later requests are not read")
     func hosts() async throws {
         try await withContract { port, _ in
             let good = "GET /api/v1/health HTTP/1.1\r\nHost: x\r\n\r\n"
             for head in ["\r\n", "Host: x\r\nHost: y\r\n\r\n"] {
-                let answers = try await RawClient.exchange(
+                let responses = try await RawClient.exchange(
                     port: port, answers: 3, [good + "GET /api/v1/health HTTP/1.1\r\n" + head + good])
-                #expect(answers.map(\.status) == [200, 400])
+                #expect(responses.map(\.status) == [200, 400])
             }
         }
     }
@@ -212,9 +212,9 @@ struct HTTPServerTests {
         try await withListener(
             options: HTTPServerOptions(idleTimeoutSeconds: 1), handler: { _ in APIResponse(status: 204) }
         ) { port, _ in
-            // Nothing is sent; the read ends when the server closes.
-            let answers = try await RawClient.exchange(port: port, answers: 1, ["GET / HT"])
-            #expect(answers.isEmpty)
+            // The request is never completed, so the read ends only when the server closes.
+            let responses = try await RawClient.exchange(port: port, answers: 1, ["GET / HT"])
+            #expect(responses.isEmpty)
         }
     }
 
@@ -229,26 +229,26 @@ struct HTTPServerTests {
                 return APIResponse(status: 200, body: Array("done".utf8))
             }
         ) { port, server in
-            async let answers = RawClient.exchange(port: port, answers: 1, ["GET / HTTP/1.1\r\nHost: x\r\n\r\n"])
+            async let responses = RawClient.exchange(port: port, answers: 1, ["GET / HTTP/1.1\r\nHost: x\r\n\r\n"])
             for await _ in entered { break }
             async let stopped: Void = server.stop()
             release.yield()
-            let finished = try await answers
+            let finished = try await responses
             try await stopped
             #expect(finished.first?.status == 200)
             #expect(finished.first?.body == "done")
-            // Nobody listens there any more, or somebody else who was given the port since.
+            // The port is now closed, or another test's listener has taken it.
             var later: [String] = []
             do {
-                let answers = try await RawClient.exchange(
+                let responses = try await RawClient.exchange(
                     port: port, answers: 1, ["GET / HTTP/1.1\r\nHost: x\r\n\r\n"])
-                later = answers.map(\.body)
+                later = responses.map(\.body)
             } catch is RawClient.Failure {}
             #expect(!later.contains("done"))
         }
     }
 
-    @Test("localhost is where 127.0.0.1 finds it, though it may be ::1 first; other hosts are what they are")
+    @Test("localhost binds to 127.0.0.1 even if it resolves to ::1 first, and other hosts are unchanged")
     func localhost() {
         #expect(["localhost", "LocalHost"].map(HTTPServer.listened) == ["127.0.0.1", "127.0.0.1"])
         #expect(["::1", "0.0.0.0", "node-1"].map(HTTPServer.listened) == ["::1", "0.0.0.0", "node-1"])
@@ -269,7 +269,7 @@ struct HTTPServerTests {
     }
 }
 
-/// Gives a test's handler a place to put what it saw.
+/// Collects the requests that a test's handler receives.
 private final class RequestBox: Sendable {
     let seen = Mutex<[APIRequest]>([])
 }

@@ -1,4 +1,4 @@
-// Clients that send a byte now and then, to keep a server waiting (slow loris): they are ended, and nobody else notices.
+// Slowloris: clients that trickle bytes to keep connections open are disconnected without affecting other clients.
 
 import Foundation
 import Synchronization
@@ -15,11 +15,11 @@ import Musl
 import Darwin
 #endif
 
-@Suite("slow clients", .serialized)
+@Suite("Slow clients", .serialized)
 struct SlowClientTests {
-    /// Many connections that each send their text byte by byte, until the server ends them.
+    /// Opens many connections that each send one byte at a time until the server closes them.
     private enum Tricklers {
-        /// - Returns: how many the server had ended before `deadlineSeconds` were over.
+        /// - Returns: The number of connections that the server closed within `deadlineSeconds`.
         static func run(
             _ count: Int, port: Int, start: String, then byte: UInt8, deadlineSeconds: Int
         ) async throws -> Int {
@@ -80,7 +80,7 @@ struct SlowClientTests {
         }
     }
 
-    /// Others' requests during the attack, each of which must be answered within the deadline of the raw client.
+    /// Sends normal requests during the attack, and returns whether each got a 200 within the raw client's timeout.
     private static func isServed(_ port: Int, times: Int) async throws -> Bool {
         let request = "POST /x HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello"
         for _ in 0..<times {
@@ -92,7 +92,7 @@ struct SlowClientTests {
     }
 
     @Test(
-        "slow loris, in the head and in the body: ended by their deadlines, the others are served meanwhile",
+        "slowloris clients time out in the headers and in the body, while other clients are served",
         arguments: [
             ("POST /x HTTP/1.1\r\nHost: x\r\nX-A: ", UInt8(ascii: "a")),
             ("POST /x HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n", UInt8(ascii: "b")),
@@ -119,7 +119,7 @@ struct SlowClientTests {
         }
     }
 
-    @Test("an answer that takes longer than both deadlines is given, and the connection serves on")
+    @Test("a response that takes longer than both timeouts is sent, and the connection stays usable")
     func slowAnswer() async throws {
         let options = HTTPServerOptions(headTimeoutSeconds: 1, bodyTimeoutSeconds: 1)
         let (ports, port) = AsyncStream.makeStream(of: Int.self)
@@ -133,8 +133,8 @@ struct SlowClientTests {
             var iterator = ports.makeAsyncIterator()
             let bound = try #require(await iterator.next())
             let request = "GET /x HTTP/1.1\r\nHost: x\r\n\r\n"
-            let answers = try await RawClient.exchange(port: bound, answers: 2, [request, request])
-            #expect(answers.map(\.status) == [204, 204])
+            let responses = try await RawClient.exchange(port: bound, answers: 2, [request, request])
+            #expect(responses.map(\.status) == [204, 204])
             try await server.stop()
             try await group.waitForAll()
         }

@@ -8,10 +8,11 @@ import Testing
 @testable import HTTPServer
 @testable import Server
 
-/// The HTTP listener behind TLS: who is served, who is turned away, and that nobody can hold the node up.
+/// The HTTP listener with TLS: which clients are accepted or rejected, and that idle clients cannot block the node.
 @Suite("TLS listener")
 struct TLSListenerTests {
-    /// Runs `body` against a listener with TLS, and stops it while whatever `body` has opened is still open.
+    /// Runs `body` against a TLS listener, then stops the listener while the connections that `body` opened are still
+    /// open.
     private func withServer(allowlist: String? = nil, _ body: (Int) async throws -> Void) async throws {
         let made = try await TestCertificates.made()
         let tls = try TLSContext.server(
@@ -31,7 +32,7 @@ struct TLSListenerTests {
             }
             let start = ContinuousClock.now
             try await server.stop()
-            #expect(ContinuousClock.now - start < .seconds(8), "a client held the listener up")
+            #expect(ContinuousClock.now - start < .seconds(8), "a client delayed the stop")
             try await group.waitForAll()
         }
     }
@@ -42,14 +43,14 @@ struct TLSListenerTests {
             "curl", ["-sS", "--noproxy", "*", "--cacert", made.authority] + arguments + ["https://localhost:\(port)/x"])
     }
 
-    @Test("requests and large bodies pass; clients that say nothing hold nobody up, not even the stop")
+    @Test("requests and large bodies are served, and silent clients delay neither other clients nor the stop")
     func served() async throws {
         try await withServer { port in
             var silent: [any Channel] = []
             for number in 0..<20 {
                 let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
                     .connect(host: "127.0.0.1", port: port).get()
-                // Half of them begin a greeting.
+                // Half of the clients send the start of a ClientHello.
                 if number % 2 == 0 { try await channel.writeAndFlush(ByteBuffer(bytes: [0x16, 3, 1, 2, 0, 1])).get() }
                 silent.append(channel)
             }
@@ -67,7 +68,7 @@ struct TLSListenerTests {
         }
     }
 
-    @Test("with an allowlist a client needs a certificate that is on it")
+    @Test("with an allowlist, a client needs a listed certificate")
     func allowlist() async throws {
         let made = try await TestCertificates.made()
         try await withServer(allowlist: made.fingerprint(of: made.client)) { port in
@@ -76,14 +77,14 @@ struct TLSListenerTests {
             let stranger = try await curl(port, ["--cert", made.stranger.certificate, "--key", made.stranger.key])
             #expect(stranger.status != 0 && stranger.output.isEmpty)
             #expect(stranger.errors.contains("bad certificate"), "\(stranger.errors)")
-            let nobody = try await curl(port, [])
-            #expect(nobody.status != 0 && nobody.output.isEmpty)
-            #expect(nobody.errors.contains("certificate required"), "\(nobody.errors)")
+            let anonymous = try await curl(port, [])
+            #expect(anonymous.status != 0 && anonymous.output.isEmpty)
+            #expect(anonymous.errors.contains("certificate required"), "\(anonymous.errors)")
         }
     }
 
     @Test(arguments: ListenerSecurity.PlainCallers.allCases, [false, true])
-    func `plain clients cannot be allowed where clients need a certificate`(
+    func `plaintext clients cannot be allowed when client certificates are required`(
         callers: ListenerSecurity.PlainCallers, byList: Bool
     ) throws {
         var flags = ServeFlags(dataDirectory: "d", host: "127.0.0.1", port: 0)
@@ -94,7 +95,7 @@ struct TLSListenerTests {
     }
 
     @Test(
-        "the flags go together",
+        "the TLS flags must be given together",
         arguments: [
             (["c", nil, nil], "--tls-cert requires --tls-key"), ([nil, "k", nil], "--tls-key requires --tls-cert"),
             ([nil, nil, "a"], "--mtls-allowlist requires --tls-cert"), (["c", "k", nil], nil), (["c", "k", "a"], nil),

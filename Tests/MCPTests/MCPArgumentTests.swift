@@ -5,32 +5,32 @@ import Testing
 @testable import MCP
 @testable import TestSupport
 
-/// A call whose arguments cannot be read is refused, and writes nothing.
+/// An MCP call with malformed arguments is refused and writes nothing.
 struct MCPArgumentTests {
     private static let nonObjects: [JSONValue] = [#"{"dry_run":true}"#, "", [], [["dry_run": true]], 1, true, false]
-    private let contract: Contract
+    private let fixture: Contract
 
-    init() throws { contract = try Contract() }
+    init() throws { fixture = try Contract() }
 
     private func expectInvalid(_ method: String, _ parameters: JSONValue) async {
-        let response = await contract.rpc(method, parameters)
+        let response = await fixture.rpc(method, parameters)
         #expect(response.json["error"]?["code"]?.integerValue == -32_602, "\(parameters.text): \(response.text)")
-        expectSame(contract.service.submitted.count, 0)
+        expectSame(fixture.service.submitted.count, 0)
     }
 
-    @Test func `arguments that are no object are invalid for every tool and prompt`() async throws {
+    @Test func `non-object arguments are invalid for every tool and prompt`() async throws {
         for value in Self.nonObjects {
             for tool in Tool.all {
                 await expectInvalid("tools/call", ["name": .string(tool.name), "arguments": value])
             }
             await expectInvalid("prompts/get", ["name": "recall-first", "arguments": value])
-            let stateless = try await contract.stateless("tools/call", ["name": "memory_gc", "arguments": value])
+            let stateless = try await fixture.stateless("tools/call", ["name": "memory_gc", "arguments": value])
             expectSame(stateless.json["error"]?["code"]?.integerValue, -32_602)
         }
         await expectInvalid("prompts/get", ["name": "recall-first", "arguments": ["namespace": 2_024]])
     }
 
-    @Test func `params that are no object are invalid`() async {
+    @Test func `non-object params are invalid`() async {
         for method in ["tools/call", "resources/list", "completion/complete", "mneme/updated"] {
             for value in Self.nonObjects where value != [] { await expectInvalid(method, value) }
         }
@@ -45,7 +45,7 @@ struct MCPArgumentTests {
         let outside: JSONValue = [
             "jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": call, "arguments": ["dry_run": true],
         ]
-        let response = await contract.send("POST", "/mcp", json: outside.text)
+        let response = await fixture.send("POST", "/mcp", json: outside.text)
         expectSame(response.json["error"]?["code"]?.integerValue, -32_602)
         await expectInvalid("tools/call", ["name": "memory_delete", "arguments": ["id": "a"], "dry_run": true])
     }
@@ -57,17 +57,17 @@ struct MCPArgumentTests {
             "subscribe": ["url": "http://127.0.0.1:1/", "namespace_filter": 2_024],
         ]
         for (tool, arguments) in calls {
-            let response = await contract.rpc(
+            let response = await fixture.rpc(
                 "tools/call", ["name": .string("memory_" + tool), "arguments": arguments])
             #expect(response.text.contains("must be of type"), "\(response.text)")
         }
-        expectSame(contract.service.submitted.count, 0)
+        expectSame(fixture.service.submitted.count, 0)
     }
 
-    @Test func `absent and null arguments still mean none`() async {
+    @Test func `absent or null arguments are treated as empty`() async {
         let calls: [JSONValue] = [["name": "memory_stats", "arguments": .null], ["name": "memory_archive_purge"]]
         for call in calls {
-            let result = await contract.rpc("tools/call", call).json["result"]
+            let result = await fixture.rpc("tools/call", call).json["result"]
             #expect(result != nil && result?["isError"] == nil)
         }
     }

@@ -1,4 +1,5 @@
-// How tools read arguments, keep their promises and write results. `Tests/Integration/MCPSession` calls each of them on real nodes.
+// Argument parsing, safety checks and result formats of the MCP tools. `Tests/Integration/MCPSession` calls every tool
+// on real nodes.
 
 import Harness
 import JSON
@@ -20,43 +21,43 @@ extension Contract {
 
 struct MCPToolTests {
     @Test func `an argument of the wrong type counts as absent`() async throws {
-        let contract = try Contract()
-        let stored = try await contract.tool(
+        let fixture = try Contract()
+        let stored = try await fixture.tool(
             "store", #"{"title":"t","content":"c","priority":9.0,"tags":["a",1],"metadata":3,"x":1}"#)
         #expect(stored.contains(#""namespace": "global""#))
         for arguments in [
             "null", #"{"limit":-1}"#, #"{"limit":"0"}"#, #"{"tier":"x","format":1}"#,
             #"{"limit":18446744073709551615}"#,
         ] {
-            #expect(try await contract.tool("list", arguments).contains("|t|mid|global|5||a|"), "\(arguments)")
+            #expect(try await fixture.tool("list", arguments).contains("|t|mid|global|5||a|"), "\(arguments)")
         }
-        #expect(try await contract.tool("list", #"{"limit":0}"#).hasPrefix("count:0\n"))
-        #expect(try await contract.tool("store", #"{"title":1,"content":"c"}"#) == "failed: title is required")
+        #expect(try await fixture.tool("list", #"{"limit":0}"#).hasPrefix("count:0\n"))
+        #expect(try await fixture.tool("store", #"{"title":1,"content":"c"}"#) == "failed: title is required")
         #expect(
-            try await contract.tool("store", #"{"title":"t","content":"c","tier":"x"}"#) == "failed: invalid tier: x")
+            try await fixture.tool("store", #"{"title":"t","content":"c","tier":"x"}"#) == "failed: invalid tier: x")
         #expect(
-            try await contract.tool("store", #"{"title":"t","content":"c","priority":99999999999}"#).contains(
+            try await fixture.tool("store", #"{"title":"t","content":"c","priority":99999999999}"#).contains(
                 "between 1 and 10"))
     }
 
-    @Test func `null leaves an end, and a list of tags and a position narrow a call`() async throws {
-        let contract = try Contract()
-        let id = try await contract.create(#"{"title":"t","content":"lamp","namespace":"n"}"#)
-        #expect(try await contract.tool("update", #"{"id":"\#(id)","expires_at":null}"#).contains("expires_at"))
-        #expect(try await contract.tool("recall", #"{"context":"lamp","tags":["x"]}"#).hasPrefix("count:0"))
-        #expect(try await contract.tool("forget", #"{"namespace":"n","as_agent":"m"}"#).contains(#""deleted": 0"#))
+    @Test func `a null expires_at keeps the expiry, and tags and as_agent filter a call`() async throws {
+        let fixture = try Contract()
+        let id = try await fixture.create(#"{"title":"t","content":"lamp","namespace":"n"}"#)
+        #expect(try await fixture.tool("update", #"{"id":"\#(id)","expires_at":null}"#).contains("expires_at"))
+        #expect(try await fixture.tool("recall", #"{"context":"lamp","tags":["x"]}"#).hasPrefix("count:0"))
+        #expect(try await fixture.tool("forget", #"{"namespace":"n","as_agent":"m"}"#).contains(#""deleted": 0"#))
     }
 
-    @Test func `the refusal of half an emoji carries the id of its call`() {
+    @Test func `the error for a lone surrogate carries the request id`() {
         let error = #expect(throws: RPCError.self) {
             try RPCMessage(parsing: Array(#"{"params":"\ud83d","id":7}"#.utf8))
         }
         #expect(error?.requestID == 7)
     }
 
-    @Test func `nothing is removed or overwritten on a condition that was not understood`() async throws {
-        let contract = try Contract()
-        let id = try await contract.create(#"{"title":"t","content":"c","namespace":"n"}"#)
+    @Test func `a call with an unknown or invalid condition removes and overwrites nothing`() async throws {
+        let fixture = try Contract()
+        let id = try await fixture.create(#"{"title":"t","content":"c","namespace":"n"}"#)
         let calls: [(String, String)] = [
             ("forget", #"{"namespace":"n","patern":"x"}"#), ("forget", #"{"namespace":"n","dry_run":"true"}"#),
             ("forget", #"{"namespace":"n","tier":"Short"}"#), ("forget", #"{"namespace":"","tier":"mid"}"#),
@@ -65,56 +66,56 @@ struct MCPToolTests {
             ("update", #"{"id":"\#(id)","content":"x","expected_version":"latest"}"#),
         ]
         for (name, arguments) in calls {
-            #expect(try await contract.tool(name, arguments).hasPrefix("failed: "), "\(arguments)")
+            #expect(try await fixture.tool(name, arguments).hasPrefix("failed: "), "\(arguments)")
         }
-        #expect(contract.service.submitted.count == 1)
+        #expect(fixture.service.submitted.count == 1)
     }
 
-    @Test func `a key identifies a call, as header or argument, and an id does not`() async throws {
-        let contract = try Contract()
-        let first = try await contract.tool(
+    @Test func `an idempotency key in a header or argument deduplicates calls, a request id does not`() async throws {
+        let fixture = try Contract()
+        let first = try await fixture.tool(
             "store", #"{"title":"t","content":"c"}"#, headers: [("Idempotency-Key", "k")])
-        #expect(try await contract.tool("store", #"{"content":"c","title":"t","idempotency_key":"k"}"#) == first)
+        #expect(try await fixture.tool("store", #"{"content":"c","title":"t","idempotency_key":"k"}"#) == first)
         #expect(
-            try await contract.tool("store", #"{"content":"d","title":"t","idempotency_key":"k"}"#).contains(
+            try await fixture.tool("store", #"{"content":"d","title":"t","idempotency_key":"k"}"#).contains(
                 "different request"))
-        #expect(try await contract.tool("store", #"{"title":"t","content":"c"}"#).contains(#""duplicate": true"#))
+        #expect(try await fixture.tool("store", #"{"title":"t","content":"c"}"#).contains(#""duplicate": true"#))
     }
 
-    @Test func `a list too heavy for one answer says so, and its table is whole`() async throws {
-        let contract = try Contract()
+    @Test func `an oversized JSON list is marked as truncated, and its table form is complete`() async throws {
+        let fixture = try Contract()
         let content = String(repeating: ".", count: 60_000)
-        for number in 0..<45 { _ = try await contract.create(#"{"title":"t\#(number)","content":"\#(content)"}"#) }
-        #expect(try await contract.tool("list", #"{"limit":200}"#).hasPrefix("count:45\n"))
-        #expect(try await contract.tool("list", #"{"limit":200,"format":"json"}"#).hasSuffix("\"truncated\": true\n}"))
+        for number in 0..<45 { _ = try await fixture.create(#"{"title":"t\#(number)","content":"\#(content)"}"#) }
+        #expect(try await fixture.tool("list", #"{"limit":200}"#).hasPrefix("count:45\n"))
+        #expect(try await fixture.tool("list", #"{"limit":200,"format":"json"}"#).hasSuffix("\"truncated\": true\n}"))
     }
 
-    @Test func `random arguments end in a result or a worded failure, and write only with the right to`() async throws {
+    @Test func `random arguments never cause an internal error or a write without permission`() async throws {
         let values = try JSONValue.parse(
             #"["a","a","b","ai:x","related_to","mid"," ","\u0000","*","2026-01-01","#
                 + #"0,1,-1,9223372036854775807,1e308,true,null,[],["a","b"],{}]"#
         )
-        var dice = Dice(seed: 24)
-        for rights in [Access.read, .all] {
+        var rng = Dice(seed: 24)
+        for permissions in [Access.read, .all] {
             let service = try LocalService()
             let operations = MemoryOperations(service: service)
             for _ in 0..<2_000 {
-                let (tool, before) = (dice.pick(Tool.all), service.index)
-                let given = tool.properties.filter { $0.isRequired || dice.chance(1, of: 3) }
-                let arguments = JSONObject(given.map { ($0.name, dice.pick(values.arrayValue ?? [])) })
+                let (tool, before) = (rng.pick(Tool.all), service.index)
+                let given = tool.properties.filter { $0.isRequired || rng.chance(1, of: 3) }
+                let arguments = JSONObject(given.map { ($0.name, rng.pick(values.arrayValue ?? [])) })
                 do {
                     _ = try await tool.run(
-                        ToolCall(arguments: arguments, caller: Caller(rights: rights), operations: operations))
+                        ToolCall(arguments: arguments, caller: Caller(rights: permissions), operations: operations))
                 } catch {
                     #expect(!"\(CallFailure(error))".contains("internal"), "\(tool.name) \(arguments.text): \(error)")
                 }
                 if tool.effect == .reads { #expect(service.index == before, "\(tool.name)") }
             }
-            #expect(service.submitted.isEmpty == (rights == .read))
+            #expect(service.submitted.isEmpty == (permissions == .read))
         }
     }
 
-    @Test func `cells of a table are escaped, and numbers keep their form`() throws {
+    @Test func `table cells are escaped, and numbers keep their format`() throws {
         let result = try JSONValue.parse(
             #"{"count":1,"mode":"keyword","memories":[{"id":"m","title":"a\\|\u0301:\r\n","confidence":1.0,"#
                 + #""tags":["x","y"],"metadata":{"k":1}}]}"#
@@ -125,11 +126,11 @@ struct MCPToolTests {
         #expect(try JSONValue.parse(result.pretty) == result)
     }
 
-    @Test func `every namespace has an address that leads back to it`() {
-        var dice = Dice(seed: 1)
+    @Test func `every namespace round-trips through its resource URI`() {
+        var rng = Dice(seed: 1)
         for _ in 0..<500 {
             let name =
-                "n" + (0..<5).map { _ in dice.pick(["a", "/b", "%", "%2F", "#", "?", "ü", "記", "*", "+"]) }.joined()
+                "n" + (0..<5).map { _ in rng.pick(["a", "/b", "%", "%2F", "#", "?", "ü", "記", "*", "+"]) }.joined()
             #expect(Resource(uri: Resource.namespace(name).uri) == .namespace(name))
         }
     }

@@ -4,9 +4,9 @@ import Testing
 
 @testable import Server
 
-/// What a node tells the cluster of members that answer at another address.
+/// Detection of members that respond at a different address than the configuration records.
 @Suite struct AddressKeeperTests {
-    @Test func `every member that answers somewhere else is told of, the leader and the others`() throws {
+    @Test func `every member that responds at a new address is reported, and non-members are not`() throws {
         let members = (1...3).map { Member(id: NodeID(UInt64($0)), address: "10.0.0.\($0):9177") }
         let reached = [
             NodeID(1): try PeerAddress(parsing: "10.0.0.1:9177"), NodeID(2): try PeerAddress(parsing: "10.0.1.2:9177"),

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Server
 
-/// A node's clock beside what the nodes agree on, with clocks that the test turns.
+/// How a node corrects its clock against the time that the cluster agreed on, tested with a manual clock.
 @Suite struct ClusterClockTests {
     private static let second: Int64 = 1_000_000_000
     private static let day = 86_400 * second
@@ -32,14 +32,14 @@ import Testing
         return time
     }
 
-    /// A comparison that `clock` requests, and that ends at once in this time.
+    /// Runs a comparison that `clock` requests and that immediately agrees on `nanoseconds`.
     private static func compare(_ clock: ClusterClock, _ nanoseconds: Int64, round: UInt64) {
         clock.noteRequest(round: round, began: clock.beginComparison())
         clock.noteAgreement(agreed(nanoseconds, round: round))
         clock.endComparison()
     }
 
-    @Test func `a clock that runs ahead after the nodes agreed is corrected, and used again when it is right`() {
+    @Test func `a clock that jumps ahead after an agreement is corrected until it is right again`() {
         let base = TurnedClock()
         let clock = ClusterClock(base: base, last: nil)
         let start = base.wallNanoseconds()
@@ -53,7 +53,7 @@ import Testing
         #expect(clock.wallNanoseconds() == base.wallNanoseconds() && clock.errorNanoseconds == 0)
     }
 
-    @Test func `a clock that leapt gives no answer until it ran evenly for ten minutes`() {
+    @Test func `a clock that jumped reports no time until it has been steady for ten minutes`() {
         let base = TurnedClock()
         let clock = ClusterClock(base: base, last: nil)
         base.leap(Self.day)
@@ -64,7 +64,7 @@ import Testing
         #expect(clock.answer() == base.wallNanoseconds())
     }
 
-    @Test func `after a start behind the time that was agreed on, or long after it, the clock is doubted`() {
+    @Test func `a clock that starts before the last agreed time, or long after it, is not trusted`() {
         for (away, isDoubted) in [
             (Self.second, false), (2 * Self.day, false), (-Self.day, true), (40 * Self.day, true),
         ] {
@@ -74,7 +74,7 @@ import Testing
         }
     }
 
-    @Test func `no time is earlier than what was agreed on before the start`() {
+    @Test func `the time is never earlier than the last agreed time from before the start`() {
         let base = TurnedClock()
         let last = base.wallNanoseconds() + 30 * Self.day
         let clock = ClusterClock(base: base, last: last)
@@ -84,7 +84,7 @@ import Testing
         #expect(clock.wallNanoseconds() == base.wallNanoseconds())
     }
 
-    @Test func `a time that was agreed on without this process says nothing about now`() {
+    @Test func `an agreement that this process did not request does not set the clock`() {
         let base = TurnedClock()
         let clock = ClusterClock(base: base, last: nil)
         clock.noteAgreement(Self.agreed(base.wallNanoseconds() - 9 * Self.day, round: 3))
@@ -99,7 +99,7 @@ import Testing
             let then = base.wallNanoseconds()
             if isRequested { clock.noteRequest(round: 7, began: clock.beginComparison()) }
             base.pass(seconds: 25)
-            // The node finds the round open, answers it, and then catches up with the old agreement.
+            // The node responds to the open round, then applies the old agreement as it catches up.
             #expect(clock.answer() != nil)
             clock.noteAgreement(Self.agreed(then, round: 7))
             #expect(clock.errorNanoseconds == 0 && clock.agreementAgeNanoseconds == nil)
@@ -107,7 +107,7 @@ import Testing
         }
     }
 
-    @Test func `a later round stands in for the requested one, and an earlier one does not`() {
+    @Test func `a later round satisfies a request, and an earlier round does not`() {
         let base = TurnedClock()
         let clock = ClusterClock(base: base, last: nil)
         clock.noteRequest(round: 7, began: clock.beginComparison())
@@ -117,7 +117,7 @@ import Testing
         #expect(clock.errorNanoseconds == Self.day && !clock.awaitsAgreement)
     }
 
-    @Test func `comparisons back off without agreement, and come at once when another node's round differs`() {
+    @Test func `comparisons back off without agreement, and are due at once if another round differs`() {
         let base = TurnedClock()
         let clock = ClusterClock(base: base, last: nil)
         let requests = (1...60).filter { _ in
@@ -180,7 +180,7 @@ import Testing
         #expect(ClockProbation.remaining(atStart: Self.day, agreed: 0, saved: saved) == 0)
     }
 
-    @Test(arguments: [day, -day]) func `a TTL starts at the later clock until a majority has ruled on a jump`(
+    @Test(arguments: [day, -day]) func `after a jump, a TTL starts at the later time until a majority agrees`(
         jump: Int64
     ) {
         let base = TurnedClock()

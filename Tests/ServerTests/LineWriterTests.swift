@@ -3,7 +3,7 @@ import Testing
 
 @testable import Server
 
-/// A log whose reader stops, and comes back.
+/// Logging to a pipe whose reader stalls and later resumes.
 @Suite(.timeLimit(.minutes(1))) struct LineWriterTests {
     @Test func `every line is either written in order or counted, and the gap is reported`() {
         let pipe = Pipe()

@@ -5,7 +5,8 @@ import Testing
 @testable import Service
 @testable import TestSupport
 
-/// Nobody waits for somebody else's read. The long reads here never end by themselves, so no test measures a time.
+/// One client's long read does not block other clients. The long reads here never finish by themselves, so no test
+/// depends on measuring time.
 @Suite(.serialized, .timeLimit(.minutes(2))) struct ReadSchedulerTests {
     private final class Visitor: WaitingClient {
         let number: UInt64
@@ -29,7 +30,7 @@ import Testing
         }
     }
 
-    @Test func `a short read passes any number of long ones, which end when their clients leave`() async throws {
+    @Test func `a short read overtakes long reads, which end when their clients disconnect`() async throws {
         let (service, scheduler, clients) = (try LocalService(), ReadScheduler(), (1...12).map(Visitor.init))
         let reads = clients.map { Self.endless($0, scheduler, service) }
         try await waitUntil("each has had its first turn") { clients.allSatisfy(\.hasBegun) }
@@ -37,12 +38,14 @@ import Testing
         #expect(try service.store.readIfIdle { (reader) throws(StoreError) in try reader.count() } == 0)
         for client in clients { client.isGone.store(true, ordering: .relaxed) }
         for read in reads {
-            await #expect(throws: ServiceError.unavailable(reason: "the client has left")) { try await read.value }
+            await #expect(throws: ServiceError.unavailable(reason: "the client has disconnected")) {
+                try await read.value
+            }
         }
         await scheduler.stop()
     }
 
-    @Test func `a read that waits beyond its deadline is refused, and a stop ends those that run`() async throws {
+    @Test func `a read that waits past its deadline is refused, and stop ends running reads`() async throws {
         let (service, scheduler, clients) = (try LocalService(), ReadScheduler(), (1...8).map(Visitor.init))
         var reads = clients.map { Self.endless($0, scheduler, service) }
         try await waitUntil("each has had its first turn") { clients.allSatisfy(\.hasBegun) }
@@ -59,7 +62,7 @@ import Testing
         }
     }
 
-    @Test func `cheap reads pass costly ones, but for half of the time only`() {
+    @Test func `cheap reads overtake costly ones, but get only half of the time`() {
         var queue = FairQueue<UInt64>(longPlaces: 2)
         for number in UInt64(0)..<9 {
             let turn = ReadTurn(client: Visitor(number))
@@ -69,7 +72,7 @@ import Testing
         #expect((0..<9).map { _ in queue.take()?.job } == [0, 3, 4, 1, 5, 6, 2, 7, 8])
     }
 
-    @Test func `encoding goes before the reads of strangers, and after one that is known to be tiny`() {
+    @Test func `encoding runs before reads of unknown cost, and after a read known to be tiny`() {
         var queue = FairQueue<UInt64>(longPlaces: 2)
         let turns = (0..<4).map { number in
             var turn = ReadTurn(client: Visitor(UInt64(number)))
@@ -83,26 +86,26 @@ import Testing
         #expect((1..<4).map { _ in queue.take()?.job } == [3, 2, 1])
     }
 
-    @Test func `a read that is broken off anywhere leaves its connection answering as before`() async throws {
-        let contract = try Contract()
+    @Test func `a read that is interrupted at any point leaves its connection usable`() async throws {
+        let fixture = try Contract()
         for number in 0..<150 {
-            _ = try await contract.create(#"{"title":"t\#(number)","content":"common w\#(number % 7)"}"#)
+            _ = try await fixture.create(#"{"title":"t\#(number)","content":"common w\#(number % 7)"}"#)
         }
-        func ask(_ interruption: ReadInterruption?) throws -> [String] {
-            try contract.service.store.read(until: interruption) { (reader) throws(StoreError) in
+        func read(_ interruption: ReadInterruption?) throws -> [String] {
+            try fixture.service.store.read(until: interruption) { (reader) throws(StoreError) in
                 try reader.search(SearchQuery(text: "common"), now: TestClock.startText).map(\.id)
                     + reader.recall(RecallQuery(context: "common w3"), now: TestClock.startText).hits.map(\.memory.id)
             }
         }
-        let expected = try ask(nil)
+        let expected = try read(nil)
         for point in 1...1_000 {
             var asked = 0
             let interruption = ReadInterruption {
                 asked += 1
                 return asked == point
             }
-            _ = Result { try ask(interruption) }
-            #expect(try ask(nil) == expected)
+            _ = Result { try read(interruption) }
+            #expect(try read(nil) == expected)
             guard interruption.hasFired else { return #expect(point > 10 && expected.count == 30) }
         }
     }

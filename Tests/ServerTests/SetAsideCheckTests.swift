@@ -4,12 +4,12 @@ import Posix
 import Server
 import Testing
 
-/// What `mneme recover` wants to know of a directory before the cluster takes in another node for it.
+/// The check that `mneme recover` runs on a data directory before it adds a replacement node to the cluster.
 struct SetAsideCheckTests {
-    @Test func `links are followed, and one that leads nowhere is refused before the cluster is asked`() throws {
+    @Test func `symbolic links are resolved, and a dangling link is refused`() throws {
         let directory = try TemporaryDirectory(prefix: "mneme-set-aside")
         let data = URL(fileURLWithPath: directory.path).resolvingSymlinksInPath().path + "/data"
-        #expect(try SetAsideCheck.run(data) == data, "none is there yet")
+        #expect(try SetAsideCheck.run(data) == data, "the directory does not exist yet")
         try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: false)
         try FileManager.default.createSymbolicLink(atPath: data + "-link", withDestinationPath: data)
         #expect(try SetAsideCheck.run(data + "-link/") == data)

@@ -1,6 +1,6 @@
-// Three whole nodes in this process, on loopback, that embed by a rule instead of a model.
+// Runs three complete nodes in this process on loopback, with a hashing embedder instead of a model.
 //
-// Every node ends before the test does. The nodes need no file that a fresh checkout lacks.
+// All nodes stop before the test ends. They need no file that is missing from a fresh checkout.
 
 import Client
 import ClusterTools
@@ -15,8 +15,8 @@ import Testing
 @testable import Server
 @testable import Service
 
-/// A bag of words: each adds to, or takes from, one of a few numbers. The same text has the same vector everywhere, and
-/// texts that share words are near each other.
+/// A bag-of-words embedder: each word adds 1 to, or subtracts 1 from, the component that its hash selects. The same
+/// text has the same vector on every node, and texts that share words are similar.
 struct HashedWords: TextEmbedding {
     static let dimension = 32
     let model = VectorModel(tag: "hashed-words-32", dimension: HashedWords.dimension)
@@ -32,7 +32,7 @@ struct HashedWords: TextEmbedding {
         return vector.map { $0 / length }
     }
 
-    /// FNV-1a, with its bits mixed once more: neighbouring numbers at the end of a word are to land far apart.
+    /// FNV-1a with an extra mixing step, so that words ending in consecutive numbers get very different hashes.
     private static func hash(_ word: Substring) -> UInt64 {
         var hash: UInt64 = 0xcbf2_9ce4_8422_2325
         for byte in word.utf8 { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }
@@ -45,8 +45,8 @@ enum FreshnessCluster {
     private static let nodes = 3
     private static let startLimit = Duration.seconds(30)
 
-    /// Runs `body` while the nodes serve; they end, whatever becomes of it.
-    /// - Parameter files: the other models that each node could load.
+    /// Runs `body` while the nodes serve, and stops them whether or not it throws.
+    /// - Parameter files: The additional models that each node can load.
     static func run(
         files: (UInt64) -> ModelFiles = { _ in ModelFiles() },
         _ body: @escaping @Sendable ([Client.Endpoint]) async throws -> Void
@@ -66,7 +66,7 @@ enum FreshnessCluster {
                 }
             }
             group.addTask {
-                // Ends the nodes, also when the body fails: whoever waits for the group waits for them.
+                // Stop the nodes even if `body` throws, because the task group waits for them.
                 defer { for stop in stops { stop.continuation.finish() } }
                 _ = try await ClusterWatcher(endpoints: layout.endpoints).wait(
                     for: "all nodes up with a leader", within: startLimit, until: ClusterWatcher.isWhole)
@@ -95,17 +95,17 @@ enum FreshnessCluster {
     }
 }
 
-/// A node that has not heard of the newest entries yet, until it is asked for more than what it has.
+/// Simulates a node that has not applied the newest log entries yet.
 ///
-/// Its reads see the store as it was before; a barrier or a write of its own brings it up to date, as with a real node.
+/// Reads see the older store until a write or a non-stale read barrier makes the node catch up, as on a real node.
 final class NodeBehind: MemoryService {
     private let ahead: LocalService
     private let before: LocalService
     private let hasCaughtUp = Atomic<Bool>(false)
 
     /// - Parameters:
-    ///   - ahead: what the cluster has.
-    ///   - before: what this node has.
+    ///   - ahead: The cluster's current state.
+    ///   - before: The older state that this node has applied.
     init(ahead: LocalService, before: LocalService) {
         self.ahead = ahead
         self.before = before

@@ -5,8 +5,8 @@ import Testing
 @testable import HTTPServer
 @testable import Operations
 
-/// A store behind the real door, for tests of keys. JSON is written with single quotes, and the key of the agent `a` is
-/// the secret `mneme_a`.
+/// A store behind the real authentication layer, for tests of API keys. JSON is written with single quotes, and the
+/// agent `a` has the secret `mneme_a`.
 struct KeyedNode {
     static let keys = "/cluster/v1/keys"
 
@@ -16,21 +16,21 @@ struct KeyedNode {
     var source = RequestSource(address: "127.0.0.1")
     var headers: [(String, String)] = []
 
-    /// - Parameter behind: what this node has applied, while the cluster has `ahead`.
-    init(_ door: DoorOptions = DoorOptions(), ahead: LocalService? = nil, behind: LocalService? = nil) throws {
+    /// - Parameter behind: The older state that this node has applied, while the cluster is at `ahead`.
+    init(_ auth: DoorOptions = DoorOptions(), ahead: LocalService? = nil, behind: LocalService? = nil) throws {
         let (service, random, start) = (try ahead ?? LocalService(), SeededRandom(), ContinuousClock.now)
         let clock = self.clock
-        var options = OperationOptions(clockNanoseconds: { clock.nanoseconds }, random: { random.next() }, door: door)
+        var options = OperationOptions(clockNanoseconds: { clock.nanoseconds }, random: { random.next() }, door: auth)
         options.steadyClock = { start + .nanoseconds(clock.nanoseconds - TestClock.start) }
-        var asked: any MemoryService = service
-        if let behind { asked = NodeBehind(ahead: service, before: behind) }
+        var backend: any MemoryService = service
+        if let behind { backend = NodeBehind(ahead: service, before: behind) }
         self.service = service
-        api = MemoryAPI(MemoryOperations(service: asked, options: options))
+        api = MemoryAPI(MemoryOperations(service: backend, options: options))
     }
 
-    /// A node whose first key is that of `root`.
-    static func closed(_ door: DoorOptions = DoorOptions(), _ more: String = "") async throws -> KeyedNode {
-        let node = try KeyedNode(door)
+    /// Returns a node whose first key is an admin key of the agent `root`.
+    static func closed(_ auth: DoorOptions = DoorOptions(), _ more: String = "") async throws -> KeyedNode {
+        let node = try KeyedNode(auth)
         await node.expect(201, "POST \(keys)", body("root", "admin:**", more), by: nil)
         return node
     }
@@ -38,13 +38,13 @@ struct KeyedNode {
     static func hash(_ agent: String) -> String { hexadecimal(SHA256Digest.of(Array("mneme_\(agent)".utf8))) }
     static func path(_ agent: String) -> String { "\(keys)/\(hash(agent).prefix(16))" }
 
-    /// - Parameter grants: like `write:ops/** read:shared`.
+    /// - Parameter grants: Space-separated `role:namespace` pairs, such as `write:ops/** read:shared`.
     static func body(_ agent: String, _ grants: String, _ more: String = "") -> String {
         let list = grants.split(separator: " ").compactMap { String($0).splitOnce(":") }.map {
             "{'may':['\($0.before)'],'in':'\($0.after)'}"
         }
-        let proof = more.contains("certificate") ? "" : ",'secret_sha256':'\(hash(agent))'"
-        return "{'agent_id':'\(agent)','grants':[\(list.joined(separator: ","))]\(proof)\(more)}"
+        let secret = more.contains("certificate") ? "" : ",'secret_sha256':'\(hash(agent))'"
+        return "{'agent_id':'\(agent)','grants':[\(list.joined(separator: ","))]\(secret)\(more)}"
     }
 
     static func row(_ id: String, in namespace: String, _ more: String = "") -> String {
@@ -89,21 +89,21 @@ struct KeyedNode {
     @discardableResult
     func expect(
         _ status: Int, _ line: String, _ json: String? = nil, by agent: String?,
-        at place: SourceLocation = #_sourceLocation
+        at location: SourceLocation = #_sourceLocation
     ) async -> JSONValue {
         let response = await ask(line, json, by: agent)
-        #expect(response.status == status, "\(line) \(json ?? ""): \(response.text)", sourceLocation: place)
+        #expect(response.status == status, "\(line) \(json ?? ""): \(response.text)", sourceLocation: location)
         return response.text.hasPrefix("{") ? response.json : .null
     }
 
     @discardableResult
     func store(
         _ status: Int = 201, _ title: String = "t", in namespace: String, _ more: String = "", by agent: String?,
-        at place: SourceLocation = #_sourceLocation
+        at location: SourceLocation = #_sourceLocation
     ) async -> String {
-        let answer = await expect(
+        let response = await expect(
             status, "POST memories", "{'title':'\(title)','content':'c','namespace':'\(namespace)'\(more)}", by: agent,
-            at: place)
-        return (answer["id"] ?? answer["pending_id"])?.stringValue ?? ""
+            at: location)
+        return (response["id"] ?? response["pending_id"])?.stringValue ?? ""
     }
 }

@@ -1,4 +1,4 @@
-// A listener on a free port, and a client that decides itself when it reads.
+// An HTTP listener on a free port, and a client that reads only when the test asks it to.
 
 import NIOCore
 import NIOPosix
@@ -31,11 +31,11 @@ func withListener(
     }
 }
 
-/// Waits until something holds, and fails the test when it does not within half a minute.
+/// Polls until the condition holds, and fails the test if it does not hold within 30 seconds.
 func waitUntil(_ what: String, _ holds: () async throws -> Bool) async throws {
     let deadline = ContinuousClock.now + .seconds(30)
     while try await !holds() {
-        try #require(ContinuousClock.now < deadline, "never happened: \(what)")
+        try #require(ContinuousClock.now < deadline, "timed out waiting until: \(what)")
         try await Task.sleep(for: .milliseconds(5))
     }
 }
@@ -54,7 +54,7 @@ struct HeldClient {
     let channel: any Channel
     private let inbox: Inbox
 
-    /// Connects and sends, and reads nothing yet.
+    /// Connects and sends `request`, but does not start reading.
     init(port: Int, _ request: String = "GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n") async throws {
         let inbox = Inbox()
         self.inbox = inbox
@@ -66,7 +66,7 @@ struct HeldClient {
 
     /// Reads until the server closes.
     func readToEnd() async throws -> String {
-        // This fails when the server has closed already, and then everything has been read.
+        // This fails only if the server has already closed the connection, and then everything has been read.
         try? await channel.setOption(.autoRead, value: true).get()
         try await waitUntil("the server closes") { !channel.isActive }
         return inbox.bytes.withLock { String(buffer: $0) }

@@ -9,10 +9,10 @@ import Testing
 @testable import Operations
 @testable import Service
 
-/// A service without a cluster: commands are applied at once to a real store in a temporary directory, so that contract
-/// tests see real answers.
+/// A `MemoryService` without Raft. It applies commands immediately to a real store in a temporary directory, so API
+/// tests see real results.
 ///
-/// A test can inject faults, but the service never makes up an answer for the store.
+/// Tests can inject failures, but every successful result comes from the store.
 final class LocalService: MemoryService {
     private struct State {
         var index: UInt64 = 0
@@ -31,8 +31,8 @@ final class LocalService: MemoryService {
     private let state = Mutex(State())
 
     /// - Parameters:
-    ///   - featureLevel: of the cluster that this stands for.
-    ///   - vectorModel: whose vectors recall knows; nil: none.
+    ///   - featureLevel: The feature level of the simulated cluster.
+    ///   - vectorModel: The model whose vectors recall uses, or nil for none.
     init(
         featureLevel: UInt16 = FeatureLevel.max, vectorModel: VectorModel? = nil, options: StoreOptions = StoreOptions()
     ) throws {
@@ -45,7 +45,7 @@ final class LocalService: MemoryService {
         try raise(to: featureLevel)
     }
 
-    /// As the first configuration of a cluster of this build does it.
+    /// Raises the feature level by applying a configuration entry, as a real cluster does.
     func raise(to featureLevel: UInt16) throws {
         try state.withLock { state in
             state.index += 1
@@ -93,7 +93,7 @@ final class LocalService: MemoryService {
         }
     }
 
-    /// Does what a node does shortly after a recall.
+    /// Applies the queued touches, which a real node does shortly after a recall.
     func applyTouches(atNanoseconds now: Int64) async throws {
         for (ids, recaller) in state.withLock({ exchange(&$0.queuedTouches, with: []) }) {
             _ = try await submit(recaller.touch(ids, atNanoseconds: now), timeoutMilliseconds: 1_000)
@@ -155,13 +155,13 @@ final class LocalService: MemoryService {
 
     func metricsText() async -> String { "# TYPE mneme_raft_term gauge\nmneme_raft_term 1\n" }
 
-    // MARK: what tests look at and set
+    // MARK: Inspection and fault injection
 
     var index: UInt64 { state.withLock { $0.index } }
     var barriers: [Consistency] { state.withLock { $0.barriers } }
     var touched: [[String]] { state.withLock { $0.touched } }
     var submitted: [CommandEnvelope] { state.withLock { $0.submitted } }
-    /// Runs once, when the next read has been confirmed and not begun.
+    /// Runs `body` once, after the next read barrier and before the read that follows it.
     func interpose(_ body: @escaping @Sendable () async -> Void) { state.withLock { $0.afterBarrier = body } }
     func failSubmits(_ failure: ServiceError?, after count: UInt64 = 0) {
         state.withLock { state in
@@ -173,7 +173,7 @@ final class LocalService: MemoryService {
     func failReads(_ failure: ServiceError?) { state.withLock { $0.readFailure = failure } }
 }
 
-/// A clock that tests set.
+/// A wall clock that moves only when a test advances it.
 final class TestClock: Sendable {
     private let now: Mutex<Int64>
     /// 2026-01-02T03:04:05.123456789Z.
@@ -185,7 +185,7 @@ final class TestClock: Sendable {
     func advance(seconds: Int64) { now.withLock { $0 += seconds * 1_000_000_000 } }
 }
 
-/// An API over a fresh store.
+/// The HTTP API over a fresh store, called in process.
 struct Contract {
     let service: LocalService
     let clock = TestClock()
@@ -225,7 +225,7 @@ struct Contract {
             method, target, headers: [("Content-Type", "application/json")] + headers, bytes: Array(json.utf8))
     }
 
-    /// Creates a memory and gives its id.
+    /// Creates a memory and returns its id.
     func create(_ json: String, headers: [(String, String)] = []) async throws -> String {
         let response = await send("POST", "/api/v1/memories", headers: headers, json: json)
         try #require(response.status == 201, "\(response.text)")
@@ -258,10 +258,16 @@ extension APIResponse {
         }
     }
     var errorText: String? { json["error"]?.stringValue }
+    /// Whether the body reports a missing permission, in the wording of either the request check or apply.
+    var reportsMissingPermission: Bool {
+        ["permission denied", "lacks the permission", "lacks permission", "no longer has permission"].contains {
+            text.contains($0)
+        }
+    }
 }
 
 extension String {
-    /// What stands before and behind the first occurrence.
+    /// Splits the string at the first occurrence of `separator`.
     func splitOnce(_ separator: String) -> (before: String, after: String)? {
         guard let range = range(of: separator) else { return nil }
         return (String(self[..<range.lowerBound]), String(self[range.upperBound...]))

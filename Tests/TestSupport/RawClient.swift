@@ -1,6 +1,6 @@
-// A client of bytes: writes what it is told, reads answers until it has enough or the peer closes.
+// An HTTP client that sends raw bytes, so that tests can send malformed requests.
 //
-// Each exchange has its own socket, with a deadline on every read and write. Malformed input is sent as it is.
+// Each exchange has its own socket, with a timeout on every read and write.
 
 import Foundation
 
@@ -25,22 +25,22 @@ enum RawClient {
     }
     private static let deadlineSeconds = 20
 
-    /// - Parameters:
-    ///   - answers: how many to wait for; fewer are returned when the peer closes.
-    ///   - headAt: positions of answers that have a length but no body.
+    /// Sends the chunks and reads until the expected number of responses has arrived or the server closes the
+    /// connection.
+    /// - Parameter headAt: The indexes of responses to HEAD requests, which have a length but no body.
     static func exchange(
-        port: Int, answers: Int, _ pieces: [String], headAt: Set<Int> = []
+        port: Int, answers: Int, _ chunks: [String], headAt: Set<Int> = []
     ) async throws -> [Answer] {
         try await withCheckedThrowingContinuation { continuation in
             // Blocking calls stay off the threads that run the server.
             Thread.detachNewThread {
-                continuation.resume(with: Result { try blocking(port, answers, pieces, headAt) })
+                continuation.resume(with: Result { try blocking(port, answers, chunks, headAt) })
             }
         }
     }
 
     private static func blocking(
-        _ port: Int, _ wanted: Int, _ pieces: [String], _ headAt: Set<Int>
+        _ port: Int, _ wanted: Int, _ chunks: [String], _ headAt: Set<Int>
     ) throws -> [Answer] {
         #if canImport(Glibc)
         let kind = Int32(SOCK_STREAM.rawValue)
@@ -63,15 +63,15 @@ enum RawClient {
             }
         }
         guard connected == 0 else { throw Failure(doing: "connect", code: errno) }
-        for piece in pieces {
-            // A peer that has answered and closed may refuse the rest; its answer is still read.
-            guard sendAll(descriptor, Array(piece.utf8)) else { break }
+        for text in chunks {
+            // A server that has responded and closed may reject the remaining bytes. Its response is still read.
+            guard sendAll(descriptor, Array(text.utf8)) else { break }
         }
         var received: [UInt8] = []
         var chunk = [UInt8](repeating: 0, count: 65_536)
         while true {
-            let answers = parse(received, headAt)
-            if answers.count >= wanted { return answers }
+            let responses = parse(received, headAt)
+            if responses.count >= wanted { return responses }
             let count = recv(descriptor, &chunk, chunk.count, 0)
             if count == 0 || (count < 0 && errno == ECONNRESET) { return parse(received, headAt) }
             guard count > 0 else { throw Failure(doing: "receive", code: errno) }
@@ -97,9 +97,9 @@ enum RawClient {
         return true
     }
 
-    /// The whole answers at the front of `bytes`.
+    /// Parses the complete responses at the start of `bytes`.
     private static func parse(_ bytes: [UInt8], _ headAt: Set<Int>) -> [Answer] {
-        var answers: [Answer] = []
+        var responses: [Answer] = []
         var rest = bytes[...]
         while let end = rest.firstRange(of: Array("\r\n\r\n".utf8)) {
             let lines = String(decoding: rest[..<end.lowerBound], as: UTF8.self).components(separatedBy: "\r\n")
@@ -112,13 +112,13 @@ enum RawClient {
                 )
             }
             var length = headers.first { $0.name == "content-length" }.flatMap { Int($0.value) } ?? 0
-            if headAt.contains(answers.count) || status < 200 { length = 0 }
+            if headAt.contains(responses.count) || status < 200 { length = 0 }
             let body = rest[end.upperBound...]
             guard body.count >= length else { break }
-            answers.append(
+            responses.append(
                 Answer(status: status, headers: headers, body: String(decoding: body.prefix(length), as: UTF8.self)))
             rest = body.dropFirst(length)
         }
-        return answers
+        return responses
     }
 }

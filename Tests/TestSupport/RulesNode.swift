@@ -6,30 +6,31 @@ import JSON
 import StateMachine
 import Testing
 
-/// The node that the tests of the rules ask: a fresh store, whose touches are applied before a recall returns.
+/// The node that the policy tests call. It has a fresh store and applies touches before a recall returns.
 ///
-/// With `MNEME_RULES_PORT` it is the node on that loopback port instead, to see what another build does in one test.
+/// Set `MNEME_RULES_PORT` to call the node on that loopback port instead, for example to run a test against another
+/// build.
 final class RulesNode {
     typealias Reply = RulesStory.Reply
 
     let contract: Contract
-    private let other: NodeConnection?
+    private let remote: NodeConnection?
 
     init(isLocal: Bool = false, featureLevel: UInt16 = FeatureLevel.max) throws {
         contract = try Contract(featureLevel: featureLevel)
         let port = isLocal ? nil : ProcessInfo.processInfo.environment["MNEME_RULES_PORT"].flatMap { Int($0) }
-        other = port.map { NodeConnection(Endpoint(host: "127.0.0.1", port: $0)) }
+        remote = port.map { NodeConnection(Endpoint(host: "127.0.0.1", port: $0)) }
     }
 
-    init(_ contract: Contract) {
-        self.contract = contract
-        other = nil
+    init(_ fixture: Contract) {
+        self.contract = fixture
+        remote = nil
     }
 
     func send(_ request: ClientRequest) async throws -> Reply {
-        if let other {
-            let response = try await other.send(request, within: .seconds(30))
-            // A node gathers its touches for a moment, and nothing tells that none is coming.
+        if let remote {
+            let response = try await remote.send(request, within: .seconds(30))
+            // A real node batches touches briefly, and there is no signal for when they have been applied.
             if request.target.contains("recall") { try await Task.sleep(for: .milliseconds(500)) }
             return (response.status, try JSONValue.parse(response.bodyBytes))
         }
@@ -42,8 +43,8 @@ final class RulesNode {
     }
 
     /// - Parameters:
-    ///   - line: the method, a blank, and the path below `/api/v1/`.
-    ///   - json: has `'` for `"`.
+    ///   - line: The method, a space, and the path below `/api/v1/`.
+    ///   - json: The body, with `'` in place of `"`.
     @discardableResult
     func ask(
         _ line: String, _ json: String? = nil, by agent: String? = nil, key: String? = nil, version: Int? = nil
@@ -59,17 +60,18 @@ final class RulesNode {
     @discardableResult
     func expect(
         _ status: Int, _ line: String, _ json: String? = nil, by agent: String? = nil, key: String? = nil,
-        at place: SourceLocation = #_sourceLocation
+        at location: SourceLocation = #_sourceLocation
     ) async throws -> JSONValue {
         let reply = try await ask(line, json, by: agent, key: key)
-        #expect(reply.status == status, "\(line) \(json?.prefix(200) ?? ""): \(reply.body.text)", sourceLocation: place)
+        #expect(
+            reply.status == status, "\(line) \(json?.prefix(200) ?? ""): \(reply.body.text)", sourceLocation: location)
         return reply.body
     }
 
     func get(_ path: String) async throws -> JSONValue { try await ask("GET " + path).body }
 
-    /// - Parameter more: further members of the body.
-    /// - Returns: the id of the memory, or of the request if that waits.
+    /// - Parameter more: Additional members of the JSON body.
+    /// - Returns: The id of the memory, or of the pending action if the store needs approval.
     @discardableResult
     func store(
         _ title: String, in namespace: String = "notes", _ more: String = "", text: String = "lantern",
@@ -98,7 +100,7 @@ final class RulesNode {
         "{'source_id':'\(source)','target_id':'\(target)','relation':'\(relation)'}"
     }
 
-    /// A memory as an import takes it.
+    /// Returns a memory in the import format.
     func row(_ id: String, in namespace: String = "notes") -> String {
         """
         {'id':'\(id)','title':'\(id)','content':'c','namespace':'\(namespace)','tier':'long','tags':[],'priority':5,\
@@ -109,13 +111,13 @@ final class RulesNode {
 }
 
 extension JSONValue {
-    /// One field of each row of a list, sorted.
+    /// Returns the sorted values of `field` in the rows of `list`.
     func column(_ field: String = "title", of list: String = "memories") -> [String] {
         (self[list]?.arrayValue ?? []).compactMap { $0[field]?.stringValue }.sorted()
     }
 }
 
-/// One macro for all comparisons of these tests keeps them quick to compile.
-func expectSame<Value: Equatable>(_ found: Value, _ wanted: Value, at place: SourceLocation = #_sourceLocation) {
-    #expect(found == wanted, sourceLocation: place)
+/// Expects two values to be equal. Sharing one `#expect` expansion keeps the tests quick to compile.
+func expectSame<Value: Equatable>(_ found: Value, _ wanted: Value, at location: SourceLocation = #_sourceLocation) {
+    #expect(found == wanted, sourceLocation: location)
 }

@@ -2,30 +2,28 @@ import Client
 import Foundation
 import Synchronization
 
-/// A node made of a closure, on a real socket: what clients are tested against when the answer must be exact.
-///
-/// It gives only the answers that the test scripted.
+/// A fake node on a real socket whose responses come from a closure, for client tests that need exact responses.
 final class ScriptedNode: Sendable {
     struct Request: Sendable {
         var method: String
         var target: String
-        /// Names in lower case.
+        /// The keys are lowercased header names.
         var headers: [String: String]
         var body: String
-        /// Which connection it came on, from 1.
+        /// The number of the connection that carried the request, starting at 1.
         var connection: Int
     }
     enum Reply: Sendable {
         case json(Int, String, headers: [String] = [])
-        /// These bytes, then the next request.
+        /// Sends these bytes and keeps the connection open for the next request.
         case raw(String)
-        /// These bytes, then the connection closes.
+        /// Sends these bytes and closes the connection.
         case rawThenClose(String)
-        /// No answer, until the node is stopped.
+        /// Sends no response and keeps the connection open until the node is stopped.
         case silence
     }
 
-    /// Clients know the answers of a node by this line.
+    /// The header by which clients recognize a response from a node.
     static let vary = "vary: origin, access-control-request-method, access-control-request-headers"
 
     let endpoint: Endpoint
@@ -47,7 +45,7 @@ final class ScriptedNode: Sendable {
         Thread.detachNewThread { self.accept() }
     }
 
-    /// Closes everything, so that clients see a dead node.
+    /// Closes the listener and all connections, so that clients see a dead node.
     func stop() {
         let connections = state.withLock { state -> [Int32] in
             guard !state.isStopped else { return [] }
@@ -58,8 +56,8 @@ final class ScriptedNode: Sendable {
         for connection in connections { shutdown(connection, Int32(SHUT_RDWR)) }
     }
 
-    /// An endpoint where nobody listens: the port stays bound for as long as the tests run, so that no other test's node
-    /// gets it and answers in its place.
+    /// Returns an endpoint that refuses connections. The port stays bound until the test process exits, so that another
+    /// test's node cannot take it.
     static func deadEndpoint() throws -> Endpoint { try bound(listening: false).1 }
 
     private static func bound(listening: Bool) throws -> (Int32, Endpoint) {

@@ -1,5 +1,4 @@
-// What the webhook tests share: a receiver that answers as it is told, a clock that stands, and a bell for waiting on
-// events.
+// Fixtures for the webhook tests: a scripted receiver, a manual clock, and a signal for waiting on events.
 //
 // Every wait is for an event and has a deadline.
 
@@ -13,7 +12,7 @@ import Testing
 @testable import StateMachine
 @testable import Webhooks
 
-/// Rings at every event; who waits looks again whether its condition holds.
+/// Wakes a waiting test at every event, so that it can check its condition again.
 final class Bell: Sendable {
     private let rings: AsyncStream<Void>
     private let ringing: AsyncStream<Void>.Continuation
@@ -22,10 +21,10 @@ final class Bell: Sendable {
 
     func ring() { ringing.yield() }
 
-    /// One waiter at a time.
+    /// Waits until `holds` returns true, and fails the test after `seconds`. Supports one waiter at a time.
     func until(_ what: String, seconds: Int = 20, _ holds: () async throws -> Bool) async throws {
         let start = ContinuousClock.now
-        // What else rings may have stopped.
+        // Wake the waiter at the deadline even if no more events arrive.
         let alarm = Task { [self] in
             do { try await Task.sleep(for: .seconds(seconds)) } catch { return }
             ring()
@@ -39,7 +38,7 @@ final class Bell: Sendable {
     }
 }
 
-/// Counts what is sent and answers as it is told; addresses in `silent` are answered only when the sender gives up.
+/// Records webhook requests and responds as scripted. Requests to a URL in `silent` hang until the sender cancels them.
 final class WebhookReceiver: Sendable {
     struct Got: Sendable {
         var url: String
@@ -99,18 +98,19 @@ final class HandClock: Clock, TimeSource {
     func advance(seconds: UInt64) { now.withLock { $0 += seconds * 1_000_000_000 } }
 }
 
-/// A store that rings at every read and every write, so that a test sees the dispatcher's looks and settles.
+/// A service that signals every read and write, so that a test can wait for the dispatcher to poll or to settle
+/// deliveries.
 final class RingingService: MemoryService {
     private let base: LocalService
     private let bell: Bell
     private let counts = Mutex((reads: 0, failures: 0))
 
-    init(_ base: LocalService, _ bell: Bell) {
+    init(_ base: LocalService, _ events: Bell) {
         self.base = base
-        self.bell = bell
+        self.bell = events
     }
     var reads: Int { counts.withLock { $0.reads } }
-    /// Writes that were refused.
+    /// The number of writes that failed.
     var failures: Int { counts.withLock { $0.failures } }
 
     func submit(_ envelope: CommandEnvelope, timeoutMilliseconds: Int) async throws(ServiceError) -> Committed {
@@ -142,7 +142,7 @@ final class RingingService: MemoryService {
     func metricsText() async -> String { await base.metricsText() }
 }
 
-/// A dispatcher at work over a fresh store.
+/// A running webhook dispatcher over a fresh store.
 struct Dispatching: Sendable {
     let contract: Contract
     let bell: Bell
@@ -162,26 +162,26 @@ struct Dispatching: Sendable {
         service = RingingService(contract.service, bell)
     }
 
-    /// - Parameter prepare: before the first look.
+    /// - Parameter prepare: Runs before the dispatcher's first poll.
     static func run(
         prepare: (Dispatching) async throws -> Void = { _ in }, _ body: (Dispatching) async throws -> Void
     ) async throws {
-        let whole = try Dispatching()
-        try await prepare(whole)
-        let (receiver, leads, bell) = (whole.receiver, whole.leads, whole.bell)
+        let fixture = try Dispatching()
+        try await prepare(fixture)
+        let (receiver, leads, bell) = (fixture.receiver, fixture.leads, fixture.bell)
         let dispatcher = WebhookDispatcher(
-            service: whole.service,
+            service: fixture.service,
             isLeader: {
                 bell.ring()
                 return leads.value.withLock { value in
                     value.asked += 1
                     return value.leads
                 }
-            }, clock: whole.clock, logger: Logger(label: "test"), pause: .milliseconds(2),
+            }, clock: fixture.clock, logger: Logger(label: "test"), pause: .milliseconds(2),
             send: { await receiver.send($0, $1) })
         let running = Task { await dispatcher.run() }
         do {
-            try await body(whole)
+            try await body(fixture)
         } catch {
             running.cancel()
             await running.value
@@ -200,20 +200,20 @@ struct Dispatching: Sendable {
         _ = try await contract.create(#"{"title":"\#(title)","content":"c","namespace":"\#(namespace)"}"#)
     }
 
-    /// Dispatched and failed, as the subscription itself says.
+    /// Returns the subscription's dispatch count and failure count, as the API reports them.
     func counts(_ url: String) async -> [Int] {
         let rows = await contract.send("GET", "/api/v1/subscriptions").json["subscriptions"]?.arrayValue
         let row = rows?.first { $0["url"]?.stringValue == url }
         return [row?["dispatch_count"]?.integerValue ?? -1, row?["failure_count"]?.integerValue ?? -1]
     }
 
-    /// Waits until the dispatcher has looked so many times more, whole looks.
+    /// Waits until the dispatcher has completed `count` more polls.
     func looks(_ count: Int = 2) async throws {
         let before = service.reads
-        try await bell.until("\(count) looks") { service.reads > before + count }
+        try await bell.until("\(count) polls") { service.reads > before + count }
     }
 
-    /// Takes the leadership away until the dispatcher has noticed, and gives it back.
+    /// Revokes leadership until the dispatcher has noticed, then restores it.
     func loseLeadership() async throws {
         leads.value.withLock { $0 = (false, 0) }
         try await bell.until("the loss is noticed") { leads.value.withLock { $0.asked } > 4 }

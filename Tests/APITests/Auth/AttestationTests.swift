@@ -5,7 +5,7 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
-/// A memory is attested exactly as long as it says what its signer has signed.
+/// A memory is attested for exactly as long as its signed fields are unchanged.
 struct AttestationTests {
     private static let secret = [UInt8](repeating: 7, count: 32)
     private let node: KeyedNode
@@ -28,7 +28,7 @@ struct AttestationTests {
     }
 
     @Test(arguments: ["'title':'u'", "'namespace':'m'", "'content':'d'", "'tags':['x']"])
-    func `a change of what is signed ends it, and no other does`(change: String) async throws {
+    func `changing a signed field removes the attestation, and other changes keep it`(change: String) async throws {
         let id = await node.store(in: "n", ",'signature':\(try signature())", by: "a")
         let kept = await node.expect(200, "PUT memories/\(id)", "{'priority':9,'metadata':{'k':1}}", by: "b")
         await node.expect(200, "POST archive", "{'ids':['\(id)']}", by: "b")
@@ -44,7 +44,7 @@ struct AttestationTests {
         #expect(again["attested"] == "a" && again["metadata"]?["k"] == 1)
     }
 
-    @Test func `a signature that is wrong, another's or revoked is refused`() async throws {
+    @Test func `a wrong signature, another agent's signature and a revoked signer are refused`() async throws {
         let signed = ",'signature':\(try signature())"
         await node.store(422, "other", in: "n", signed, by: "a")
         await node.store(422, in: "n", signed, by: "b")
@@ -60,7 +60,7 @@ struct AttestationTests {
         expectSame(await attested(id), "a")
     }
 
-    @Test func `a key under which anybody could sign is refused`() async throws {
+    @Test func `a small-order public key, for which signatures can be forged, is refused`() async throws {
         let (zeros, ones) = (String(repeating: "00", count: 30), String(repeating: "ff", count: 30))
         let eighth = "c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac03fa"
         for key in ["00\(zeros)00", "01\(zeros)80", "ec\(ones)7f", "ee\(ones)ff", eighth] {
@@ -70,7 +70,7 @@ struct AttestationTests {
         expectSame(try Ed25519.isValid(neutral, of: [1], by: Array(neutral.prefix(32))), false)
     }
 
-    @Test func `import and sync carry a signature, and cannot forge one`() async throws {
+    @Test func `import and sync keep a valid signature and do not attest altered content`() async throws {
         let id = await node.store(in: "n", ",'signature':\(try signature())", by: "a")
         let rows = try #require(await node.ask("GET memories", by: "root").text.splitOnce("\"memories\":")?.after)
         for route in ["POST import", "POST sync/push"] {
@@ -89,7 +89,7 @@ struct AttestationTests {
         expectSame(await early.expect(200, "GET memories/\(id)", by: nil)["attested"], nil)
     }
 
-    @Test func `a link keeps its signature in the archive, and a new one does not inherit it`() async throws {
+    @Test func `an archived link keeps its signature, and a recreated link does not inherit it`() async throws {
         let (source, target) = (await node.store(in: "n", by: "a"), await node.store(in: "m", by: "a"))
         let message = Array("mneme link 1\n36:\(source),36:\(target),10:related_to,".utf8)
         let signature = MemorySignature(signer: "a", bytes: try Ed25519.sign(message, with: Self.secret)).json
@@ -108,7 +108,7 @@ struct AttestationTests {
         expectSame(await node.expect(200, "GET links/\(source)", by: "b").column("attested", of: "links"), [])
     }
 
-    @Test func `a policy can demand it on every way in`() async throws {
+    @Test func `a policy that requires signatures applies to every write path`() async throws {
         let gone = await node.store(201, "gone", in: "n", by: "a")
         await node.expect(200, "POST archive", "{'ids':['\(gone)']}", by: "a")
         await node.expect(
@@ -135,8 +135,8 @@ struct AttestationTests {
         await node.expect(200, "PUT memories/\(id)", "{'priority':9}", by: "a")
         await node.expect(
             201, "POST namespaces", "{'namespace':'n','governance':{'write':'approve','attested':true}}", by: "root")
-        let wish = await node.store(202, "w", in: "n", ",'signature':\(try signature("w"))", by: "a")
-        let done = await node.expect(200, "POST pending/\(wish)/approve", by: "root")
+        let pendingID = await node.store(202, "w", in: "n", ",'signature':\(try signature("w"))", by: "a")
+        let done = await node.expect(200, "POST pending/\(pendingID)/approve", by: "root")
         expectSame(await attested(done["memory_id"]?.stringValue ?? ""), "a")
     }
 }

@@ -8,7 +8,7 @@ import Testing
 @testable import StateMachine
 @testable import TestSupport
 
-/// Every route, tool and stream in the table of docs/reference/permissions.md is asked with every kind of key.
+/// Calls every route, tool and stream in the table of docs/reference/permissions.md with every kind of key.
 struct DoorTableTests {
     struct Door: CustomTestStringConvertible {
         var name: String
@@ -28,50 +28,51 @@ struct DoorTableTests {
         }
     }
 
-    @Test func `the table has every route and tool once`() throws {
+    @Test func `the table lists every route and tool exactly once`() throws {
         let all: [String] = Route.all.map(\.label) + Tool.all.map(\.name) + Array(Self.methods.keys) + ["POST /mcp"]
         expectSame(try Self.doors().map(\.name).sorted(), all.sorted())
     }
 
     @Test(arguments: try doors())
-    func `a door opens to its right, and shows a key of another namespace nothing`(door: Door) async throws {
+    func `each entry requires its role and reveals nothing to a key of another namespace`(entry: Door) async throws {
         let (node, without) = (try await Self.world(hasVault: true), try await Self.world(hasVault: false))
         let before = await Self.vault(node)
         for key in [nil, "unknown", "revoked", "expired"] {
-            let answer = await Self.ask(door, node, by: key)
+            let response = await Self.ask(entry, node, by: key)
             #expect(
-                door.needs.contains("nothing")
-                    ? answer.status == 200 : answer.text == #"{"error":"missing or invalid API key"}"#)
+                entry.needs.contains("nothing")
+                    ? response.status == 200 : response.text == #"{"error":"missing or invalid API key"}"#)
         }
         for isAimed in [true, false] {
-            let seen = await Self.ask(door, node, by: "other", isAimed: isAimed)
-            let usual = await Self.ask(door, without, by: "other", isAimed: isAimed)
-            expectSame("\(seen.status) \(seen.text)", "\(usual.status) \(usual.text)")
+            let seen = await Self.ask(entry, node, by: "other", isAimed: isAimed)
+            let baseline = await Self.ask(entry, without, by: "other", isAimed: isAimed)
+            expectSame("\(seen.status) \(seen.text)", "\(baseline.status) \(baseline.text)")
         }
-        guard let role = door.role else { return expectSame(await Self.ask(door, node, by: "other").status, 200) }
+        guard let role = entry.role else { return expectSame(await Self.ask(entry, node, by: "other").status, 200) }
         let others = Access.roles.filter { !$0.value.implied.names.contains(role) }.map { "\($0.key):**" }
         await node.grant("lacking", others.joined(separator: " "))
-        let refused = await Self.ask(door, node, by: "lacking")
-        #expect(refused.text.contains("no right"), "\(refused.text)")
-        if door.needs.contains("**") {
-            expectSame(await Self.ask(door, node, by: "other").text.contains("no right"), true)
+        let refused = await Self.ask(entry, node, by: "lacking")
+        #expect(refused.reportsMissingPermission, "\(refused.text)")
+        if entry.needs.contains("**") {
+            expectSame(await Self.ask(entry, node, by: "other").reportsMissingPermission, true)
         }
         expectSame(await Self.vault(node), before)
 
-        // This shows that the requests above were refused for their keys, and not for their form.
-        let places =
-            door.needs.contains("**")
+        // Success with the right key proves that the requests above were refused for their keys, not for being
+        // malformed.
+        let patterns =
+            entry.needs.contains("**")
             ? ["**"] : role == "notify" ? ["_messages/owner"] : ["vault/**", "_registers/vault"]
-        await node.grant("owner", places.map { "\(role):\($0)" }.joined(separator: " "))
-        let served = await Self.ask(door, node, by: "owner")
+        await node.grant("owner", patterns.map { "\(role):\($0)" }.joined(separator: " "))
+        let served = await Self.ask(entry, node, by: "owner")
         let lacksPart =
-            ["no cluster", "embedder"].contains { served.text.contains($0) }
-            || (door.name.hasSuffix("peers") && served.status == 404)
+            ["not available on this node", "embedder"].contains { served.text.contains($0) }
+            || (entry.name.hasSuffix("peers") && served.status == 404)
         let hasFailed = ["\"isError\"", "\"error\"", "\"errors\":[\""].contains { served.text.contains($0) }
         #expect(lacksPart || (served.status < 300 && !hasFailed), "\(served.status) \(served.text)")
     }
 
-    // MARK: Two stores that differ in the vault alone
+    // MARK: Two stores that differ only in the namespace "vault"
 
     private static func world(hasVault: Bool) async throws -> KeyedNode {
         let (node, day) = (try await KeyedNode.closed(), KeyedNode.day)
@@ -102,12 +103,12 @@ struct DoorTableTests {
         let made = await node.expect(
             200, "POST import", "{'memories':[\(KeyedNode.row("m0", in: "vaul"))\(hasVault ? vault : "")]}", by: "root")
         expectSame(made["errors"], [])
-        // The position in the stream of changes is no secret, so both get the same one.
+        // A key may see the position of the change stream, so both stores must end at the same position.
         await node.grant("spare", "read:**")
         return node
     }
 
-    /// All rows but those that the key `other` may change.
+    /// Returns all exported rows except those that the key `other` may change.
     private static func vault(_ node: KeyedNode) async -> [String] {
         let lists = await node.expect(200, "GET export", by: "root").objectValue?.members ?? []
         let rows: [String] = lists.flatMap { $0.value.arrayValue ?? [] }.map(\.text)
@@ -128,7 +129,7 @@ struct DoorTableTests {
         "mneme/updated": "'uris':\(uris),'after':0",
     ]
 
-    /// By the last segment of the path.
+    /// Request bodies, keyed by the last segment of the path.
     private static let bodies: [String: String] = [
         "memories": memory, "bulk": "[\(memory)]", "check_duplicate": memory, "m1": "{'content':'new'}", "links": link,
         "invalidate": link, "query": link,
@@ -162,27 +163,27 @@ struct DoorTableTests {
         return ids.first { name.contains($0.key) }?.value ?? "m1"
     }
 
-    /// - Parameter isAimed: the request names the vault. Otherwise it names nothing, or the asker's own memory, which
-    ///   is linked to the vault and has the same prefix.
+    /// - Parameter isAimed: Whether the request targets the namespace `vault`. Otherwise it targets nothing, or the
+    ///   caller's own memory, which is linked to `vault` and shares an id prefix with its memories.
     private static func ask(
-        _ door: Door, _ node: KeyedNode, by agent: String?, isAimed: Bool = true
+        _ entry: Door, _ node: KeyedNode, by agent: String?, isAimed: Bool = true
     ) async -> APIResponse {
         func aimed(_ text: String) -> String {
             isAimed ? text : text.replacing("memories/m1", with: "memories/m").replacing("m1", with: "m0")
         }
-        if let parameters = methods[door.name] { return await node.rpc(door.name, aimed(parameters), by: agent) }
-        if let tool = Tool.named[door.name] {
+        if let parameters = methods[entry.name] { return await node.rpc(entry.name, aimed(parameters), by: agent) }
+        if let tool = Tool.named[entry.name] {
             let given = tool.properties.filter {
                 $0.isRequired || ["pattern", "summary"].contains($0.name) || (isAimed && $0.name.hasPrefix("namespace"))
             }
             let members = given.map {
-                "'\($0.name)':" + (arguments[$0.name] ?? "'\($0.name == "id" ? id(for: door.name) : "lantern")'")
+                "'\($0.name)':" + (arguments[$0.name] ?? "'\($0.name == "id" ? id(for: entry.name) : "lantern")'")
             }
             return await node.rpc(
                 "tools/call", aimed("'name':'\(tool.name)','arguments':{\(members.joined(separator: ","))}"), by: agent)
         }
-        let segments: [String] = door.name.split(separator: "/").map {
-            $0.hasPrefix("{") ? id(for: door.name) : String($0)
+        let segments: [String] = entry.name.split(separator: "/").map {
+            $0.hasPrefix("{") ? id(for: entry.name) : String($0)
         }
         let (line, last) = (segments.joined(separator: "/"), segments.last ?? "")
         let namespace = isAimed ? "namespace=vault" : ""
@@ -194,7 +195,7 @@ struct DoorTableTests {
         guard line.hasPrefix("DELETE"), last != "links" else {
             return await node.ask(aimed(line), aimed(bodies[last] ?? "{}"), by: agent)
         }
-        let query = last == "peers" ? "address=x" : door.name.contains("{") ? "" : namespace
+        let query = last == "peers" ? "address=x" : entry.name.contains("{") ? "" : namespace
         return await node.ask(aimed("\(line)?\(query)"), by: agent)
     }
 }

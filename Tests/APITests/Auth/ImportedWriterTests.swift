@@ -4,10 +4,10 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
-/// An import puts no text under another's name.
+/// An import cannot attribute text to another agent.
 struct ImportedWriterTests {
     @Test(arguments: [false, true])
-    func `whoever changed a text stays named`(isRenamed: Bool) async throws {
+    func `an import that changes the text records the importer in updated_by`(isRenamed: Bool) async throws {
         let node = try await KeyedNode.closed()
         await node.grant("a", "write:ops")
         let row = KeyedNode.row("m", in: "ops", ",'metadata':{'agent_id':'root'}")

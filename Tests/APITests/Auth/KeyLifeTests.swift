@@ -7,11 +7,11 @@ import Testing
 @testable import Server
 @testable import TestSupport
 
-/// How keys are made, sent, limited and ended, and how a cluster goes from open to closed.
+/// Creating, presenting, limiting and revoking API keys, and turning on authentication in a cluster.
 struct KeyLifeTests {
     private let create = "POST " + KeyedNode.keys
 
-    @Test func `the first key is an administrator's, from the node's machine`() async throws {
+    @Test func `the first key must be an admin key created from the node's own machine`() async throws {
         var node = try KeyedNode()
         await node.store(in: "ops", by: nil)
         #expect(node.service.submitted.allSatisfy { $0.credential == nil } && node.service.barriers.isEmpty)
@@ -33,7 +33,7 @@ struct KeyLifeTests {
     @Test(arguments: [
         "127.0.0.1": false, "localhost": false, "[::1]": false, "0.0.0.0": true, "::": true, "127.example": true,
     ])
-    func `a node beyond loopback says that it is open until it is closed`(host: String, isExposed: Bool) async throws {
+    func `a node beyond loopback warns until it requires authentication`(host: String, isExposed: Bool) async throws {
         let configuration = try ServeConfiguration(
             flags: ServeFlags(dataDirectory: "none", host: host, port: 0), founding: nil)
         let node = try await KeyedNode.closed(configuration.doorOptions, ",'gradually':true")
@@ -45,7 +45,7 @@ struct KeyLifeTests {
         }
     }
 
-    @Test func `a key that is not understood is not made`() async throws {
+    @Test func `a key with invalid grants or fields is not created`() async throws {
         let node = try await KeyedNode.closed()
         for grants in [
             "", "reed:ops", "read:ops/*", "read:ops**", "read:/**", "read:a/**/b", "sync:ops", "notify:ops", "read:",
@@ -57,7 +57,7 @@ struct KeyLifeTests {
         }
     }
 
-    @Test func `a secret is taken in three places, and is in no command`() async throws {
+    @Test func `a secret is accepted in two headers and the query, and never enters a command`() async throws {
         let node = try await KeyedNode.closed()
         let made = await node.expect(201, create, "{'agent_id':'a','grants':[{'may':['write'],'in':'**'}]}", by: "root")
         let secret = try #require(made["secret"]?.stringValue)
@@ -68,10 +68,10 @@ struct KeyLifeTests {
         #expect(!node.service.submitted.contains { CommandCodec.encode($0).firstRange(of: Array(secret.utf8)) != nil })
     }
 
-    @Test func `the single key works as in the former server`() async throws {
-        var door = DoorOptions()
-        door.sharedKeyHash = SHA256Digest.of(Array("a+b%zz".utf8))
-        let node = try KeyedNode(door)
+    @Test func `the shared API key works as in v0.6.3`() async throws {
+        var auth = DoorOptions()
+        auth.sharedKeyHash = SHA256Digest.of(Array("a+b%zz".utf8))
+        let node = try KeyedNode(auth)
         for line in ["GET /metrics", "GET /nowhere", "PATCH memories", "GET stats?api_key=a%20b%zz"] {
             await node.expect(401, line, by: nil)
         }
@@ -81,7 +81,7 @@ struct KeyLifeTests {
         await node.with("X-API-Key", "a+b%zz").store(in: "n", ",'agent_id':'anybody'", by: nil)
     }
 
-    @Test func `a node that is behind judges by the cluster's keys, and a stale read by its own`() async throws {
+    @Test func `a lagging node uses the cluster's keys, except for stale reads`() async throws {
         let (cluster, earlier) = (try await KeyedNode.closed(), try await KeyedNode.closed())
         for node in [cluster, earlier] { await node.grant("old", "admin:**") }
         await cluster.with("Idempotency-Key", "k").store(in: "n", by: "old")
@@ -90,21 +90,21 @@ struct KeyLifeTests {
         let states: [(LocalService, String?)] = [
             (earlier.service, "old"), (try LocalService(), nil), (try LocalService(featureLevel: 0), nil),
         ]
-        for (state, former) in states {
+        for (state, oldAgent) in states {
             func behind() throws -> KeyedNode { try KeyedNode(ahead: cluster.service, behind: state) }
-            try await behind().with("X-Consistency", "stale").expect(200, "GET stats", by: former)
-            try await behind().with("Idempotency-Key", "k").store(401, in: "n", by: former)
+            try await behind().with("X-Consistency", "stale").expect(200, "GET stats", by: oldAgent)
+            try await behind().with("Idempotency-Key", "k").store(401, in: "n", by: oldAgent)
             for line in [
                 "GET stats", "GET recall?context=c", "POST gc", "DELETE /cluster/v1/members/2", "GET " + KeyedNode.keys,
             ] {
-                try await behind().expect(401, line, by: former)
+                try await behind().expect(401, line, by: oldAgent)
             }
-            try await behind().expect(401, "POST sync/push", "{'sender_agent_id':'p','memories':[]}", by: former)
+            try await behind().expect(401, "POST sync/push", "{'sender_agent_id':'p','memories':[]}", by: oldAgent)
             try await behind().store(in: "n", by: "new")
         }
     }
 
-    @Test func `an open cluster takes on keys without a refusal, and names who has none`() async throws {
+    @Test func `a gradual rollout serves callers without a key and lists them in the status`() async throws {
         let node = try await KeyedNode.closed(DoorOptions(), ",'gradually':true")
         await node.grant("a", "write:ops")
         await node.with("X-Agent-Id", "late").with("X-API-Key", "from an old setup").store(in: "n", by: nil)
@@ -121,7 +121,7 @@ struct KeyLifeTests {
         await node.store(401, in: "n", by: nil)
     }
 
-    @Test func `webhooks follow a rotation, and end with their key`() async throws {
+    @Test func `subscriptions survive a key rotation and are removed with their key`() async throws {
         let node = try await KeyedNode.closed()
         for agent in ["a", "b", "c"] {
             await node.grant(agent, "write:ops", ",'ttl_secs':\(agent == "c" ? 10 : 100)")
@@ -145,7 +145,7 @@ struct KeyLifeTests {
         await node.store(401, in: "ops", by: "a2")
     }
 
-    @Test(.timeLimit(.minutes(1))) func `a listen and a large answer end with their key`() async throws {
+    @Test(.timeLimit(.minutes(1))) func `revoking a key ends its streamed responses`() async throws {
         let node = try await KeyedNode.closed()
         await node.grant("a", "read:ops", ",'waiting_requests':2")
         let padding = ",'metadata':{'p':'\(String(repeating: ".", count: 60_000))'}"
@@ -162,7 +162,7 @@ struct KeyLifeTests {
         }
     }
 
-    @Test func `each limit is named with its wait, and holds up nobody else`() async throws {
+    @Test func `a 429 names the limit and the wait, and does not affect other keys`() async throws {
         let node = try await KeyedNode.closed()
         await node.grant("few", "read:n", ",'requests_per_second':2,'waiting_requests':1")
         await node.grant("small", "read:n", ",'bytes_per_second':10")
@@ -181,10 +181,10 @@ struct KeyLifeTests {
         }
     }
 
-    @Test func `a certificate is an identity, and a named peer may only sync`() async throws {
-        var door = DoorOptions()
-        (door.peerAddresses, door.peerFingerprints) = (["192.0.2.1"], [[1]])
-        var node = try await KeyedNode.closed(door)
+    @Test func `a client certificate identifies an agent, and a configured peer may only sync`() async throws {
+        var auth = DoorOptions()
+        (auth.peerAddresses, auth.peerFingerprints) = (["192.0.2.1"], [[1]])
+        var node = try await KeyedNode.closed(auth)
         await node.grant("a", "write:a", ",'certificate_sha256':'\(KeyedNode.hash("der"))'")
         await node.grant("b", "write:b", ",'certificate_name':'planner'")
         await node.store(401, in: "a", by: "der")

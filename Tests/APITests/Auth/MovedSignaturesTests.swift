@@ -5,9 +5,9 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
-/// An export carries signers and the signatures of links, and an import believes none unchecked.
+/// An export includes signers and link signatures, and an import verifies every signature.
 struct MovedSignaturesTests {
-    @Test func `what was attested is so in the next cluster`() async throws {
+    @Test func `attested memories and links stay attested after an export and import`() async throws {
         let node = try await KeyedNode.closed()
         let key = try await RootSigner.register(on: node)
         let signature = try RootSigner.field(

@@ -4,7 +4,7 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
-/// A key that may write in one place and read in another, the names that it acts under, and the audit of it.
+/// A key that may write in one namespace and only read in another: its access, its agent id, and its audit records.
 struct NarrowKeyTests {
     private let node: KeyedNode
 
@@ -13,7 +13,7 @@ struct NarrowKeyTests {
         await node.grant("a", "write:org/ops/** read:org write:caf\u{E9}")
     }
 
-    @Test func `a grant ends at its segment, and knows both spellings of an accent`() async {
+    @Test func `a grant matches whole segments, in both Unicode forms of an accented name`() async {
         let (inside, outside) = (
             ["cafe\u{301}", "org/ops", "org/ops/db"], ["org/ops-2", "org/ops0", "org/OPS", "org/x", "caf\u{E9}/x"]
         )
@@ -28,7 +28,7 @@ struct NarrowKeyTests {
     }
 
     @Test(arguments: [false, true])
-    func `what may only be read is changed by no route, even for its author and keeper`(isOwner: Bool) async {
+    func `no route changes a read-only namespace, even for the author or policy owner`(isOwner: Bool) async {
         let wide = KeyedNode.body("wide", "admin:org").replacing("'wide'", with: isOwner ? "'a'" : "'b'")
         await node.expect(201, "POST " + KeyedNode.keys, wide, by: "root")
         let (theirs, own) = (await node.store(in: "org", by: "wide"), await node.store(in: "org/ops", by: "a"))
@@ -67,7 +67,7 @@ struct NarrowKeyTests {
         expectSame(await node.expect(200, "POST forget", "{'tier':'mid'}", by: "a")["deleted"], 1)
     }
 
-    @Test func `a key writes under no name but its own`() async {
+    @Test func `a key cannot write under another agent id`() async {
         await node.with("X-Agent-Id", "root").store(403, in: "org/ops", by: "a")
         await node.store(403, in: "org/ops", ",'agent_id':'root'", by: "a")
         await node.expect(403, "GET inbox?agent_id=root", by: "a")
@@ -80,7 +80,7 @@ struct NarrowKeyTests {
         #expect(all["count"] == 3 && !all.text.contains("root"))
     }
 
-    @Test func `policies judge the key's agent, and a writer cannot lift them`() async {
+    @Test func `policies apply to the key's agent, and a writer cannot remove them`() async {
         await node.grant("boss", "approve:org/ops")
         await node.grant("clerk", "approve:org/ops")
         await node.grant("far", "approve:else read:**")
@@ -90,21 +90,21 @@ struct NarrowKeyTests {
         await node.expect(
             201, "POST namespaces",
             "{'namespace':'org/ops','governance':{'write':'approve','approver':{'agent':'boss'}}}", by: "root")
-        let wish = await node.store(202, in: "org/ops", by: "a")
-        await node.expect(404, "POST pending/\(wish)/reject", by: "far")
-        await node.expect(403, "POST pending/\(wish)/approve", by: "clerk")
-        await node.with("X-Agent-Id", "boss").expect(403, "POST pending/\(wish)/approve", by: "clerk")
-        await node.expect(200, "POST pending/\(wish)/approve", by: "boss")
+        let pendingID = await node.store(202, in: "org/ops", by: "a")
+        await node.expect(404, "POST pending/\(pendingID)/reject", by: "far")
+        await node.expect(403, "POST pending/\(pendingID)/approve", by: "clerk")
+        await node.with("X-Agent-Id", "boss").expect(403, "POST pending/\(pendingID)/approve", by: "clerk")
+        await node.expect(200, "POST pending/\(pendingID)/approve", by: "boss")
     }
 
-    @Test func `a sender reads no inbox but its own`() async {
+    @Test func `a key that may notify other agents cannot read their inboxes`() async {
         await node.grant("b", "notify:_messages/** read:x")
         await node.expect(201, "POST notify", "{'target_agent_id':'a','title':'t','payload':'p'}", by: "b")
         expectSame(await node.expect(200, "GET memories", by: "b")["count"], 0)
         expectSame(await node.expect(200, "GET inbox", by: "a").column("from", of: "messages"), ["b"])
     }
 
-    @Test func `a score does not tell whether another namespace holds a word`() async {
+    @Test func `a score does not reveal whether another namespace contains a word`() async {
         for title in ["lantern", "meadow", "copper", "violet"] { await node.store(201, title, in: "org/ops", by: "a") }
         await node.store(201, "merger", in: "vault", by: "root")
         let held = await node.expect(200, "GET recall?context=lantern+merger&explain=true", by: "a")
@@ -112,7 +112,7 @@ struct NarrowKeyTests {
         expectSame(await node.expect(200, "GET recall?context=lantern+walnut&explain=true", by: "a"), held)
     }
 
-    @Test func `the audit says who did what from where, as far as the asker administers`() async throws {
+    @Test func `the audit log shows agent, action and address within the admin's namespaces`() async throws {
         var remote = node
         remote.source.address = "192.0.2.7"
         let id = await remote.store(in: "org/ops", by: "a")

@@ -4,15 +4,15 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
-/// Orders and scores do not depend on rows that the key cannot read.
+/// Result order and scores do not depend on rows that the key cannot read.
 struct OwnRankTests {
-    @Test func `a narrow key is ranked as if the store held its rows alone`() async throws {
+    @Test func `results for a restricted key are ranked as if the store held only its rows`() async throws {
         let node = try await KeyedNode.closed()
         await node.grant("a", "write:ops")
         for title in ["merger merger walnut", "merger walnut walnut", "walnut", "b", "d", "e", "f", "g"] {
             await node.store(201, title, in: "ops", by: "a")
         }
-        func answers(by agent: String) async -> [String] {
+        func results(by agent: String) async -> [String] {
             var texts: [String] = []
             for path in ["search?q=", "recall?explain=true&context=", "recall?ranking=compat&context="] {
                 texts.append(await node.expect(200, "GET \(path)merger+walnut", by: agent).text)
@@ -25,9 +25,9 @@ struct OwnRankTests {
             await node.expect(200, "DELETE memories/\(made["id"]?.stringValue ?? "")", by: "a")
             return made["potential_contradictions"]
         }
-        let (hints, alone) = (await similar(), await answers(by: "root"))
+        let (hints, alone) = (await similar(), await results(by: "root"))
         for number in 0..<4 { await node.store(201, "merger in a longer title \(number)", in: "vault", by: "root") }
-        expectSame(await answers(by: "a"), alone)
+        expectSame(await results(by: "a"), alone)
         expectSame(await similar(), hints)
         expectSame(hints?.arrayValue?.count, 3)
     }

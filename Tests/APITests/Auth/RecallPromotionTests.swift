@@ -26,7 +26,9 @@ struct RecallPromotionTests {
         ("read", "any", false), ("read", "approve", false), ("write", "approve", false), ("write", "owner", false),
         ("write", "any", true),
     ])
-    func `the key and the policy decide`(role: String, policy: String, promotes: Bool) async throws {
+    func `both the key and the policy must allow the promotion`(
+        role: String, policy: String, promotes: Bool
+    ) async throws {
         let node = try await KeyedNode.withTeams()
         await node.grant("a", "\(role):red")
         await govern(node, promote: policy, by: "red")
@@ -36,7 +38,7 @@ struct RecallPromotionTests {
         expectSame(audit.column("agent_id", of: "changes"), promotes ? ["a"] : [])
     }
 
-    @Test func `on an open node the policy judges the caller's name`() async throws {
+    @Test func `without authentication the policy applies to the caller's agent id`() async throws {
         let node = try KeyedNode()
         await govern(node, promote: "owner", by: nil)
         let id = await node.with("X-Agent-Id", "ada").store(201, "lantern", in: "red", by: nil)
@@ -44,7 +46,7 @@ struct RecallPromotionTests {
         expectSame(try await recall(id, on: node.with("X-Agent-Id", "ada"), by: nil), #""long" 6 20"#)
     }
 
-    @Test func `below level 8 every recall promotes, and names no caller`() async throws {
+    @Test func `below feature level 8 every recall promotes, and the touch names no caller`() async throws {
         let node = try await KeyedNode.withTeams(featureLevel: 7)
         await node.grant("a", "read:red")
         let id = await node.store(201, "lantern", in: "red", by: "red")

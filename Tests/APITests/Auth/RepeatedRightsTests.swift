@@ -4,9 +4,9 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
-/// A kept outcome is held to the key that repeats the request.
+/// A stored outcome is replayed only if the key that retries the request may see it.
 struct RepeatedRightsTests {
-    @Test func `a narrower key of the same agent is not shown the memory`() async throws {
+    @Test func `a retry with a more restricted key of the same agent does not return the memory`() async throws {
         let node = try await KeyedNode.closed()
         let narrow = KeyedNode.body("narrow", "write:ops").replacing("'narrow'", with: "'root'")
         await node.expect(201, "POST " + KeyedNode.keys, narrow, by: "root")

@@ -5,7 +5,7 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
-/// What was attested comes back from the archive as it went.
+/// An attested memory is still attested after it is restored from the archive.
 struct RestoredSealTests {
     @Test func `a revoked signer's memory can be restored`() async throws {
         let node = try await KeyedNode.closed()

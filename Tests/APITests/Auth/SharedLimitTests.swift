@@ -9,9 +9,9 @@ import Testing
 @testable import TestSupport
 @testable import Webhooks
 
-/// One agent can take only a part of a limit that all share.
+/// One agent can use only a share of a limit that applies to all agents.
 struct SharedLimitTests {
-    @Test func `each agent leaves something for the next, until the capacity is reached`() {
+    @Test func `each agent leaves a share for the next until the capacity is reached`() {
         let limit = SharedLimit(capacity: 16)
         var shares: [Int] = []
         for _ in 0..<6 { shares.append(limit.available(held: 0, total: shares.reduce(0, +))) }
@@ -19,13 +19,15 @@ struct SharedLimitTests {
         expectSame([7, 8].map { limit.available(held: $0, total: $0) }, [1, 0])
     }
 
-    @Test func `an agent with 1,000 subscriptions blocks no other from level 8 on`() async throws {
+    @Test func `from feature level 8, an agent with 1,000 subscriptions does not block others`() async throws {
         let node = try await KeyedNode.withTeams(featureLevel: 7)
         func subscribe(_ status: Int, _ team: String) async {
             await node.expect(status, "POST subscriptions", "{'namespace':'\(team)'}", by: team)
         }
         let rows = (1..<1_000).map {
-            "{'id':'h\($0)','url':'http://localhost/_ns/x','events':'*','created_by':'red','created_at':\(KeyedNode.day)}"
+            """
+            {'id':'h\($0)','url':'http://localhost/_ns/x','events':'*','created_by':'red','created_at':\(KeyedNode.day)}
+            """
         }
         let body = "{'memories':[],'subscriptions':[\(rows.joined(separator: ","))]}"
         await node.expect(200, "POST import", body, by: "root")
@@ -52,7 +54,7 @@ struct SharedLimitTests {
         expectSame(await store("first", by: "blue") == first, level == FeatureLevel.integrity)
     }
 
-    @Test func `an agent's listeners leave places for others, and free their own when they end`() async throws {
+    @Test func `an agent's listeners leave slots for others and free their slots when they end`() async throws {
         let node = try await KeyedNode.withTeams()
         func listen(by team: String) async -> APIResponse {
             await node.rpc("subscriptions/listen", "'notifications':{}", by: team)
@@ -62,10 +64,10 @@ struct SharedLimitTests {
         expectSame(streams.count { $0.stream != nil }, 256)
         expectSame(await listen(by: "blue").stream != nil, true)
         streams.removeAll()
-        try await waitUntil("a place is free") { await listen(by: "red").stream != nil }
+        try await waitUntil("a slot is free") { await listen(by: "red").stream != nil }
     }
 
-    @Test func `an agent that has most of the large answers gives one up to another`() throws {
+    @Test func `an agent that holds all pinned reads loses one to another agent`() throws {
         var options = StoreOptions()
         options.pinnedReadsMax = 4
         let service = try LocalService(options: options)
@@ -96,7 +98,7 @@ struct SharedLimitTests {
         #expect(due.count == WebhookQueue.runningMax && due.contains("blue"))
     }
 
-    @Test func `an agent's recalls do not crowd out the touches of another, and each goes in its own name`() throws {
+    @Test func `one agent's touches do not crowd out another's, and each names its own agent`() throws {
         let proposed = Mutex([(bytes: [UInt8], done: @Sendable () -> Void)]())
         let queue = TouchQueue(clock: HandClock()) { bytes, done in proposed.withLock { $0.append((bytes, done)) } }
         for _ in 0..<30 { queue.add(Array(repeating: "r", count: 1_000), by: Recaller(agentID: "red")) }

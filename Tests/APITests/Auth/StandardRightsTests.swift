@@ -4,12 +4,12 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
-/// The right to write gives no hold on a policy.
+/// Write permission does not give control over a namespace's policy.
 struct StandardRightsTests {
     private let policy = "{'namespace':'ops','governance':{'write':'any'}}"
 
     @Test(arguments: [false, true])
-    func `a writer's memory becomes no standard unasked`(isTagged: Bool) async throws {
+    func `a writer's memory becomes the standard only if an admin selects it by id`(isTagged: Bool) async throws {
         let node = try await KeyedNode.closed()
         await node.grant("a", "write:ops")
         let (title, tags) = isTagged ? ("t", ",'tags':['_namespace_standard']") : ("_standard:ops", "")
@@ -18,7 +18,7 @@ struct StandardRightsTests {
         await node.expect(201, "POST namespaces", "{'namespace':'ops','id':'\(id)'}", by: "root")
     }
 
-    @Test func `a writer cannot freeze a policy by standing under it`() async throws {
+    @Test func `a writer cannot lock a policy by using its memory as another standard`() async throws {
         let node = try await KeyedNode.closed()
         await node.grant("a", "write:ops admin:own")
         await node.grant("head", "admin:ops")

@@ -5,7 +5,7 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
-/// What one team's keys see and change in a store that another team uses too.
+/// Isolation between the keys of two teams that share a store.
 struct TwoTeamsTests {
     private static let blueID = "abcdef12-0000-4000-8000-000000000000"
     private let node: KeyedNode
@@ -23,8 +23,7 @@ struct TwoTeamsTests {
 
     // MARK: Export
 
-    @Test func `a team's export has the links and aliases of its archived memories, and can be imported`() async throws
-    {
+    @Test func `a team's export has its archived links and aliases, and can be imported`() async throws {
         for team in ["red", "blue"] {
             let source = await node.store(201, "source", in: team, by: team)
             let target = await node.store(201, "target", in: team, by: team)
@@ -49,7 +48,7 @@ struct TwoTeamsTests {
 
     // MARK: Import
 
-    @Test func `a writer is the author of the rows that it imports, and an administrator is not`() async {
+    @Test func `a writer becomes the author of the rows it imports, but an admin does not`() async {
         await node.grant("writer", "write:red/**")
         let future = KeyedNode.row("future", in: "red").replacing("2025-", with: "2125-")
         await importRows(
@@ -72,20 +71,20 @@ struct TwoTeamsTests {
     // MARK: Short ids
 
     @Test(arguments: [["DELETE memories/abcdef12"], ["POST archive"], ["POST archive", "DELETE archive"]])
-    func `another team's id does not hide a prefix, also after its removal`(steps: [String]) async {
+    func `another team's id does not shadow a prefix, even after its removal`(steps: [String]) async {
         await importRows(KeyedNode.row(Self.blueID, in: "blue"), by: "blue")
         await importRows(KeyedNode.row("abcdef12", in: "red"), KeyedNode.row("abcdef123", in: "red"), by: "red")
         await node.expect(200, "GET memories/abcdef12", by: "blue")
         for step in steps {
             await node.expect(200, step, step == "POST archive" ? "{'ids':['abcdef12']}" : nil, by: "red")
             await node.expect(200, "PUT memories/abcdef12", "{'priority':7}", by: "blue")
-            // For its own team and for the administrator, what was a whole id is still no prefix.
+            // For its own team and for the admin, a removed id is still not treated as a prefix.
             for agent in ["red", "root"] { await node.expect(404, "DELETE memories/abcdef12", by: agent) }
         }
         expectSame(await memory(Self.blueID)?["priority"], 7)
     }
 
-    @Test func `an id that was moved out of a team's reach does not become a prefix for it`() async {
+    @Test func `an id that was moved out of a team's namespaces is not treated as a prefix`() async {
         await importRows(KeyedNode.row("note-1", in: "blue"), KeyedNode.row("note-10", in: "blue"), by: "blue")
         await node.expect(200, "PUT memories/note-1", "{'namespace':'vault'}", by: "root")
         await node.expect(404, "DELETE memories/note-1", by: "blue")
@@ -124,7 +123,7 @@ struct TwoTeamsTests {
         expectSame(notice.json["result"]?["updated"], ["memory://standards/company"])
     }
 
-    @Test func `a key takes only a namespace that it may read as a parent`() async {
+    @Test func `a key can set a parent namespace only if it may read that namespace`() async {
         await node.grant("x", "admin:blue-x admin:blue-y admin:blue-z")
         await node.grant("reader", "admin:blue-r read:blue")
         await setStandard(of: "blue")
@@ -139,7 +138,7 @@ struct TwoTeamsTests {
         expectSame(await inherited("blue-r", by: "reader")["chain"], ["*", "blue", "blue-r"])
     }
 
-    @Test func `neither an import nor a key that only read a parent opens its standard to later keys`() async throws {
+    @Test func `a parent set by an import or a read-only grant stays hidden from later keys`() async throws {
         await node.grant("reader", "admin:green read:blue")
         await node.grant("green", "admin:green")
         await setStandard(of: "blue")
@@ -157,7 +156,7 @@ struct TwoTeamsTests {
     }
 
     @Test(arguments: ["", ",'parent':'blue'"])
-    func `a parent that a key got below level 8 shows it nothing`(parent: String) async throws {
+    func `a parent that a key set below feature level 8 is hidden from that key`(parent: String) async throws {
         let old = try await KeyedNode.withTeams(featureLevel: 7)
         await old.grant("x", "admin:blue-x")
         await old.expect(201, "POST namespaces", "{'namespace':'blue'}", by: "blue")
@@ -172,7 +171,8 @@ struct TwoTeamsTests {
 }
 
 extension KeyedNode {
-    /// A closed node on which the agents `red` and `blue` each administer the tree of their name.
+    /// Returns a node that requires authentication, with the agents `red` and `blue` as admins of `red/**` and
+    /// `blue/**`.
     static func withTeams(
         featureLevel: UInt16 = FeatureLevel.max, options: StoreOptions = StoreOptions()
     ) async throws -> KeyedNode {

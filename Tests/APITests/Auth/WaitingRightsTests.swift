@@ -4,17 +4,17 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
-/// What waits for approval is held to its requester's rights when it is carried out.
+/// A pending action is checked against its requester's permissions when it is executed.
 struct WaitingRightsTests {
     @Test(arguments: ["moved", "standard", "revoked", "rotated", "expired"])
-    func `an approval makes up for no right`(event: String) async throws {
+    func `an approval does not make up for a permission that the requester lost`(event: String) async throws {
         let node = try await KeyedNode.closed()
         await node.grant("a", "write:ops", ",'ttl_secs':60")
         await node.grant("boss", "approve:**")
         await node.expect(
             201, "POST namespaces", "{'namespace':'ops','governance':{'write':'any','delete':'approve'}}", by: "root")
         let id = await node.store(in: "ops", by: "root")
-        let wish = await node.expect(202, "DELETE memories/\(id)", by: "a")["pending_id"]?.stringValue ?? ""
+        let pendingID = await node.expect(202, "DELETE memories/\(id)", by: "a")["pending_id"]?.stringValue ?? ""
         switch event {
         case "moved": await node.expect(200, "PUT memories/\(id)", "{'namespace':'vault'}", by: "root")
         case "standard": await node.expect(201, "POST namespaces", "{'namespace':'vault','id':'\(id)'}", by: "root")
@@ -22,8 +22,8 @@ struct WaitingRightsTests {
         case "rotated": await node.expect(201, "POST \(KeyedNode.path("a"))/rotate", "{}", by: "root")
         default: node.clock.advance(seconds: 61)
         }
-        let holds = ["rotated", "expired"].contains(event)
-        await node.expect(holds ? 200 : 403, "POST pending/\(wish)/approve", by: "boss")
-        await node.expect(holds ? 404 : 200, "GET memories/\(id)", by: "root")
+        let isExecuted = ["rotated", "expired"].contains(event)
+        await node.expect(isExecuted ? 200 : 403, "POST pending/\(pendingID)/approve", by: "boss")
+        await node.expect(isExecuted ? 404 : 200, "GET memories/\(id)", by: "root")
     }
 }

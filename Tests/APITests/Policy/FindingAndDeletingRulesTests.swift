@@ -3,18 +3,18 @@ import Testing
 
 @testable import TestSupport
 
-/// Other rows never hide an answer, and a destructive request takes what it names and no more.
+/// Unrelated rows never hide a result, and a destructive request removes only the rows that it specifies.
 @Suite struct FindingAndDeletingRulesTests {
     private let node: RulesNode
     init() throws { node = try RulesNode() }
 
-    @Test func `recall finds one old tag behind thousands of similar ones`() async throws {
+    @Test func `recall finds one old tagged memory among thousands with similar tags`() async throws {
         try await node.store("old", "'tags':['user-17']", text: "lantern and other words")
         try await node.fill(8_000, in: "notes", title: "new") { "user-\(20 + $0 % 40)" }
         expectSame(try await node.get("recall?context=lantern&tags=user-17&ranking=keyword").column(), ["old"])
     }
 
-    @Test func `a busy namespace does not silence the hints of another`() async throws {
+    @Test func `a large namespace does not crowd out contradiction hints in another`() async throws {
         let byTitle = try await node.store("Database is Postgres")
         let byText = try await node.store("Stack", text: "our database")
         try await node.fill(1_100, in: "busy", title: "Database is")
@@ -23,7 +23,7 @@ import Testing
         expectSame(made["potential_contradictions"], [.string(byTitle), .string(byText)])
     }
 
-    @Test func `contradictions of a topic are found behind other rows and say when they are cut`() async throws {
+    @Test func `contradictions of a topic are found among other rows and report truncation`() async throws {
         for title in ["a", "b"] { try await node.store(title, "'priority':1,'metadata':{'topic':'db'}", text: title) }
         try await node.fill(60, in: "notes", title: "other")
         let all = try await node.get("contradictions?topic=db")
@@ -32,7 +32,7 @@ import Testing
         expectSame(try await node.get("contradictions?topic=db&limit=1")["truncated"], true)
     }
 
-    @Test func `a destructive request names the field that it does not understand`() async throws {
+    @Test func `a destructive request refuses an unknown or invalid field and names it`() async throws {
         let id = try await node.store("kept")
         for (field, value) in ["patern": "'x'", "pattern": "null", "tags": "[]", "agent_id": "'ada'"] {
             let refusal = try await node.expect(400, "POST forget", "{'namespace':'notes','\(field)':\(value)}")
@@ -47,7 +47,7 @@ import Testing
         expectSame(try await node.get("memories").column(), ["kept"])
     }
 
-    @Test func `forget takes tags and a dry run only counts`() async throws {
+    @Test func `forget accepts tags, and a dry run only counts`() async throws {
         try await node.store("kept")
         try await node.store("old", "'tags':['old']")
         let dry = try await node.expect(200, "POST forget?dry_run=true", "{'namespace':'notes'}")
@@ -56,7 +56,7 @@ import Testing
         expectSame(try await node.get("memories").column(), ["kept"])
     }
 
-    @Test func `a pattern takes only what has all of its words`() async throws {
+    @Test func `a forget pattern matches only memories that contain all of its words`() async throws {
         for title in ["old plan", "old friend", "new plan", "approved", "not approved"] { try await node.store(title) }
         for pattern in ["old plan", "not approved"] {
             expectSame(try await node.expect(200, "POST forget", "{'pattern':'\(pattern)'}")["deleted"], 1)
@@ -64,7 +64,7 @@ import Testing
         expectSame(try await node.get("memories").column(), ["approved", "new plan", "old friend"])
     }
 
-    @Test func `forget spares registrations and messages unless their namespace is named`() async throws {
+    @Test func `forget skips registrations and messages unless their namespace is given`() async throws {
         try await node.expect(201, "POST agents", "{'agent_id':'ada','agent_type':'human'}")
         try await node.expect(201, "POST notify", "{'target_agent_id':'bob','title':'Hi','payload':'ada'}")
         try await node.store("ada")
@@ -81,7 +81,7 @@ import Testing
         expectSame(try await node.get("archive").column(of: "archived"), ["y"])
     }
 
-    @Test func `what was a whole id is never taken for a prefix`() async throws {
+    @Test func `the id of a removed memory is never treated as a prefix`() async throws {
         let rows = ["note-1", "note-10", "note-2", "note-20", "other"].map { node.row($0) }
         try await node.expect(200, "POST import", "{'memories':[\(rows.joined(separator: ","))]}")
         try await node.expect(200, "DELETE memories/note-1")

@@ -4,12 +4,12 @@ import Testing
 
 @testable import TestSupport
 
-/// Policies hold at every door; links, standards and messages change only as far as was asked.
+/// Policies apply to every write path, and links, standards and messages change only as requested.
 @Suite struct GovernanceRulesTests {
     private let node: RulesNode
     init() throws { node = try RulesNode() }
 
-    @Test func `a refused caller can neither lift the policy nor approve its own request`() async throws {
+    @Test func `a caller can neither remove another's policy nor approve its own request`() async throws {
         let rules = try await node.store("rules", in: "open")
         let set = "{'namespace':'notes','id':'\(rules)','governance':{'write':'approve'}}"
         try await node.expect(201, "POST namespaces", set, by: "sam")
@@ -30,7 +30,7 @@ import Testing
         try await node.expect(200, "POST pending/\(request)/approve", by: "sam")
     }
 
-    @Test func `archive forget consolidate and import ask the policy`() async throws {
+    @Test func `archive, forget, consolidate and import enforce the policy`() async throws {
         let kept = try await node.store("kept", by: "ada")
         let (first, second) = (try await node.store("a", in: "open"), try await node.store("b", in: "open"))
         try await node.govern("notes", "'write':'approve','delete':'owner'")
@@ -47,7 +47,7 @@ import Testing
         expectSame(try await node.get("search?q=lantern").column(), ["a", "b", "kept"])
     }
 
-    @Test func `a copy into an ancestor waits for the approver there`() async throws {
+    @Test func `copying a memory into an ancestor needs that namespace's approver`() async throws {
         let id = try await node.store("t", in: "org/team")
         try await node.govern("org", "'write':'approve','approver':{'agent':'boss'}")
         let operations = MemoryOperations(service: node.contract.service)
@@ -58,7 +58,7 @@ import Testing
         expectSame(try await node.get("search?q=lantern").column("namespace"), ["org", "org/team"])
     }
 
-    @Test func `a store that replaces the rank keeps the source`() async throws {
+    @Test func `a store that replaces the priority keeps the source`() async throws {
         let id = try await node.store("t", "'priority':9,'source':'user','tier':'long'", by: "ada")
         var input = CreateInput()
         (input.title, input.content, input.namespace, input.replacesRank) = ("t", "c", "notes", true)
@@ -68,7 +68,7 @@ import Testing
         expectSame(memory["source"], "user")
     }
 
-    @Test func `approving the promotion of a memory that is gone says so`() async throws {
+    @Test func `approving the promotion of a deleted memory returns 404`() async throws {
         let id = try await node.store("t")
         try await node.govern("notes", "'write':'any','promote':'approve','delete':'any'")
         let request = try await node.expect(202, "POST memories/\(id)/promote")["pending_id"]?.stringValue ?? ""
@@ -77,10 +77,10 @@ import Testing
         try await node.expect(200, "POST pending/\(request)/reject")
     }
 
-    @Test func `a link that is made again is valid and keeps its earlier span`() async throws {
+    @Test func `a recreated link is valid and keeps its earlier validity interval`() async throws {
         let (source, target) = (try await node.store("a"), try await node.store("b"))
-        for door in ["links", "kg/invalidate", "links"] {
-            try await node.ask("POST \(door)", node.link(source, target))
+        for path in ["links", "kg/invalidate", "links"] {
+            try await node.ask("POST \(path)", node.link(source, target))
             node.contract.clock.advance(seconds: 10)
         }
         let spans = try await node.get("kg/timeline?source_id=\(source)")
@@ -102,9 +102,9 @@ import Testing
         expectSame(try await node.get("links/\(source)")["links"], [])
     }
 
-    @Test func `links come back from the archive with the second of their ends`() async throws {
+    @Test func `an archived link is restored when both of its ends are restored`() async throws {
         let (source, target) = (try await node.store("a"), try await node.store("b"))
-        for door in ["links", "kg/invalidate"] { try await node.ask("POST \(door)", node.link(source, target)) }
+        for path in ["links", "kg/invalidate"] { try await node.ask("POST \(path)", node.link(source, target)) }
         let before = try await node.get("kg/timeline?source_id=\(source)")
         try await node.expect(200, "POST forget", "{'namespace':'notes'}")
         try await node.expect(200, "POST archive/\(source)/restore")
@@ -123,7 +123,7 @@ import Testing
         expectSame(try await node.get("namespaces/team/standard?inherit=true")["chain"], ["*", "org", "team"])
     }
 
-    @Test func `each message stays and is unread until its receiver recalls it`() async throws {
+    @Test func `messages with the same title are kept, and are unread until the recipient recalls`() async throws {
         for name in ["ada", "cyd"] {
             try await node.expect(
                 201, "POST notify", "{'target_agent_id':'bob','title':'Hi','payload':'lantern'}", by: name)
@@ -138,7 +138,7 @@ import Testing
         expectSame(try await node.get("inbox?agent_id=bob&unread_only=true")["count"], 0)
     }
 
-    @Test func `events of a subscription are trimmed and have to be known`() async throws {
+    @Test func `subscription event names are trimmed, and unknown ones are refused`() async throws {
         try await node.expect(201, "POST subscriptions", "{'namespace':'n','events':'memory_delete, memory_store'}")
         expectSame(
             try await node.get("subscriptions").column("events", of: "subscriptions"), ["memory_delete,memory_store"])

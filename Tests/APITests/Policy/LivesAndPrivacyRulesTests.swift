@@ -4,26 +4,26 @@ import Testing
 
 @testable import TestSupport
 
-/// A life that somebody set is theirs, and so are their private memories, their name and their idempotency keys.
+/// Explicit expiries, visibility of private memories, authorship, and the scope of idempotency keys.
 @Suite struct LivesAndPrivacyRulesTests {
     private let node: RulesNode
     init() throws { node = try RulesNode() }
 
-    @Test func `recalls leave a set life alone and still promote a usual one`() async throws {
+    @Test func `recall keeps an explicit expiry and promotes a memory with a default TTL`() async throws {
         try await node.store("minute", "'ttl_secs':60")
         try await node.store("year", "'expires_at':'2099-01-01T00:00:00Z'")
         try await node.govern("late", "'write':'approve'")
         let request = try await node.store("approved", in: "late", "'ttl_secs':90")
         try await node.expect(200, "POST pending/\(request)/approve")
-        let ends = try await node.get("memories").column("expires_at")
-        let usual = try await node.store("usual")
+        let expiries = try await node.get("memories").column("expires_at")
+        let withDefaultTTL = try await node.store("usual")
         for _ in 0..<6 { try await node.ask("GET recall?context=lantern") }
-        expectSame(ends.count, 3)
-        expectSame(try await node.get("memories").column("expires_at"), ends)
-        expectSame(try await node.get("memories/\(usual)")["tier"], "long")
+        expectSame(expiries.count, 3)
+        expectSame(try await node.get("memories").column("expires_at"), expiries)
+        expectSame(try await node.get("memories/\(withDefaultTTL)")["tier"], "long")
     }
 
-    @Test func `the first write of a new cluster does not miss the rules`() async throws {
+    @Test func `the first write to a new cluster waits for the feature level to be known`() async throws {
         let new = try RulesNode(isLocal: true, featureLevel: 0)
         let service = new.contract.service
         service.interpose {
@@ -36,16 +36,16 @@ import Testing
         expectSame(service.submitted.last?.terms?.setLives.count, 1)
     }
 
-    @Test func `storing a text again keeps the end that was set`() async throws {
-        for life in ["'ttl_secs':60", "'ttl_secs':9999999", "'ttl_secs':60,'tier':'long'"] {
-            let id = try await node.store("t\(life.count)", life)
-            let end = try await node.get("memories/\(id)")["expires_at"]
-            try await node.store("t\(life.count)", text: "again")
-            expectSame(try await node.get("memories/\(id)")["expires_at"], end)
+    @Test func `storing a title again keeps its explicit expiry`() async throws {
+        for fields in ["'ttl_secs':60", "'ttl_secs':9999999", "'ttl_secs':60,'tier':'long'"] {
+            let id = try await node.store("t\(fields.count)", fields)
+            let expiry = try await node.get("memories/\(id)")["expires_at"]
+            try await node.store("t\(fields.count)", text: "again")
+            expectSame(try await node.get("memories/\(id)")["expires_at"], expiry)
         }
     }
 
-    @Test func `a raised tier brings its life`() async throws {
+    @Test func `raising the tier applies the new tier's default TTL`() async throws {
         let id = try await node.store("t", "'tier':'short'")
         let short = try await node.get("memories/\(id)")["expires_at"]?.stringValue ?? ""
         let mid = try await node.expect(200, "PUT memories/\(id)", "{'tier':'mid'}")["expires_at"]?.stringValue ?? ""
@@ -53,14 +53,14 @@ import Testing
         expectSame(try await node.expect(200, "PUT memories/\(id)", "{'tier':'long'}")["expires_at"], nil)
     }
 
-    @Test func `an end that is only sent back is not set`() async throws {
+    @Test func `sending back the current expiry does not make it explicit`() async throws {
         let id = try await node.store("t")
-        let end = try await node.get("memories/\(id)")["expires_at"]?.text ?? ""
-        let raised = try await node.expect(200, "PUT memories/\(id)", "{'tier':'long','expires_at':\(end)}")
+        let expiry = try await node.get("memories/\(id)")["expires_at"]?.text ?? ""
+        let raised = try await node.expect(200, "PUT memories/\(id)", "{'tier':'long','expires_at':\(expiry)}")
         expectSame(raised["expires_at"], nil)
     }
 
-    @Test func `an expired memory holds no title`() async throws {
+    @Test func `an expired memory does not reserve its title`() async throws {
         let (first, second, third) = (
             try await node.store("a"), try await node.store("b"), try await node.store("back")
         )
@@ -90,7 +90,7 @@ import Testing
         expectSame(try await node.get("archive")["count"], 4)
     }
 
-    @Test func `no door shows what is not visible from the position`() async throws {
+    @Test func `no route reveals a memory that is hidden from the viewing namespace`() async throws {
         let open = try await node.store("open", in: "a/eve", "'scope':'collective'")
         let hidden = try await node.store("plan", in: "a/secret")
         let gone = try await node.store("gone", in: "a/secret")
@@ -121,17 +121,17 @@ import Testing
         try await node.expect(400, "GET memories?as_agent=a//b")
     }
 
-    @Test func `visibility is exact in case and holds in a flat namespace`() async throws {
+    @Test func `visibility is case-sensitive and works in a top-level namespace`() async throws {
         try await node.store("upper", in: "ACME/eng/x", "'scope':'team'")
         try await node.store("lower", in: "acme/eng/x", "'scope':'team'")
         try await node.store("flat", in: "flat", "'scope':'team'")
-        for door in ["search?q=lantern", "recall?context=lantern"] {
-            expectSame(try await node.get("\(door)&as_agent=acme/eng/y").column(), ["lower"])
-            expectSame(try await node.get("\(door)&as_agent=flat").column(), ["flat"])
+        for path in ["search?q=lantern", "recall?context=lantern"] {
+            expectSame(try await node.get("\(path)&as_agent=acme/eng/y").column(), ["lower"])
+            expectSame(try await node.get("\(path)&as_agent=flat").column(), ["flat"])
         }
     }
 
-    @Test func `writing over another author is judged as deleting and names the writer`() async throws {
+    @Test func `overwriting another author's memory counts as a delete and records the writer`() async throws {
         let id = try await node.store("t", by: "alice")
         try await node.store("t", text: "changed", by: "bob")
         expectSame(try await node.get("memories/\(id)")["metadata"], ["agent_id": "alice", "updated_by": "bob"])
@@ -142,7 +142,7 @@ import Testing
         expectSame(own["metadata"], ["agent_id": "alice"])
     }
 
-    @Test func `an idempotency key belongs to its caller and to its condition`() async throws {
+    @Test func `an idempotency key is scoped to its caller and covers the If-Match condition`() async throws {
         for name in ["ada", "bob"] { try await node.ask("POST agents", "{'agent_id':'\(name)','agent_type':'human'}") }
         let id = try await node.store("t")
         try await node.govern("law", "'write':'approve','approver':{'consensus':2}")

@@ -3,16 +3,16 @@ import Testing
 
 @testable import TestSupport
 
-/// What is exported can be imported, and is then all there.
+/// An export can be imported without loss, and consolidation and updates keep rows within the import's rules.
 @Suite struct MovingRulesTests {
     private let node: RulesNode
     init() throws { node = try RulesNode() }
 
-    @Test func `an export brings everything into an empty node`() async throws {
+    @Test func `importing an export into an empty node restores everything`() async throws {
         let (first, second) = (try await node.store("a", "'ttl_secs':900"), try await node.store("b"))
         let gone = try await node.store("gone")
-        for door in ["links", "kg/invalidate", "links", "kg/invalidate"] {
-            try await node.ask("POST \(door)", node.link(first, second))
+        for path in ["links", "kg/invalidate", "links", "kg/invalidate"] {
+            try await node.ask("POST \(path)", node.link(first, second))
             node.contract.clock.advance(seconds: 1)
         }
         try await node.expect(201, "POST links", node.link(first, gone))
@@ -38,7 +38,7 @@ import Testing
         try await new.expect(400, "POST import", "{'memories':[],'format_version':3}")
     }
 
-    @Test func `a summary has no more tags than any memory may have`() async throws {
+    @Test func `consolidate refuses a summary that would exceed the tag limit`() async throws {
         var ids: [String] = []
         for name in ["a", "b"] {
             let tags = (0..<30).map { "'\(name)\($0)'" }.joined(separator: ",")
@@ -49,7 +49,7 @@ import Testing
         expectSame(try await node.get("memories").column(), ["a", "b"])
     }
 
-    @Test func `an entity stays one and an alias of two names both`() async throws {
+    @Test func `an entity survives a store and an update, and a shared alias finds both entities`() async throws {
         let entity = "{'canonical_name':'Ada','namespace':'notes','aliases':['A']}"
         try await node.expect(201, "POST entities", entity)
         let id = try await node.store("Ada")

@@ -3,10 +3,10 @@ import Testing
 
 @testable import TestSupport
 
-/// Policies hold on the side ways to a memory, and do not lock out clients that have no lasting name.
+/// Policies also apply to indirect changes of a memory, and do not lock out clients without a permanent agent id.
 struct OwnersRulesTests {
     @Test(arguments: ["ai:editor@host:pid-", "host:laptop:pid-"])
-    func `the next run of a client changes its memories and its policy`(_ client: String) async throws {
+    func `a restarted client can still change its memories and its policy`(_ client: String) async throws {
         let node = try RulesNode()
         try await node.expect(
             201, "POST namespaces", "{'namespace':'notes','governance':{'write':'any'}}", by: client + "1")
@@ -18,7 +18,7 @@ struct OwnersRulesTests {
         try await node.expect(200, "DELETE namespaces?namespace=notes", by: client + "5")
     }
 
-    @Test func `what nobody owns is forgotten by the nameless and by keepers`() async throws {
+    @Test func `unowned memories can be forgotten by anonymous callers and by policy owners`() async throws {
         let node = try RulesNode()
         try await node.govern("notes", "'write':'any'")
         for agent in [nil, "sam"] {
@@ -29,7 +29,7 @@ struct OwnersRulesTests {
         }
     }
 
-    @Test func `rows of a bulk store have their author where a policy asks for one`() async throws {
+    @Test func `a bulk store records the author in a namespace whose policy needs one`() async throws {
         let (node, row) = (try RulesNode(), "{'title':'t','content':'c','namespace':'notes'}")
         try await node.govern("notes", "'write':'any'")
         try await node.expect(200, "POST memories/bulk", "[\(row)]", by: "alice")
@@ -38,8 +38,7 @@ struct OwnersRulesTests {
         try await node.expect(200, "PUT memories/\(id)", "{'content':'d','agent_id':'alice'}")
     }
 
-    @Test func `storing a title again neither ends nor promotes it without the approval that this needs`() async throws
-    {
+    @Test func `storing a title again needs approval to shorten its TTL or promote it`() async throws {
         let node = try RulesNode()
         try await node.govern("notes", "'write':'any','delete':'approve','promote':'approve'")
         try await node.store("t", by: "alice")
@@ -49,15 +48,15 @@ struct OwnersRulesTests {
         }
     }
 
-    @Test func `a policy without a keeper may be set again as it is, and its refusal says the way out`() async throws {
+    @Test func `an unowned policy can be set again unchanged, and a denial says how to clear it`() async throws {
         let node = try RulesNode()
         try await node.expect(201, "POST namespaces", "{'namespace':'notes','governance':{'write':'approve'}}")
         try await node.govern("notes", "'write':'approve'")
         let refusal = try await node.expect(403, "DELETE namespaces?namespace=notes", by: "sam")
-        #expect(refusal.text.contains("clear it without a name"))
+        #expect(refusal.text.contains("clear it without an agent id"))
     }
 
-    @Test func `a link outlives a dry run and a relation of null`() async throws {
+    @Test func `invalidating a link with dry_run or deleting it with a null relation is refused`() async throws {
         let node = try RulesNode()
         let link = try await node.link(node.store("a"), node.store("b"))
         try await node.expect(201, "POST links", link)
@@ -65,7 +64,7 @@ struct OwnersRulesTests {
         try await node.expect(400, "DELETE links", link.replacing("'related_to'", with: "null"))
     }
 
-    @Test func `a busy neighbour silences no hint in other scripts`() async throws {
+    @Test func `a large namespace does not crowd out contradiction hints for non-ASCII titles`() async throws {
         let node = try RulesNode()
         let ids = try await [node.store("数据库选择"), node.store("Überblick")]
         try await node.fill(1_100, in: "other", title: "数据库 überblick")

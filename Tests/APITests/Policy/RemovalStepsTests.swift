@@ -4,14 +4,14 @@ import Testing
 
 @testable import TestSupport
 
-/// Removals that are too large for one command. A step here holds three small memories.
+/// Removals that are too large for one command. In these tests, one step removes three small memories.
 @Suite struct RemovalStepsTests {
     private let node: RulesNode
     private var service: LocalService { node.contract.service }
 
     init() throws { node = RulesNode(try Contract(removalStepBytes: 3 * RemovalStep.rowBytes)) }
 
-    /// Lets a request fail after its second step.
+    /// Sends a request that fails after its second step.
     private func interrupt(_ line: String, _ json: String? = nil) async throws {
         service.failSubmits(.unavailable(reason: "no leader"), after: 2)
         let body = try await node.expect(503, line, json, key: "k")
@@ -21,7 +21,7 @@ import Testing
     }
 
     @Test(arguments: ["{'namespace':'notes'}", "{'pattern':'lantern'}"])
-    func `an interrupted forget goes on under its key, and takes nothing written since`(json: String) async throws {
+    func `a retry resumes an interrupted forget and skips memories written since`(json: String) async throws {
         try await node.fill(10, in: "notes", title: "old")
         try await interrupt("POST forget", json)
         try await node.store("new")
@@ -32,12 +32,12 @@ import Testing
         expectSame(try await node.get("memories").column(), ["new", "old 8"])
     }
 
-    @Test func `steps in which no row has the tags do not end a forget`() async throws {
+    @Test func `a forget continues past steps in which no row has the tags`() async throws {
         try await node.fill(20, in: "notes", title: "old") { $0 < 4 || $0 == 19 ? "go" : "good" }
         expectSame(try await node.expect(200, "POST forget", "{'tags':['go']}")["deleted"]?.integerValue, 5)
     }
 
-    @Test func `a refusal for the last row stops a forget before its first`() async throws {
+    @Test func `a forget removes nothing if the policy denies its last row`() async throws {
         try await node.fill(10, in: "notes", title: "old")
         try await node.store("kept", in: "guarded", by: "sam")
         try await node.govern("guarded", "'write':'any','delete':'owner'")
@@ -45,7 +45,7 @@ import Testing
         expectSame(try await node.get("memories?namespace=notes").column().count, 10)
     }
 
-    @Test func `an interrupted purge leaves what was archived since`() async throws {
+    @Test func `a resumed purge skips memories archived since it started`() async throws {
         try await node.fill(10, in: "notes", title: "old")
         try await node.expect(200, "POST forget", "{'namespace':'notes'}")
         try await interrupt("DELETE archive")
@@ -65,7 +65,7 @@ import Testing
         expectSame(body["missing"]?.arrayValue?.count, 1)
     }
 
-    @Test func `a collection takes large memories one by one`() async throws {
+    @Test func `gc removes large memories one per command`() async throws {
         for number in 0..<4 {
             try await node.store("m\(number)", "'ttl_secs':5", text: String(repeating: "x", count: 20_000))
         }

@@ -4,7 +4,8 @@ import Testing
 
 @testable import TestSupport
 
-/// Random requests against the model of the rules. `MNEME_RULES_REQUESTS` says how many, `MNEME_RULES_SEED` which.
+/// Checks random requests against the reference model of the policy rules. `MNEME_RULES_REQUESTS` sets the number of
+/// requests, and `MNEME_RULES_SEED` the seed.
 @Suite struct RulesModelTests {
     private static func setting(_ name: String) -> Int? {
         ProcessInfo.processInfo.environment[name].flatMap { Int($0) }
@@ -15,20 +16,20 @@ import Testing
         var (count, number, seen) = (0, 0, Set<String>())
         while count < wanted {
             let node = try RulesNode(isLocal: true)
-            // The second story has the first one's rows as neighbours.
+            // The second scenario runs on a store that still has the first scenario's rows.
             for _ in 0..<2 {
                 number += 1
                 let now = node.contract.clock.nanoseconds / 1_000_000_000
-                var story = RulesStory(number: number, seed: UInt64(seed), nowSeconds: now) { request in
+                var scenario = RulesStory(number: number, seed: UInt64(seed), nowSeconds: now) { request in
                     do { return try await node.send(request) } catch { return nil }
                 }
-                try await story.run(steps: 240)
-                count += story.requestCount
-                seen.formUnion(story.seen)
+                try await scenario.run(steps: 240)
+                count += scenario.requestCount
+                seen.formUnion(scenario.seen)
             }
         }
-        print("\(count) requests of \(number) stories agree with the model: \(seen.sorted().joined(separator: ", "))")
-        // A run in which no policy ever decided anything would prove little.
+        print("\(count) requests of \(number) scenarios agree with the model: \(seen.sorted().joined(separator: ", "))")
+        // Require that policies actually queued and denied requests, or the run would prove little.
         #expect(seen.isSuperset(of: ["store 202", "store 403", "update 403", "approve 200", "restore 200", "get 404"]))
     }
 }

@@ -6,8 +6,9 @@ import Testing
 
 @testable import Server
 
-/// The founding file, the flags beside it, and what the cluster says: which of them counts, and which mistakes are certain.
-@Suite("How a directory came to its cluster")
+/// Precedence among the bootstrap record, the flags and the replicated configuration, and the conflicts that are
+/// errors.
+@Suite("Bootstrap record and flags")
 struct FoundingTests {
     private func founding(joining: Bool = false) -> Founding {
         Founding(
@@ -18,7 +19,7 @@ struct FoundingTests {
             ])
     }
 
-    @Test(arguments: [false, true]) func `the file reads back as it was written`(joining: Bool) throws {
+    @Test(arguments: [false, true]) func `the record round-trips through its file format`(joining: Bool) throws {
         let written = founding(joining: joining)
         #expect(try Founding.decode(written.encoded(), path: "members", nodeID: 9) == written)
         #expect(written.members.map(\.id) == [1, 2, 3])
@@ -26,7 +27,7 @@ struct FoundingTests {
         #expect(written.seeds == [NodeID(3): PeerAddress(host: "::1", port: 3)])
     }
 
-    /// What a file of these bytes says; nil and the reason when it is refused.
+    /// Decodes `bytes`, and returns either the record or the reason why it was rejected.
     private func read(_ bytes: [UInt8]) -> (founding: Founding?, reason: String) {
         do throws(Founding.Problem) {
             return (try Founding.decode(bytes, path: "members", nodeID: 2), "")
@@ -35,26 +36,26 @@ struct FoundingTests {
         }
     }
 
-    @Test func `any flipped bit and any missing end is noticed`() {
+    @Test func `a corrupt byte or a truncation at any offset is detected`() {
         let bytes = founding().encoded()
-        // The line break at the very end is the one byte that means nothing.
-        for place in bytes.indices.dropLast() {
+        // The final line break is the only byte that can be lost without effect.
+        for offset in bytes.indices.dropLast() {
             var damaged = bytes
-            damaged[place] ^= 0x04
-            #expect(read(damaged).founding == nil, "byte \(place)")
+            damaged[offset] ^= 0x04
+            #expect(read(damaged).founding == nil, "byte \(offset)")
             #expect(read(damaged).reason.hasPrefix("members is damaged: "))
-            #expect(read(Array(bytes[..<place])).founding == nil, "cut at \(place)")
+            #expect(read(Array(bytes[..<offset])).founding == nil, "cut at \(offset)")
         }
     }
 
-    @Test func `the file of the first version, ids only, still says who the founders are`() throws {
+    @Test func `the first file format, which has only ids, still yields the initial members`() throws {
         let old = try Founding.decode(Array("1 2 3\n".utf8), path: "members", nodeID: 2)
         #expect(old.members == [.init(id: 1, address: nil), .init(id: 2, address: nil), .init(id: 3, address: nil)])
         #expect(old.nodeID == 2)
         #expect(read(Array("1 x\n".utf8)).founding == nil)
     }
 
-    // MARK: flags
+    // MARK: Flags
 
     private func flags(
         _ peers: [String] = [], id: UInt64? = nil, name: String? = nil, raftPort: Int? = nil
@@ -64,7 +65,7 @@ struct FoundingTests {
             raftPort: raftPort)
     }
 
-    @Test func `a directory is found again without any flag`() throws {
+    @Test func `a node restarts from its record without flags, and refuses conflicting ones`() throws {
         let configuration = try ServeConfiguration(flags: flags(), founding: founding())
         #expect(configuration.nodeID == 2)
         #expect(configuration.clusterName == "with blanks and ü")
@@ -78,7 +79,7 @@ struct FoundingTests {
         }
     }
 
-    @Test func `a cluster of one can be joined when it listens, and not otherwise`() throws {
+    @Test func `a single-node cluster has a Raft address only if it is given a Raft port`() throws {
         let alone = try ServeConfiguration(flags: flags(), founding: nil)
         #expect(alone.listen == nil)
         #expect(alone.founding.configuration.members == [Member(id: NodeID(1))])
@@ -87,7 +88,7 @@ struct FoundingTests {
         #expect(open.founding.configuration.members.map(\.address) == ["127.0.0.1:7"])
     }
 
-    @Test func `joining needs an address for good`() throws {
+    @Test func `joining requires a fixed Raft address`() throws {
         #expect(throws: ServeConfiguration.Problem.self) { try flags().joinAddress() }
         #expect(throws: ServeConfiguration.Problem.self) { try flags(["1=h:1"], raftPort: 7).joinAddress() }
         #expect(try flags(raftPort: 7).joinAddress() == "127.0.0.1:7")
@@ -103,9 +104,9 @@ struct FoundingTests {
         #expect(configuration.founding.configuration.isNone)
     }
 
-    // MARK: what is replicated
+    // MARK: Replicated configuration
 
-    /// Opens the directory, settles, and closes it again.
+    /// Opens the directory, reconciles it with the flags and `replicated`, closes it, and returns the warnings.
     private func settle(_ root: String, _ flags: ServeFlags, _ replicated: Configuration?) throws -> [String] {
         var flags = flags
         flags.dataDirectory = root
@@ -122,14 +123,15 @@ struct FoundingTests {
         try body(root)
     }
 
-    @Test func `other founders are refused while nothing is replicated, moved ones are taken over`() throws {
+    @Test func `before replication, other initial members are refused and new addresses are adopted`() throws {
         try withDirectory { root in
             #expect(try settle(root, flags(["1=h:1", "2=h:2"]), nil) == [])
             #expect(try settle(root, flags(), nil) == [])
             let problem = #expect(throws: DataDirectory.Problem.self) {
                 try settle(root, flags(["1=h:1", "2=h:2", "3=h:3"]), nil)
             }
-            #expect(problem?.description.contains("was founded by nodes 1 2, but --peer names nodes 1 2 3") == true)
+            #expect(
+                problem?.description.contains("was bootstrapped with nodes 1 2, but --peer lists nodes 1 2 3") == true)
             #expect(try settle(root, flags(["1=h:1", "2=h:22"]), nil) == [])
             let found = try #require(try DataDirectory.founding(at: root, nodeID: 1))
             #expect(
@@ -137,7 +139,7 @@ struct FoundingTests {
         }
     }
 
-    @Test func `a directory has no log before it says how it came to its cluster`() async throws {
+    @Test func `a start with conflicting initial members fails before it creates a log`() async throws {
         let root = NSTemporaryDirectory() + "mneme-founding-" + UUID().uuidString
         defer {
             do { try FileManager.default.removeItem(atPath: root) } catch { Issue.record("\(error)") }
@@ -153,30 +155,33 @@ struct FoundingTests {
         #expect(try FileManager.default.contentsOfDirectory(atPath: "\(root)/log").sorted() == before)
     }
 
-    @Test func `once a configuration is replicated, --peer is compared and does not count`() throws {
+    @Test func `once a configuration is replicated, it takes precedence over --peer`() throws {
         try withDirectory { root in
             _ = try settle(root, flags(["1=h:1", "2=h:2"]), nil)
             let members = [Member(id: NodeID(1), address: "h:1"), Member(id: NodeID(4), address: "h:4")]
             let replicated = Configuration(members: members, voters: [NodeID(1), NodeID(4)])
-            let notes = try settle(root, flags(["1=h:11", "2=h:2", "4=h:44", "7=h:7"]), replicated)
-            #expect(notes.count == 4)
-            #expect(notes[0].contains("node 2") && notes[1].contains("node 7"))
-            #expect(notes[2].contains("--peer says that this node is at h:11, the cluster knows it at h:1: the other"))
+            let warnings = try settle(root, flags(["1=h:11", "2=h:2", "4=h:44", "7=h:7"]), replicated)
+            #expect(warnings.count == 4)
+            #expect(warnings[0].contains("node 2") && warnings[1].contains("node 7"))
             #expect(
-                notes[3].contains("--peer says that node 4 is at h:44, the cluster knows it at h:4: this node dials"))
+                warnings[2].contains(
+                    "--peer gives h:11 for this node, but the cluster configuration has h:1: the other"))
+            #expect(
+                warnings[3].contains(
+                    "--peer gives h:44 for node 4, but the cluster configuration has h:4: this node dials"))
             let redirected = RunningParts.redirected(replicated, [NodeID(4): PeerAddress(host: "x", port: 44)])
             #expect(redirected.members.map(\.address) == ["h:1", "x:44"])
             #expect(redirected.voters == replicated.voters)
-            // Alone it would know of every member, so this one is a mistake for certain.
+            // A node that is the only member cannot have missed a membership change, so this is certainly an error.
             let alone = Configuration(members: [members[0]], voters: [NodeID(1)])
             let problem = #expect(throws: DataDirectory.Problem.self) {
                 try settle(root, flags(["1=h:1", "2=h:2"]), alone)
             }
-            #expect(problem?.description.contains("--peer names node 2, which never was a member") == true)
+            #expect(problem?.description.contains("--peer lists node 2, which was never a member") == true)
         }
     }
 
-    @Test func `a node whose machine was given a new address says so once, and keeps it`() throws {
+    @Test func `a new --advertise address is saved and used at later starts`() throws {
         for isJoining in [false, true] {
             try withDirectory { root in
                 let first = Founding.Member(id: 1, address: PeerAddress(host: "h", port: 1))
@@ -188,7 +193,7 @@ struct FoundingTests {
                 flags.dataDirectory = root
                 do {
                     let first = try ServeConfiguration(flags: flags, founding: founding)
-                    // Closed at the end of this block, so that the next start can have it.
+                    // The directory is closed at the end of this block, so that the next start can lock it.
                     var directory = try DataDirectory.open(first)
                     _ = try directory.settle(first, replicated: nil)
                 }
@@ -201,14 +206,15 @@ struct FoundingTests {
                 let again = try ServeConfiguration(flags: flags, founding: try ServeConfiguration.founding(of: flags))
                 #expect(again.listen == PeerAddress(host: "new", port: 22) && again.founding.address == again.listen)
                 flags.raftPort = 23
-                let notes = try settle(root, flags, replicated)
-                #expect(notes.count == 1 && notes[0].contains("listens on port 23, and the other nodes dial new:22"))
+                let warnings = try settle(root, flags, replicated)
+                #expect(
+                    warnings.count == 1 && warnings[0].contains("listens on port 23, but the other nodes dial new:22"))
                 #expect(again.founding.seeds == [NodeID(1): PeerAddress(host: "h", port: 1)])
             }
         }
     }
 
-    @Test func `only an address that all can use replaces the one that the cluster knows`() throws {
+    @Test func `a wildcard or loopback address does not replace a routable one`() throws {
         func mayReplace(_ new: String, _ known: String) throws -> Bool {
             try PeerAddress(parsing: new).mayReplace(try PeerAddress(parsing: known))
         }
@@ -220,11 +226,11 @@ struct FoundingTests {
         }
     }
 
-    @Test func `an age is only known after a confirmation, and counts from when it was asked for`() {
+    @Test func `the state's age is unknown until a confirmation, and counts from the request`() {
         let freshness = StateAge()
         #expect(freshness.age(nowNanoseconds: 5) == nil)
         #expect(freshness.shouldRefresh(nowNanoseconds: 1_000_000_000))
-        #expect(!freshness.shouldRefresh(nowNanoseconds: 9_000_000_000), "one look at a time")
+        #expect(!freshness.shouldRefresh(nowNanoseconds: 9_000_000_000), "only one refresh runs at a time")
         freshness.confirmed(asOfNanoseconds: 9_000_000_000)
         freshness.confirmed(asOfNanoseconds: 8_000_000_000)
         #expect(freshness.age(nowNanoseconds: 9_000_000_001) == 1)
@@ -232,7 +238,7 @@ struct FoundingTests {
         #expect(!freshness.shouldRefresh(nowNanoseconds: 9_100_000_000))
         #expect(freshness.shouldRefresh(nowNanoseconds: 9_200_000_000))
         freshness.refreshFailed()
-        #expect(!freshness.shouldRefresh(nowNanoseconds: 9_300_000_000), "a failure is not asked again at once")
+        #expect(!freshness.shouldRefresh(nowNanoseconds: 9_300_000_000), "a failure is not retried at once")
         #expect(freshness.shouldRefresh(nowNanoseconds: 9_400_000_000))
     }
 }

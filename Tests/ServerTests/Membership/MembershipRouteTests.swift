@@ -5,7 +5,7 @@ import Testing
 @testable import Service
 @testable import TestSupport
 
-/// A cluster that remembers what it was asked and answers what a test set.
+/// A fake `ClusterService` that records requests and returns scripted results.
 final class ScriptedClusterService: ClusterService {
     private struct State {
         var plans: [(MembershipPlan, Int)] = []
@@ -62,11 +62,11 @@ final class ScriptedClusterService: ClusterService {
     }
 }
 
-@Suite("Routes of membership")
+@Suite("Membership routes")
 struct MembershipRouteTests {
     private let cluster = ScriptedClusterService()
 
-    @Test func `members are listed with role, priority, directory and what the leader knows`() async throws {
+    @Test func `members are listed with role, priority, incarnation and replication progress`() async throws {
         let response = await (try Contract(cluster: cluster)).send("GET", "/cluster/v1/members")
         #expect(response.status == 200)
         #expect(
@@ -79,18 +79,18 @@ struct MembershipRouteTests {
         )
     }
 
-    @Test func `every kind of change reaches the cluster as it was asked`() async throws {
-        let contract = try Contract(cluster: cluster)
-        let added = await contract.send(
+    @Test func `every kind of change is passed to the cluster as requested`() async throws {
+        let fixture = try Contract(cluster: cluster)
+        let added = await fixture.send(
             "POST", "/cluster/v1/members",
             json: #"{"address":"10.0.0.4:9177","priority":7,"learner":true,"replaces":2,"id":9,"wait_ms":250}"#)
         #expect(added.status == 200)
         #expect(added.json["id"] == 4)
         #expect(added.json["state"] == "done")
         #expect(added.json["index"] == 12)
-        #expect(await contract.send("DELETE", "/cluster/v1/members/3").status == 200)
-        #expect(await contract.send("POST", "/cluster/v1/members/4/promote").status == 200)
-        let several = await contract.send(
+        #expect(await fixture.send("DELETE", "/cluster/v1/members/3").status == 200)
+        #expect(await fixture.send("POST", "/cluster/v1/members/4/promote").status == 200)
+        let several = await fixture.send(
             "POST", "/cluster/v1/change",
             json:
                 #"{"add":[{"address":"[::1]:5"},{"address":"h:6"}],"remove":[1,2],"promote":[3],"#
@@ -111,7 +111,7 @@ struct MembershipRouteTests {
         #expect(cluster.waits == [250, 10_000, 10_000, 10_000])
     }
 
-    @Test func `a change that is not finished in time is 202 with what is pending and how to watch it`() async throws {
+    @Test func `an unfinished change returns 202 with the pending step and the route to poll`() async throws {
         cluster.leaveUnfinished()
         let response = await (try Contract(cluster: cluster)).send(
             "POST", "/cluster/v1/members", json: #"{"address":"10.0.0.4:9177","wait_ms":0}"#)
@@ -122,16 +122,16 @@ struct MembershipRouteTests {
         #expect(response.json["id"] == 4)
     }
 
-    @Test func `leadership is moved with or without a target`() async throws {
-        let contract = try Contract(cluster: cluster)
-        let any = await contract.send("POST", "/cluster/v1/transfer")
+    @Test func `leadership is transferred with or without a target`() async throws {
+        let fixture = try Contract(cluster: cluster)
+        let any = await fixture.send("POST", "/cluster/v1/transfer")
         #expect(any.text == #"{"leader_id":2,"milliseconds":25,"term":4}"#)
-        let named = await contract.send("POST", "/cluster/v1/transfer", json: #"{"to":3,"wait_ms":1}"#)
+        let named = await fixture.send("POST", "/cluster/v1/transfer", json: #"{"to":3,"wait_ms":1}"#)
         #expect(named.json["leader_id"] == 3)
         #expect(cluster.targets == [nil, 3])
         #expect(cluster.waits == [5_000, 1])
         cluster.refuse(.timedOut("leadership did not move"))
-        let late = await contract.send("POST", "/cluster/v1/transfer")
+        let late = await fixture.send("POST", "/cluster/v1/transfer")
         #expect(late.status == 504)
         #expect(late.errorText == "leadership did not move")
     }
@@ -142,7 +142,7 @@ struct MembershipRouteTests {
     ]
 
     @Test(arguments: refusals)
-    func `each refusal has its status`(refusal: ClusterRefusal, status: Int, hasRetryAfter: Bool) async throws {
+    func `each refusal has its status code`(refusal: ClusterRefusal, status: Int, hasRetryAfter: Bool) async throws {
         cluster.refuse(refusal)
         let response = await (try Contract(cluster: cluster)).send("DELETE", "/cluster/v1/members/1")
         #expect(response.status == status)
@@ -167,11 +167,11 @@ struct MembershipRouteTests {
             "priority: must be a whole number from 0 to 255 (got 256)"
         ),
         ("POST", "members", #"{"address":"h:1","learner":1}"#, "learner: must be true or false (got integer)"),
-        ("POST", "members", #"{"address":"h:1","lerner":true}"#, "lerner: unknown field; known here: address,"),
+        ("POST", "members", #"{"address":"h:1","lerner":true}"#, "lerner: unknown field; valid fields: address,"),
         ("POST", "members", #"{"address":"h:1","wait_ms":600001}"#, "wait_ms: must be a whole number from 0 to 600000"),
         ("DELETE", "members/x", "", "id: must be a node id from 1 to 4611686018427387904 (got 'x')"),
         ("DELETE", "members/0", "", "id: must be a node id"),
-        ("DELETE", "members/1", #"{"force":true}"#, "force: unknown field; known here: wait_ms"),
+        ("DELETE", "members/1", #"{"force":true}"#, "force: unknown field; valid fields: wait_ms"),
         ("POST", "members/+1/promote", "", "id: must be a node id"),
         ("POST", "change", #"{"add":{}}"#, "add: must be an array (got map)"),
         ("POST", "change", #"{"add":[{"address":"h:1"},7]}"#, "add[1]: must be an object (got integer)"),
@@ -180,13 +180,13 @@ struct MembershipRouteTests {
             "POST", "change", #"{"remove":[1,"2"]}"#,
             "remove[1]: must be a node id from 1 to 4611686018427387904 (got string)"
         ),
-        ("POST", "change", #"{"priorities":{"a":1}}"#, "priorities.a: the name must be a node id"),
+        ("POST", "change", #"{"priorities":{"a":1}}"#, "priorities.a: the key must be a node id"),
         ("POST", "change", #"{"priorities":{"1":-1}}"#, "priorities.1: must be a whole number from 0 to 255 (got -1)"),
         ("POST", "transfer", #"{"to":"2"}"#, "to: must be a node id"),
     ]
 
     @Test(arguments: mistakes)
-    func `a mistake is told with field and limit, and nothing is asked of the cluster`(
+    func `an invalid request names the field and limit, and never reaches the cluster`(
         method: String, path: String, body: String, error: String
     ) async throws {
         let response = await (try Contract(cluster: cluster)).send(
@@ -197,17 +197,17 @@ struct MembershipRouteTests {
     }
 
     @Test func `more than 64 items and bodies over the limit are refused`() async throws {
-        let contract = try Contract(cluster: cluster)
+        let fixture = try Contract(cluster: cluster)
         let many = (1...65).map { "\($0)" }.joined(separator: ",")
-        let response = await contract.send("POST", "/cluster/v1/change", json: "{\"remove\":[\(many)]}")
+        let response = await fixture.send("POST", "/cluster/v1/change", json: "{\"remove\":[\(many)]}")
         #expect(response.errorText == "remove: 65 items, the limit is 64")
-        let large = await contract.send("POST", "/cluster/v1/change", bodyExceedsLimit: true)
+        let large = await fixture.send("POST", "/cluster/v1/change", bodyExceedsLimit: true)
         #expect(large.status == 413)
     }
 
-    @Test func `without a cluster behind it the answer says so`() async throws {
+    @Test func `a node without a cluster service returns 503`() async throws {
         let response = await (try Contract()).send("DELETE", "/cluster/v1/members/1")
         #expect(response.status == 503)
-        #expect(response.errorText == "this node has no cluster whose members could be changed")
+        #expect(response.errorText == "membership changes are not available on this node")
     }
 }

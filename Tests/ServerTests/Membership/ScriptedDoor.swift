@@ -3,10 +3,9 @@ import Synchronization
 
 @testable import Server
 
-/// A node as `MembershipService` sees it, without one: a configuration that tests set, answers that tests queue, and a
-/// clock that moves with every pause.
+/// A fake backend for `MembershipService`. Tests set its configuration and queue its results.
 ///
-/// It never waits in real time.
+/// Its clock advances at every pause, so it never waits in real time.
 final class ScriptedDoor: MembershipDoor {
     private struct State {
         var facts: MembershipFacts
@@ -19,7 +18,7 @@ final class ScriptedDoor: MembershipDoor {
         var onPause: (@Sendable (Int, inout MembershipFacts) -> Void)?
     }
     private let state: Mutex<State>
-    /// A pause of the script.
+    /// The simulated duration of one pause.
     static let pauseMilliseconds: UInt64 = 20
 
     init(_ configuration: Configuration, leader: UInt64? = 1, term: UInt64 = 3) {
@@ -30,12 +29,12 @@ final class ScriptedDoor: MembershipDoor {
                     progress: [MembershipFacts.Progress(id: 2, matchIndex: 90, silentMilliseconds: 40)])))
     }
 
-    // MARK: what tests set and see
+    // MARK: Scripting and inspection
 
-    /// Answers in this order; afterwards everything is ready, and changes happen at once.
+    /// Queues the results of the next calls. Once a queue is empty, barriers succeed and changes are applied at once.
     func answerBarriers(_ results: [ReadResult]) { state.withLock { $0.barriers = results } }
     func answerChanges(_ results: [ProposalResult]) { state.withLock { $0.changes = results } }
-    /// Runs at every pause, with its number from 1.
+    /// Runs `body` at every pause, with the number of the pause, starting at 1.
     func onPause(_ body: @escaping @Sendable (Int, inout MembershipFacts) -> Void) {
         state.withLock { $0.onPause = body }
     }
@@ -45,7 +44,7 @@ final class ScriptedDoor: MembershipDoor {
     var transfers: [NodeID?] { state.withLock { $0.transfers } }
     var elapsedMilliseconds: UInt64 { state.withLock { $0.now - 1_000 } }
 
-    // MARK: MembershipDoor
+    // MARK: MembershipBackend
 
     func facts() async -> MembershipFacts { state.withLock { $0.facts } }
 
@@ -78,7 +77,7 @@ final class ScriptedDoor: MembershipDoor {
     }
 }
 
-/// Three voters with addresses.
+/// Returns a configuration of three voters with addresses.
 func threeVoters() -> Configuration {
     let members = (1...3).map { Member(id: NodeID($0), address: "10.0.0.\($0):9177", incarnation: $0) }
     return Configuration(members: members, voters: members.map(\.id))

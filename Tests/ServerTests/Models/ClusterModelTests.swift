@@ -1,4 +1,4 @@
-// Whole nodes change their embedding model while they serve.
+// Changes the embedding model of a running cluster.
 
 import Client
 import ClusterTools
@@ -13,7 +13,8 @@ import Testing
 @testable import Server
 @testable import TestSupport
 
-/// Knows that a boat is a ship, and reads the first thousand bytes of a text. It computes only while it is let.
+/// An embedder that treats "boat" and "ship" as synonyms and reads only the first 1,000 characters. It blocks until
+/// `open()` is called.
 private final class Synonyms: TextEmbedding {
     let model = VectorModel(tag: "synonyms", dimension: 2)
     private let gate = DispatchGroup()
@@ -31,12 +32,12 @@ private final class Synonyms: TextEmbedding {
     private static func status(
         _ endpoints: [Client.Endpoint], _ what: String, until isReached: @escaping @Sendable (JSONValue) -> Bool
     ) async throws {
-        _ = try await ClusterWatcher(endpoints: endpoints).wait(for: what, within: .seconds(60)) { sights in
-            sights.allSatisfy { $0.report.map { isReached($0.document) } ?? false }
+        _ = try await ClusterWatcher(endpoints: endpoints).wait(for: what, within: .seconds(60)) { statuses in
+            statuses.allSatisfy { $0.report.map { isReached($0.document) } ?? false }
         }
     }
 
-    @Test func `a change waits for files and vectors, then all nodes switch and the old vectors go`() async throws {
+    @Test func `a model change waits for files and vectors, switches, and drops the old vectors`() async throws {
         let (synonyms, isFetched) = (Synonyms(), Fetched())
         let files: @Sendable (UInt64) -> ModelFiles = { node in
             ModelFiles(
@@ -50,7 +51,7 @@ private final class Synonyms: TextEmbedding {
                 let body = JSONObject([("title", .string(title)), ("content", .string(content))])
                 _ = try await client.document("POST", "/api/v1/memories", body: body)
             }
-            try await Self.status(endpoints, "the nodes' accounts") { status in
+            try await Self.status(endpoints, "the nodes' model reports") { status in
                 status["model"]?["nodes"]?.arrayValue?.allSatisfy { $0["loaded"] == ["hashed-words-32"] } == true
             }
             func use() async throws(ClientError) -> JSONValue {
@@ -68,7 +69,7 @@ private final class Synonyms: TextEmbedding {
             }
             #expect(try await use()["state"] == "under way")
             try await Self.status(endpoints, "the change") { $0["model"]?["next_vectors"]?["count"] == 0 }
-            #expect(try await recall("green+apples")?["snippet"] == "green apples", "the model before answers")
+            #expect(try await recall("green+apples")?["snippet"] == "green apples", "the old model still serves")
 
             synonyms.open()
             try await Self.status(endpoints, "the switch") { status in
@@ -78,7 +79,7 @@ private final class Synonyms: TextEmbedding {
             #expect(try await use()["state"] == "done")
             let deadline = ContinuousClock.now + .seconds(60)
             while try await client.document("GET", "/cluster/v1/digests/passages")["rows"]?.arrayValue?.count != 2 {
-                try #require(ContinuousClock.now < deadline, "the old vectors stay")
+                try #require(ContinuousClock.now < deadline, "the old vectors were not removed")
                 try await Task.sleep(for: .milliseconds(20))
             }
         }
@@ -87,10 +88,10 @@ private final class Synonyms: TextEmbedding {
     @Test(arguments: [
         (["synonyms"], "synonyms"), (["synonyms", "hashed-words-32"], "hashed-words-32"), ([], "hashed-words-32"),
     ])
-    func `a store keeps the default model that its vectors are of`(stored: [String], expected: String) async throws {
-        let former = Synonyms()
-        former.open()
-        let files = ModelFiles(tags: { ["synonyms"] }, open: { _ in former }, formerDefaultTags: ["synonyms"])
+    func `a store keeps the default model that produced its vectors`(stored: [String], expected: String) async throws {
+        let previous = Synonyms()
+        previous.open()
+        let files = ModelFiles(tags: { ["synonyms"] }, open: { _ in previous }, formerDefaultTags: ["synonyms"])
         let models = NodeModels(own: HashedWords(), files: files, logger: Logger(label: "test"))
         #expect(models.begin(ModelStanding(), stored: stored).map(\.tag) == [expected])
         try await models.release(allBut: [])

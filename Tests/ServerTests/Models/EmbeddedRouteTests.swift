@@ -1,4 +1,4 @@
-// What the routes say and do on a node that has an embedder; where a node looks for its model; and who waits for it.
+// The routes on a node with an embedder, how a node finds its model, and which requests wait for embedding.
 
 import Dispatch
 import Foundation
@@ -14,7 +14,7 @@ import Testing
 @testable import StateMachine
 @testable import TestSupport
 
-/// Three words, an axis each; any other text points elsewhere.
+/// An embedder with one axis for each of three words. Text without those words maps to a fourth axis.
 private struct Axes: TextEmbedding {
     let model = VectorModel(tag: "axes", dimension: 16)
     func embed(_ text: String) -> [Float] {
@@ -42,7 +42,7 @@ private struct Axes: TextEmbedding {
         try await embedding.stop()
     }
 
-    @Test func `meaning finds nothing beyond the namespaces of a key`() async throws {
+    @Test func `semantic search finds nothing outside the namespaces of a key`() async throws {
         try await Self.run { api in
             var node = try KeyedNode()
             node.api = api
@@ -70,7 +70,7 @@ private struct Axes: TextEmbedding {
                 bodyExceedsLimit: false))
     }
 
-    @Test func `health and capabilities say that there is an embedder`() async throws {
+    @Test func `health and capabilities report the embedder`() async throws {
         try await Self.run { api in
             #expect(await Self.send(api, "GET", "/api/v1/health").json["embedder_ready"] == true)
             let capabilities = await Self.send(api, "GET", "/api/v1/capabilities").json
@@ -82,13 +82,13 @@ private struct Axes: TextEmbedding {
         }
     }
 
-    @Test func `explain tells the parts of a score, and touch=false leaves no trace`() async throws {
+    @Test func `explain returns the parts of a score, and touch=false records no access`() async throws {
         try await Self.run { api in
             _ = await Self.send(api, "POST", "/api/v1/memories", #"{"title":"coast","content":"sea sea hill"}"#)
-            let question = #"{"context":"the sea","explain":true,"touch":false}"#
-            let answer = await Self.send(api, "POST", "/api/v1/recall", question).json
-            #expect(answer["mode"] == "hybrid")
-            let memory = answer["memories"]?.arrayValue?.first
+            let query = #"{"context":"the sea","explain":true,"touch":false}"#
+            let response = await Self.send(api, "POST", "/api/v1/recall", query).json
+            #expect(response["mode"] == "hybrid")
+            let memory = response["memories"]?.arrayValue?.first
             let parts = memory?["explain"]
             #expect(parts?["cosine"]?.doubleValue == 0.894531, "2 / sqrt 5 in 16 bits")
             #expect(parts?["nearness"] == 1.0 && parts?["neighbours"] == 0.0)
@@ -103,7 +103,7 @@ private struct Axes: TextEmbedding {
         }
     }
 
-    @Test func `a duplicate is what is as near as the threshold, before anything is rounded`() async throws {
+    @Test func `the duplicate threshold is compared with the unrounded similarity`() async throws {
         try await Self.run { api in
             let made = await Self.send(
                 api, "POST", "/api/v1/memories", #"{"title":"x","content":"sea sea hill","namespace":"n"}"#
@@ -130,24 +130,24 @@ private struct Axes: TextEmbedding {
         }
     }
 
-    /// Writes come without vectors, and nothing here brings them later.
-    @Test func `what waits for its vector is found by meaning all the same, unless very much waits`() async throws {
+    /// Writes carry no vectors, and this test runs no backlog job to add them later.
+    @Test func `rows without a vector are embedded on demand, unless there are too many`() async throws {
         try await Self.run { api in
             func store(_ texts: [String]) async {
                 let rows = texts.enumerated().map { #"{"title":"\#($0) \#(UUID().uuidString)","content":"\#($1)"}"# }
-                let answer = await Self.send(api, "POST", "/api/v1/memories/bulk", "[\(rows.joined(separator: ","))]")
-                #expect(answer.json["created"]?.integerValue == texts.count, "\(answer.text)")
+                let response = await Self.send(api, "POST", "/api/v1/memories/bulk", "[\(rows.joined(separator: ","))]")
+                #expect(response.json["created"]?.integerValue == texts.count, "\(response.text)")
             }
             func found(_ context: String, _ more: String = "", by: String = "vector") async -> [JSONValue] {
-                let question = #"{"context":"\#(context)","ranking":"\#(by)","limit":50,"explain":true\#(more)}"#
-                return await Self.send(api, "POST", "/api/v1/recall", question).json["memories"]?.arrayValue ?? []
+                let query = #"{"context":"\#(context)","ranking":"\#(by)","limit":50,"explain":true\#(more)}"#
+                return await Self.send(api, "POST", "/api/v1/recall", query).json["memories"]?.arrayValue ?? []
             }
             _ = await Self.send(api, "POST", "/api/v1/memories", #"{"title":"kept","content":"sea town"}"#)
             await store(["sea sea hill", "hill"])
             let hits = await found("sea")
             #expect(hits.map { $0["content"] } == ["sea sea hill", "sea town"])
             #expect(hits.first?["explain"]?["cosine"]?.doubleValue == 0.894531, "2 / sqrt 5 in 16 bits")
-            #expect(await found("hill", #","tier":"long""#).isEmpty, "filters count for them too")
+            #expect(await found("hill", #","tier":"long""#).isEmpty, "filters apply to these rows too")
             let duplicate = await Self.send(
                 api, "POST", "/api/v1/check_duplicate", #"{"title":"x","content":"hill"}"#
             ).json
@@ -162,7 +162,7 @@ private struct Axes: TextEmbedding {
         }
     }
 
-    @Test func `a report of vectors says what it is short of`() {
+    @Test func `the vector report includes refused and unlinked vectors`() {
         let report = VectorReport(vectors: 7, rows: 9, unlinked: 2, bytes: 4_096, refused: 1, refusal: "no room")
         let document = NodeRoutes.document(report)
         #expect(
@@ -171,21 +171,21 @@ private struct Axes: TextEmbedding {
                 + #""refused":1,"unlinked":2}"#)
     }
 
-    @Test func `a model that was named has to be there, one that was not may be absent`() throws {
+    @Test func `a configured model must exist, but the default model may be absent`() throws {
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         let home = FileManager.default.temporaryDirectory.appendingPathComponent("model-\(UUID().uuidString)")
-        let usual = home.appendingPathComponent(".cache/mneme/model")
-        try FileManager.default.createDirectory(at: usual, withIntermediateDirectories: true)
+        let defaultDirectory = home.appendingPathComponent(".cache/mneme/model")
+        try FileManager.default.createDirectory(at: defaultDirectory, withIntermediateDirectories: true)
         defer {
             do { try FileManager.default.removeItem(at: home) } catch { Issue.record("\(error)") }
         }
         let environment = ["HOME": home.path]
-        // As an interrupted set-up leaves it.
+        // The directory is empty, as after an interrupted setup.
         #expect(try ModelChoice.usual.open(logger: logger, environment: environment) == nil)
-        try Data("not a model".utf8).write(to: usual.appendingPathComponent("model.safetensors"))
+        try Data("not a model".utf8).write(to: defaultDirectory.appendingPathComponent("model.safetensors"))
         #expect(throws: (any Error).self) { try ModelChoice.usual.open(logger: logger, environment: environment) }
         let files = ModelChoice.usual.files(logger: logger, environment: environment)
-        #expect(files.tags().isEmpty, "a node must not tell its cluster that it has a model which is cut short")
+        #expect(files.tags().isEmpty, "a node must not report a truncated model to its cluster")
         let off = environment.merging(["MNEME_EMBEDDINGS": "off"]) { $1 }
         #expect(try ModelChoice.usual.open(logger: logger, environment: off) == nil)
         let named = environment.merging(["MNEME_MODEL_DIR": home.path + "/none"]) { $1 }
@@ -196,7 +196,7 @@ private struct Axes: TextEmbedding {
         #expect(try ModelChoice.none.open(logger: logger, environment: named) == nil)
     }
 
-    /// Does not answer before it is let go.
+    /// An embedder that blocks until the test signals `mayEnd`.
     private final class Held: TextEmbedding {
         let model = VectorModel(tag: "held", dimension: 16)
         let began = DispatchSemaphore(value: 0)
@@ -208,7 +208,7 @@ private struct Axes: TextEmbedding {
         }
     }
 
-    @Test func `no write waits for the model, and a question too many goes without a vector`() async throws {
+    @Test func `writes do not wait for the model, and a query over the limit gets no vector`() async throws {
         let held = Held()
         var options = EmbeddingService.Options()
         (options.threads, options.waitingQueriesMax) = (1, 2)
@@ -227,7 +227,7 @@ private struct Axes: TextEmbedding {
         #expect(await service.query("after the end") == nil)
     }
 
-    @Test func `late texts are all embedded, unless their time is over`() async throws {
+    @Test func `on-demand embedding covers all texts unless its deadline has passed`() async throws {
         let service = EmbeddingService(Axes())
         let texts = (0..<21).map { "sea \($0)" }
         #expect(await Set(service.late(texts, until: .now + .seconds(600)).keys) == Set(texts))

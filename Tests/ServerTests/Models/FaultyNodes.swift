@@ -6,24 +6,23 @@ import Synchronization
 @testable import Drills
 @testable import TestSupport
 
-/// Two nodes of one pretended store that can be told to forget, to keep what was deleted, or to say nothing: what the
-/// freshness run has to notice.
+/// Two fake nodes over one in-memory store, with an injected fault that the freshness drill must detect.
 ///
-/// They serve only the routes that the run needs, and misbehave only as they are told.
+/// They serve only the routes that the drill needs, and otherwise behave correctly.
 final class FaultyNodes: Sendable {
     enum Fault: String, Sendable, CaseIterable {
         case none
         /// Recall finds nothing.
         case findsNothing
-        /// What is deleted, forgotten or archived is still found.
+        /// Recall still finds deleted, forgotten and archived memories.
         case keepsDeleted
-        /// A change is acknowledged and not made.
+        /// An update is acknowledged but not applied.
         case keepsOld
-        /// Recall does not look at filters.
+        /// Recall ignores filters.
         case ignoresFilters
-        /// Every write is answered 503.
+        /// Every write returns 503.
         case hasNoLeader
-        /// What is written to is not there.
+        /// A write to an existing row returns 404.
         case losesRows
     }
 
@@ -116,7 +115,7 @@ final class FaultyNodes: Sendable {
             if fault != .keepsDeleted { state.rows[id] = nil }
         }
 
-        /// Whatever holds the word of its own that the question asks for.
+        /// Returns the rows that contain a marker word of the query.
         private func recall(_ query: [String: String]) -> ScriptedNode.Reply {
             var question = FreshnessQuestion(context: query["context"] ?? "", ranking: .default)
             question.namespace = query["namespace"]

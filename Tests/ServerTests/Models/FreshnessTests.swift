@@ -10,11 +10,12 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
-/// What is stored, changed or deleted through one node is at once so for a recall through another; and the run that says
-/// so notices when it is not. The same rounds as `mneme drill freshness`, which has real processes and the real model.
+/// Recall on one node immediately reflects writes on another, and the freshness drill detects when it does not.
+///
+/// These are the same rounds as in `mneme drill freshness`, which uses real processes and the real model.
 @Suite("Freshness of recall", .serialized, .timeLimit(.minutes(2)))
 struct FreshnessTests {
-    @Test func `what is written through one node is found, or not found, through another at once`() async throws {
+    @Test func `a write on one node is immediately visible to recall on another`() async throws {
         let found = Mutex(FreshnessReport())
         try await FreshnessCluster.run { endpoints in
             let options = FreshnessRun.Options(rounds: 600, clients: 4, seed: 20_261_128)
@@ -24,12 +25,12 @@ struct FreshnessTests {
         let report = found.withLock { $0 }
         #expect(report.passed, "\(report.summary)\n\(report.faults.joined(separator: "\n"))")
         #expect(report.embeds && report.rounds == 600)
-        // Every kind of round was drawn, and half of what was asked was asked by meaning.
+        // Every kind of round ran, and a large share of the recalls used vector ranking.
         #expect(report.stores > 200 && report.updates > 60 && report.deletes > 80 && report.others > 20)
         #expect(report.byMeaning > 200 && report.recalls > 600)
     }
 
-    @Test(arguments: FaultyNodes.Fault.allCases) func `what a cluster does wrong is noticed, by its name`(
+    @Test(arguments: FaultyNodes.Fault.allCases) func `the drill detects and classifies each fault`(
         fault: FaultyNodes.Fault
     ) async throws {
         let nodes = try FaultyNodes(fault)
@@ -47,11 +48,11 @@ struct FreshnessTests {
         #expect(report.isBlind == (fault == .hasNoLeader) && (report.unknown > 0) == report.isBlind)
         #expect(seen.withLock { $0 } == report.misses + report.ghosts + report.wrongs)
         for text in report.faults where fault != .losesRows {
-            #expect(text.contains("/api/v1/recall?context=") && text.contains("answer: 200"), "\(text)")
+            #expect(text.contains("/api/v1/recall?context=") && text.contains("response: 200"), "\(text)")
         }
     }
 
-    @Test func `the same seed asks the same`() async throws {
+    @Test func `the same seed sends the same queries`() async throws {
         func contexts(seed: UInt64) async throws -> [String] {
             let nodes = try FaultyNodes(.none)
             defer { nodes.stop() }
@@ -64,10 +65,10 @@ struct FreshnessTests {
         #expect(try await contexts(seed: 4) != first)
     }
 
-    /// The question embeds the text that the change led to, whatever the node knew of the memory when it took the change.
+    /// The query embeds the updated text, even if the node that accepted the update had an outdated copy of the memory.
     @Test(
         arguments: [#"{"content":"tomatoes ripen on the balcony"}"#, #"{"title":"Balcony garden"}"#], [false, true])
-    func `a change of the title or the content alone is found by meaning, through a node that is behind too`(
+    func `vector recall finds a title-only or content-only update, even via a lagging node`(
         change: String, isBehind: Bool
     ) async throws {
         let embedding = EmbeddingService(HashedWords())
@@ -85,10 +86,10 @@ struct FreshnessTests {
         let title = try #require(changed.json["title"]?.stringValue)
         let content = try #require(changed.json["content"]?.stringValue)
 
-        var question = QueryString()
-        question.add("context", EmbeddedText.of(title: title, content: content))
-        question.add("ranking", "vector")
-        let found = await other.send("GET", "/api/v1/recall" + question.text, "")
+        var query = QueryString()
+        query.add("context", EmbeddedText.of(title: title, content: content))
+        query.add("ranking", "vector")
+        let found = await other.send("GET", "/api/v1/recall" + query.text, "")
         let hits = found.json["memories"]?.arrayValue ?? []
         #expect(hits.compactMap { $0["id"]?.stringValue } == [id], "\(found.text)")
         #expect(hits.first?["score"]?.doubleValue == 1, "\(found.text)")
@@ -107,7 +108,7 @@ extension MemoryAPI {
     }
 }
 
-@Suite("The judge of a recall") struct FreshnessJudgeTests {
+@Suite("Freshness checker") struct FreshnessJudgeTests {
     private let kept = FreshnessMemory(
         id: "kept", namespace: "a/b", tier: "mid", tags: ["red", "blue"],
         text: FreshnessText(title: "t", content: "new words k0x2", mark: "k0x2"))
@@ -126,20 +127,20 @@ extension MemoryAPI {
     ) -> [String] {
         var question = FreshnessQuestion(context: "words", ranking: .default)
         change(&question)
-        let judge = FreshnessJudge(
+        let checker = FreshnessJudge(
             question: question, wanted: wanted ? kept : nil, own: ["kept": kept], gone: ["gone"],
             isBuried: { $0 == "old words k9x1" })
-        return judge.faults(in: hits).map { "\($0.kind.rawValue) \($0.id)" }
+        return checker.faults(in: hits).map { "\($0.kind.rawValue) \($0.id)" }
     }
 
-    @Test func `a memory that is as it was made is no fault, one that is missing is a miss`() throws {
+    @Test func `an unchanged memory passes, a missing one is a miss, and a duplicate is wrong`() throws {
         #expect(verdict([try row("kept")]) == [])
         #expect(verdict([try row("another")]) == ["MISS kept"])
         #expect(verdict([], wanted: false) == [])
         #expect(verdict([try row("kept"), try row("kept")]) == ["WRONG "])
     }
 
-    @Test func `what is gone, as it was before, or buried by anybody is a ghost`() throws {
+    @Test func `a deleted or outdated memory, or text that any client removed, is a ghost`() throws {
         #expect(verdict([try row("kept"), try row("gone")]) == ["GHOST gone"])
         for change in [
             ("content", "old words k0x1"), ("title", "s"), ("namespace", "a"), ("tier", "long"), ("tags", ["red"]),
@@ -149,17 +150,17 @@ extension MemoryAPI {
         #expect(verdict([try row("kept"), try row("x", [("content", "old words k9x1")])]) == ["GHOST x"])
     }
 
-    @Test func `a row that the filter keeps out is a fault, whoever it belongs to`() throws {
+    @Test func `a row that the filter should exclude is a fault, regardless of its owner`() throws {
         let (own, other) = (try row("kept"), try row("x", [("namespace", "a"), ("tags", ["red"]), ("tier", "long")]))
         #expect(verdict([own, other]) == [])
-        #expect(verdict([own, other]) { $0.namespace = "a/b" } == [], "an ancestor is asked too")
+        #expect(verdict([own, other]) { $0.namespace = "a/b" } == [], "recall includes ancestors")
         #expect(verdict([own, other]) { ($0.namespace, $0.reachesSubtree) = ("a", true) } == [])
         #expect(verdict([own, other]) { ($0.namespace, $0.reachesSubtree) = ("a/b", true) } == ["WRONG x"])
         #expect(verdict([own, other]) { $0.tag = "blue" } == ["WRONG x"])
         #expect(verdict([own, other]) { $0.tier = "mid" } == ["WRONG x"])
     }
 
-    @Test func `a content is buried for questions that are sent after its burial, until it may come back`() {
+    @Test func `content counts as removed only for later queries, and only until it is unmarked`() {
         let ledger = FreshnessLedger(FreshnessReport(), observe: { _ in })
         let before = ledger.burials
         ledger.bury("a")
@@ -168,7 +169,7 @@ extension MemoryAPI {
         #expect(!ledger.isBuried("a", before: ledger.burials))
     }
 
-    @Test func `the same seed makes the same texts, and no two share the word of their own`() {
+    @Test func `the same seed generates the same texts, and every marker word is unique`() {
         var (first, again, third) = (SeededGenerator(seed: 5), SeededGenerator(seed: 5), SeededGenerator(seed: 5))
         var (texts, same, others) = (FreshnessTexts(client: 1), FreshnessTexts(client: 1), FreshnessTexts(client: 2))
         var marks: Set<String> = []
@@ -180,7 +181,7 @@ extension MemoryAPI {
         }
     }
 
-    @Test func `a run that hardly got an answer does not pass`() {
+    @Test func `a run fails with too many unknown outcomes, missing rounds, or a ghost`() {
         var report = FreshnessReport()
         (report.roundsPlanned, report.rounds, report.recalls, report.unknown) = (100, 100, 100, 5)
         #expect(report.passed && report.summary.hasSuffix("PASSED"))

@@ -1,4 +1,4 @@
-// What a reranker changes in a recall, and what it must not.
+// The effects of a reranker on recall, and the behaviour that it must not change.
 
 import Dispatch
 import Foundation
@@ -13,12 +13,12 @@ import Testing
 @testable import Server
 @testable import TestSupport
 
-/// A text's logit is the number in it.
+/// A reranker whose logit for a text is the number in that text.
 private final class NumberReranker: TextReranking {
     let name = "numbers"
     let isMultilingual: Bool
     let seen = Mutex<[String]>([])
-    /// After so many texts of a recall it waits to be let go.
+    /// The number of texts after which `score` blocks until the test signals `gate`.
     let holdsAfter: Int?
     let gate = DispatchSemaphore(value: 0)
     let (held, onHold) = AsyncStream<Void>.makeStream()
@@ -41,7 +41,7 @@ private final class NumberReranker: TextReranking {
 }
 
 @Suite struct RerankingTests {
-    /// The longer a title, the lower its rank by words, and the higher its number.
+    /// A longer title has a lower keyword rank and a higher number.
     private static let titles = (1...6).map { "sea \($0)" + String(repeating: " x", count: $0 - 1) }
     private static let recall = "GET recall?context=sea&namespace=ops"
 
@@ -60,29 +60,28 @@ private final class NumberReranker: TextReranking {
         await node.grant("a", "read:ops")
         for title in titles { await node.store(201, title, in: "ops", by: "root") }
         await node.store(201, "sea 9", in: "vault", by: "root")
-        // A word in half of all rows would count for nothing.
+        // Add filler rows, because a word that occurs in half of all rows has no weight in the keyword rank.
         for number in 0..<12 { await node.store(201, "hill \(number)", in: "other", by: "root") }
         try await body(node)
         reranker.gate.signal()
         try await reranking.stop()
     }
 
-    private static func numbers(_ answer: JSONValue) -> [Int] {
-        answer["memories"]?.arrayValue?.compactMap { Int($0["title"]?.stringValue?.filter(\.isNumber) ?? "") } ?? []
+    private static func numbers(_ response: JSONValue) -> [Int] {
+        response["memories"]?.arrayValue?.compactMap { Int($0["title"]?.stringValue?.filter(\.isNumber) ?? "") } ?? []
     }
 
-    @Test func `candidates beyond the limit come in, only those returned are touched, and explain adds up`()
-        async throws
-    {
+    @Test func `reranking looks past the limit, touches only returned rows, and explains scores`() async throws {
         try await Self.run { node in
             await node.store(201, "sea 99 x x x x x x x", in: "ops", by: "root")
             let plain = await node.expect(
                 200, Self.recall + "&limit=2&rerank=false&touch=false&explain=true", by: "root")
             #expect(Self.numbers(plain) == [1, 2] && plain["mode"] == "keyword")
             #expect(!plain.text.contains("rerank"))
-            let answer = await node.expect(200, Self.recall + "&limit=2&explain=true", by: "root")
-            #expect(Self.numbers(answer) == [99, 1] && answer["mode"] == "keyword+rerank" && answer["reranked"] == 7)
-            let rows = try #require(answer["memories"]?.arrayValue)
+            let response = await node.expect(200, Self.recall + "&limit=2&explain=true", by: "root")
+            #expect(
+                Self.numbers(response) == [99, 1] && response["mode"] == "keyword+rerank" && response["reranked"] == 7)
+            let rows = try #require(response["memories"]?.arrayValue)
             #expect(node.service.touched == [rows.compactMap { $0["id"]?.stringValue }])
             let parts = try #require(rows[0]["explain"])
             #expect(parts["place_before"] == 7 && parts["logit"]?.doubleValue == 99)
@@ -91,7 +90,7 @@ private final class NumberReranker: TextReranking {
         }
     }
 
-    @Test func `the token budget cuts the new order, and counts as it does without a reranker`() async throws {
+    @Test func `the token budget applies to the reranked order and counts tokens as before`() async throws {
         try await Self.run { node in
             await node.store(201, "sea 99 x x x x x x x", in: "ops", by: "root")
             let cut = await node.expect(200, Self.recall + "&budget_tokens=5", by: "root")
@@ -102,17 +101,17 @@ private final class NumberReranker: TextReranking {
         }
     }
 
-    @Test func `it reads only the best of what the key may see`() async throws {
+    @Test func `the reranker reads only the top candidates that the key may see`() async throws {
         let reranker = NumberReranker()
         try await Self.run(reranker, { $0.candidatesMax = 2 }) { node in
-            let answer = await node.expect(200, "GET recall?context=sea&explain=true", by: "a")
-            #expect(Self.numbers(answer).suffix(4) == [3, 4, 5, 6] && answer["count"] == 6)
+            let response = await node.expect(200, "GET recall?context=sea&explain=true", by: "a")
+            #expect(Self.numbers(response).suffix(4) == [3, 4, 5, 6] && response["count"] == 6)
             #expect(reranker.seen.withLock { $0 } == ["sea 1 c", "sea 2 x c"])
-            #expect(answer["memories"]?.arrayValue?.last?["explain"]?["logit"] == JSONValue.null)
+            #expect(response["memories"]?.arrayValue?.last?["explain"]?["logit"] == JSONValue.null)
         }
     }
 
-    /// Stores turns in `ops`, and returns what the reranker adds to each for the question.
+    /// Stores conversation turns in `ops`, and returns the reranker's boost for each of them.
     private static func shares(_ turns: [(title: String, content: String)], _ question: String) async throws -> [Double]
     {
         var shares: [Double] = []
@@ -121,16 +120,16 @@ private final class NumberReranker: TextReranking {
                 let body = "{'title':'\(title)','content':'\(content)','namespace':'ops'}"
                 await node.expect(201, "POST memories", body, by: "root")
             }
-            let answer = await node.expect(200, "POST recall", "{'context':'\(question)','explain':true}", by: "a")
+            let response = await node.expect(200, "POST recall", "{'context':'\(question)','explain':true}", by: "a")
             shares = turns.map { turn in
-                let row = answer["memories"]?.arrayValue?.first { $0["title"]?.stringValue == turn.title }
+                let row = response["memories"]?.arrayValue?.first { $0["title"]?.stringValue == turn.title }
                 return row?["explain"]?["reranker"]?.doubleValue ?? -1
             }
         }
         return shares
     }
 
-    @Test func `a turn by the one who is asked about gains, wherever the speaker is written`() async throws {
+    @Test func `a turn by the speaker named in the query is boosted, in the title or the content`() async throws {
         let inContent = [("a", "[May] Ana: boat Ben 0"), ("b", "[May] Ben: boat Ana 0")]
         let inTitle = [("Ana", "boat Ben 0"), ("Ben", "boat Ana 0")]
         for (turns, question) in [(inContent, "which boat has ben"), (inTitle, "Which boat has Ben?")] {
@@ -139,7 +138,7 @@ private final class NumberReranker: TextReranking {
         }
     }
 
-    @Test func `speakers and questions are known in other scripts`() throws {
+    @Test func `speakers and questions are recognized in other scripts`() throws {
         func turn(_ content: String) -> Memory {
             Memory(
                 id: content, tier: .long, namespace: "n", title: "t", content: content, tags: [], priority: 5,
@@ -153,13 +152,13 @@ private final class NumberReranker: TextReranking {
         #expect(turns.map { Turns.isReply(turns[1], to: $0) } == [true, false, false, true])
     }
 
-    @Test func `a reply gains from the turn that asked, and what follows a statement does not`() async throws {
+    @Test func `a reply is boosted by the preceding question, but not by a preceding statement`() async throws {
         let asked = try await Self.shares([("a", "Which boat, 20?"), ("b", "That boat, 0")], "boat")
         let told = try await Self.shares([("a", "Which boat, 20."), ("b", "That boat, 0")], "boat")
         #expect(asked[0] == told[0] && abs(asked[1] - told[1] - 0.6) < 0.001)
     }
 
-    @Test func `a request overrules the node, on every surface`() async throws {
+    @Test func `the rerank parameter overrides the node's default in GET, POST and MCP`() async throws {
         try await Self.run(NumberReranker(), { $0.isDefault = false }) { node in
             #expect(await node.expect(200, Self.recall, by: "a")["mode"] == "keyword")
             #expect(await node.expect(200, Self.recall + "&rerank=true", by: "a")["mode"] == "keyword+rerank")
@@ -178,7 +177,7 @@ private final class NumberReranker: TextReranking {
         }
     }
 
-    @Test func `other rankings and other scripts are not reranked unasked`() async throws {
+    @Test func `other rankings and unsupported scripts are not reranked by default`() async throws {
         try await Self.run { node in
             for more in [
                 "'context':'sea','ranking':'compat'", "'context':'sea','ranking':'keyword'", "'context':'где это sea'",
@@ -188,18 +187,18 @@ private final class NumberReranker: TextReranking {
         }
     }
 
-    @Test func `a question in another script goes to the reranker that knows it`() async throws {
+    @Test func `a query in another script goes to the multilingual reranker`() async throws {
         let (english, multilingual) = (NumberReranker(), NumberReranker(isMultilingual: true))
         try await Self.run(english, multilingual: multilingual) { node in
             for (context, counts) in [("где это sea", [0, 6]), ("where is the sea", [6, 6])] {
-                let answer = await node.expect(200, "POST recall", "{'context':'\(context)'}", by: "a")
-                #expect(answer["mode"] == "keyword+rerank")
+                let response = await node.expect(200, "POST recall", "{'context':'\(context)'}", by: "a")
+                #expect(response["mode"] == "keyword+rerank")
                 #expect([english, multilingual].map { $0.seen.withLock { $0.count } } == counts)
             }
         }
     }
 
-    @Test func `an MCP tool quotes the passage when asked to`() async throws {
+    @Test func `the MCP recall tool includes a snippet only on request`() async throws {
         try await Self.run { node in
             for quotes in [true, false] {
                 let call = "'name':'memory_recall','arguments':{'context':'sea','snippet':\(quotes)}"
@@ -208,14 +207,14 @@ private final class NumberReranker: TextReranking {
         }
     }
 
-    @Test func `without a reranker the field changes nothing`() async throws {
+    @Test func `without a reranker, the rerank parameter changes nothing`() async throws {
         let node = try KeyedNode()
         await node.store(201, "sea", in: "ops", by: nil)
         let plain = await node.expect(200, Self.recall + "&explain=true", by: nil)
         #expect(await node.expect(200, Self.recall + "&explain=true&rerank=true", by: nil) == plain)
     }
 
-    @Test func `when time is up the answer goes out while the reranker hangs, and reading ends`() async throws {
+    @Test func `recall returns at the time budget if the reranker hangs, and scoring stops`() async throws {
         let reranker = NumberReranker(holdsAfter: 0)
         try await Self.run(reranker, { $0.budgetMilliseconds = 20 }) { node in
             let plain = await node.expect(200, Self.recall + "&limit=3&rerank=false", by: "a")
@@ -225,7 +224,7 @@ private final class NumberReranker: TextReranking {
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `while it reads others are served, and a key that is revoked meanwhile gets nothing`() async throws {
+    func `reranking does not block other recalls, and a key revoked meanwhile gets 401`() async throws {
         let reranker = NumberReranker(holdsAfter: 2)
         try await Self.run(reranker, { $0.waitingMax = 1 }) { node in
             var request = APIRequest(
@@ -241,7 +240,7 @@ private final class NumberReranker: TextReranking {
         }
     }
 
-    @Test func `a node starts without a reranker unless one was asked for`() throws {
+    @Test func `a node starts without a reranker unless one is requested`() throws {
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
         func problem(_ open: ([String: String]) throws -> Any?, _ more: [String: String]) -> String {
             do {
@@ -260,6 +259,8 @@ private final class NumberReranker: TextReranking {
         #expect(problem(byName, [:]).contains("mneme model fetch mmarco-mMiniLMv2-L12-H384-v1"))
         let embedder = { try ModelChoice.usual.open(logger: logger, environment: $0) as Any? }
         #expect(problem(embedder, ["MNEME_MODEL": "E5-small-v2"]).contains("mneme model fetch e5-small-v2"))
-        #expect(problem(embedder, ["MNEME_MODEL": "ms-marco-MiniLM-L6-v2"]).contains("there are all-MiniLM-L6-v2"))
+        #expect(
+            problem(embedder, ["MNEME_MODEL": "ms-marco-MiniLM-L6-v2"]).contains(
+                "the known models are all-MiniLM-L6-v2"))
     }
 }

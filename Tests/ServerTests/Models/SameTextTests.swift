@@ -1,4 +1,4 @@
-// A text is a duplicate of itself, whoever computed the stored vector.
+// A text is a duplicate of itself, even if its stored vector was computed with different kernels.
 
 import Testing
 
@@ -6,14 +6,14 @@ import Testing
 @testable import StateMachine
 @testable import TestSupport
 
-/// Gives every text the same vector.
+/// An embedder that returns the same vector for every text.
 private struct Level: TextEmbedding {
     let model = VectorModel(tag: "level", dimension: 16)
     func embed(_ text: String) -> [Float] { [1] + repeatElement(0, count: 15) }
 }
 
 @Suite struct SameTextTests {
-    @Test func `the same title and content have a cosine of 1 to a vector of other kernels`() async throws {
+    @Test func `identical text has a cosine of 1 even if its stored vector differs slightly`() async throws {
         let (model, embedding) = (Level().model, EmbeddingService(Level()))
         let service = try LocalService(vectorModel: model)
         let store = StoreCommand(
