@@ -133,7 +133,7 @@ import Testing
         #expect(right.isEmpty)
         let wrong = await problems([approved], memories: [["title": "another"]])
         #expect(wrong.count == 1)
-        #expect(wrong.first?.contains("is called executed, but had no effect") == true)
+        #expect(wrong.first?.contains("is reported as executed, but had no effect") == true)
     }
 
     @Test func `a vote that takes effect during the final read is not a violation`() async {

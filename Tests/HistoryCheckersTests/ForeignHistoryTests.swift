@@ -64,7 +64,7 @@ import Testing
         for text in [text, text.replacing(":read 1", with: ":read 5")] {
             let result = try registers(text)
             #expect(result.result == .unknown, "\(text)")
-            #expect(result.doubts.first?.text.contains("never began") == true)
+            #expect(result.doubts.first?.text.contains("completions without an invocation") == true)
         }
     }
 
@@ -134,7 +134,7 @@ import Testing
             """
         let result = try registers(text)
         #expect(result.result == .unknown)
-        #expect(result.doubts.map { $0.text.hasPrefix("key 1 fits") } == [true])
+        #expect(result.doubts.map { $0.text.hasPrefix("key 1 is linearizable with the initial value 0") } == [true])
         let broken = try registers(text.replacing(":ok :read [2 5]", with: ":ok :read [2 nil]"))
         #expect(broken.violations.map { $0.text.hasPrefix("key 2") } == [true])
     }

@@ -33,7 +33,7 @@ import Testing
             injectedCount += 1
             let result = RegisterJudge.judge(try Call.pair(corrupted))
             #expect(result.result == .invalid, "seed \(seed) \(anomaly): \(result.json.text)")
-            #expect(result.violations.first?.text.contains("has no place") == true)
+            #expect(result.violations.first?.text.contains("cannot be linearized") == true)
             #expect(result.violations.first?.events.isEmpty == false)
         }
         #expect(injectedCount >= 40, "\(anomaly) was told \(injectedCount) times")

@@ -86,9 +86,9 @@ import Testing
         inconclusive.doubt("nothing was read")
         var broken = Judgement("bank")
         broken.violated("money is gone")
-        #expect(summary([Judgement("a"), Judgement("b")]).result == "All 2 promises held.")
-        #expect(summary([Judgement("a"), inconclusive]).result.hasPrefix("No promise was seen broken, but 1 of 2"))
-        #expect(summary([Judgement("a"), inconclusive, broken]).result == "1 of 3 promises was broken.")
+        #expect(summary([Judgement("a"), Judgement("b")]).result == "All 2 guarantees held.")
+        #expect(summary([Judgement("a"), inconclusive]).result.hasPrefix("No violation was found, but 1 of 2"))
+        #expect(summary([Judgement("a"), inconclusive, broken]).result == "1 of 3 guarantees was violated.")
         #expect(summary([broken]).events.hasSuffix("for 3 operations, while nodes were killed once."))
         #expect([Judgement("a"), inconclusive].overallResult == .unknown)
         #expect([inconclusive, broken].overallResult == .invalid)
@@ -98,7 +98,7 @@ import Testing
     @Test func `a history that cannot be paired is reported with its error`() {
         let history = RunHistory(events: [SampleRun.client(3, 1, .ok, "read")])
         let page = RunReport(history: history, judgements: [], command: "run").html()
-        #expect(page.contains("process 3 ends an operation that it never began"))
+        #expect(page.contains("process 3 completes an operation that it never invoked"))
         #expect(page.contains("There were no operations to draw."))
     }
 

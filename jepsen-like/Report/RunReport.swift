@@ -72,7 +72,7 @@ public struct RunReport: Sendable {
             <p class="story">\(summary.events)</p>
             \(overview(summary.run))
             <nav aria-label="Parts of this page">
-            <a href="#promises">Promises</a> <a href="#charts">Charts</a>
+            <a href="#promises">Guarantees</a> <a href="#charts">Charts</a>
             \(summary.run.calls.isEmpty ? "" : "<a href=\"#timeline\">Timeline</a>" as Markup)
             <a href="#faults">Faults</a> <a href="#again">Run it again</a>
             </nav>
@@ -106,7 +106,8 @@ public struct RunReport: Sendable {
     private func problem(_ run: RunAnalysis) -> Markup {
         guard let problem = run.problem else { return "" }
         return """
-            <p class="problem">The operations of this history cannot be told apart, so none is shown: \(problem)</p>
+            <p class="problem">The events of this history cannot be paired into operations, so none is shown: \
+            \(problem)</p>
             """
     }
 }

@@ -56,7 +56,7 @@ struct AvailabilityJudgeTests {
         }
         #expect(check([:]).result == .valid)
         #expect(check(["kill": 2_100, "pause": 100]).result == .valid)
-        #expect(check(["kill": 1_900]).says("no call succeeded for 2002 ms after kill"))
+        #expect(check(["kill": 1_900]).says("no operation succeeded for 2002 ms after kill"))
         #expect(check(["partition": 100]).result == .unknown, "that never happened")
     }
 

@@ -65,7 +65,7 @@ struct BankJudgeTests {
         for times in [-1, 1] {
             let result = BankJudge.judge(
                 repeated(calls, transfer, times: times), initial: Self.initial, allowsNegativeBalances: true)
-            #expect(result.says("every acknowledged transfer once"), "\(times): \(result.json.text)")
+            #expect(result.says("each acknowledged transfer once"), "\(times): \(result.json.text)")
         }
     }
 
@@ -78,12 +78,12 @@ struct BankJudgeTests {
         }
         var balances = Self.initial
         balances["a0"] = 11
-        #expect(check(balances).says("the balances make 81, not 80"))
+        #expect(check(balances).says("the balances sum to 81, not 80"))
         balances["a0"] = -1
         balances["a1"] = 21
         #expect(check(balances).says("account a0 has -1"))
         balances["a1"] = nil
-        #expect(check(balances).says("no usable balance of account a1"))
+        #expect(check(balances).says("no valid balance for account a1"))
         balances = Self.initial
         balances["b"] = 0
         #expect(check(balances).says("accounts that do not exist"))
@@ -153,7 +153,7 @@ struct BankJudgeTests {
         balances["a1", default: 0] += 100_001
         let result = check(unknown, balances)
         #expect(result.result == .unknown)
-        #expect(result.doubts.contains { $0.text.contains("was not decided") })
+        #expect(result.doubts.contains { $0.text.contains("could not decide") })
     }
 
     @Test(arguments: [12, 24, 36, 48, 96, 400])

@@ -54,7 +54,8 @@ struct CounterJudgeTests {
         #expect(CounterJudge.judge(begin + [call("read", 10, 6)]).says("went back from 11 to 10"))
         let later = begin + [call("add", 3, 6)]
         #expect(CounterJudge.judge(later + [call("read", 14, 8)]).result == .valid)
-        #expect(CounterJudge.judge(later + [call("read", 13, 8)]).says("acknowledged since makes 14"))
+        #expect(
+            CounterJudge.judge(later + [call("read", 13, 8)]).says("acknowledged since then it must be at least 14"))
     }
 
     @Test func `a history without reads or valid adds is unknown`() throws {

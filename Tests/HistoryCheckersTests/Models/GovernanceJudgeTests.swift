@@ -120,18 +120,18 @@ struct GovernanceJudgeTests {
         #expect(withEnd("executed", 0).says("had no effect"))
         #expect(withEnd("approvals", ["a", "b"]).says("with 2 approvals instead of 3"))
         #expect(withEnd("approvals", ["a", "b", "b"]).says("with 2 approvals instead of 3"))
-        #expect(withEnd("approvals", ["a", "b", "c", "d"]).says("an approval of d, who gave none"))
+        #expect(withEnd("approvals", ["a", "b", "c", "d"]).says("an approval by d, who never approved it"))
         #expect(withEnd("status", "approved").says("was executed, but is approved"))
         #expect(withEnd("status", "pending").says("was executed, but is pending"))
-        #expect(withEnd("status", "rejected").says("but nobody rejected it"))
-        #expect(withEnd("status", "rejected").says("executed by one read at the end and rejected by another"))
-        #expect(withEnd("status", "gone").says("no usable status"))
+        #expect(withEnd("status", "rejected").says("but no agent rejected it"))
+        #expect(withEnd("status", "rejected").says("executed in one final read and rejected in another"))
+        #expect(withEnd("status", "gone").says("no valid status"))
 
         var calls = decided()
         calls[5].output = [:]
-        #expect(check(calls).says("was acknowledged and is gone"))
+        #expect(check(calls).says("was acknowledged but is lost"))
         calls[5].output = ["p": calls[4].output["p"] ?? .null, "q": calls[4].output["p"] ?? .null]
-        #expect(check(calls).says("nobody had acknowledged"))
+        #expect(check(calls).says("unacknowledged proposals exist"))
     }
 
     @Test func `contradictory responses to votes are detected`() {
@@ -146,7 +146,7 @@ struct GovernanceJudgeTests {
         calls = decided()
         calls[1].output = ["status": "executed", "memory": "other"]
         #expect(check(calls).says("executed twice"))
-        #expect(check(calls).says("open again after it was decided"))
+        #expect(check(calls).says("pending again after it was decided"))
 
         // An approval that is repeated after the decision must be refused. Executing it again is a violation, even if
         // the second memory was merged into the first.
@@ -160,7 +160,7 @@ struct GovernanceJudgeTests {
         again.invoked = 8
         again.completed = 9
         calls.insert(again, at: 4)
-        #expect(check(calls).says("two votes were answered with it"))
+        #expect(check(calls).says("two votes each reported executing it"))
         calls[4].outcome = .fail
         calls[4].output = .null
         #expect(check(calls).result == .valid)
@@ -184,13 +184,16 @@ struct GovernanceJudgeTests {
 
     @Test func `a vote that is refused although its proposal is open is detected`() {
         for position in [5, 7] {
-            #expect(withRefusal("approve", Self.missing, at: position).says("is missing, though it was acknowledged"))
+            #expect(
+                withRefusal("approve", Self.missing, at: position).says(
+                    "refused as missing, although the proposal was acknowledged"))
         }
         #expect(withRefusal("approve", Self.missing, at: 0).result == .valid, "nobody had proposed it")
         #expect(withRefusal("approve", "503 no leader", at: 5).result == .valid)
 
         for (function, error) in [("approve", Self.alreadyDecided), ("reject", Self.missingOrDecided)] {
-            #expect(withRefusal(function, error, at: 5).says("missing or decided, and neither can be"))
+            #expect(
+                withRefusal(function, error, at: 5).says("missing or already decided, but the proposal was neither"))
             #expect(withRefusal(function, error, at: 7).result == .valid)
             let lost = Call(
                 process: 3, function: "reject", input: ["pending": "p", "agent": "e"], outcome: .unknown, invoked: 3,
@@ -217,8 +220,8 @@ struct GovernanceJudgeTests {
         let unexpected: JSONValue = ["status": "pending", "approvals": ["a"], "executed": 0]
         calls[6].output = .object(JSONObject(entries + [("q", unexpected)]))
         #expect(check([lost, vote] + calls).violationCount == 0)
-        #expect(check([lost] + calls).says("an approval of a, who gave none"))
-        #expect(check([vote] + calls).says("nobody had acknowledged"))
+        #expect(check([lost] + calls).says("an approval by a, who never approved it"))
+        #expect(check([vote] + calls).says("unacknowledged proposals exist"))
     }
 
     /// Reverts one acknowledged decision of a long history to pending in the final reads.

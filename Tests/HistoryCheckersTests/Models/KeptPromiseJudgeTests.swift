@@ -22,9 +22,9 @@ struct KeptPromiseJudgeTests {
 
     @Test func `a missing memory or an earlier expiry is detected`() {
         #expect(judge([look(["there": false])]).says("there is false, not true"))
-        #expect(judge([look(["there": true, "end": 99])]).says("end is 99, and was to be 100 at least"))
+        #expect(judge([look(["there": true, "end": 99])]).says("end is 99, expected at least 100"))
         let endless: JSONValue = ["promise": "end", "least": ["end": .null]]
-        #expect(judge([look(["end": 5], input: endless)]).says("there was to be none"))
+        #expect(judge([look(["end": 5], input: endless)]).says("expected null"))
     }
 
     @Test func `a history with only setup steps is unknown`() {

@@ -90,7 +90,7 @@ struct MemoryJudgeTests {
         let query: JSONValue = ["query": "crowded", "expects": ["m"], "only": true]
         #expect(MemoryJudge.judge([alone, other, search(2, ["m"], query)]).result == .valid)
         #expect(MemoryJudge.judge([alone, other, search(2, [], query)]).says("memory \"m\" was not found"))
-        #expect(MemoryJudge.judge([alone, other, search(2, ["m", "n"], query)]).says("does not let pass"))
+        #expect(MemoryJudge.judge([alone, other, search(2, ["m", "n"], query)]).says("does not match its filter"))
     }
 
     @Test func `a memory that may have changed need not be found`() {
@@ -115,15 +115,15 @@ struct MemoryJudgeTests {
         #expect(MemoryJudge.judge([stored, unknown, search(2, ["m"])]).violationCount == 0)
 
         #expect(
-            MemoryJudge.judge([stored, search(1, ["m", "x"])]).says("memory \"x\" was returned, but nobody stored it"))
+            MemoryJudge.judge([stored, search(1, ["m", "x"])]).says("memory \"x\" was returned but never stored"))
         let lost = call(1, "store", ["title": "u"], .null, .unknown)
         #expect(MemoryJudge.judge([stored, lost, search(2, ["m", "x"])]).result == .valid)
-        #expect(MemoryJudge.judge([stored, lost, search(2, ["m", "x", "y"])]).says("nobody stored it"))
+        #expect(MemoryJudge.judge([stored, lost, search(2, ["m", "x", "y"])]).says("but never stored"))
 
         var late = stored
         late.invoked = 10
         late.completed = 11
-        #expect(MemoryJudge.judge([search(1, ["m"]), late]).says("before anybody stored it"))
+        #expect(MemoryJudge.judge([search(1, ["m"]), late]).says("before it was stored"))
     }
 
     /// An indeterminate update followed by an acknowledged deletion must not bring the memory back.
@@ -145,7 +145,7 @@ struct MemoryJudgeTests {
         for function in ["update", "delete"] {
             let input: JSONValue = function == "delete" ? "m" : ["id": "m", "content": "c2", "word": "v"]
             let refused = call(4, function, input, .null, .fail, error: "404 {\"error\":\"not found\"}")
-            #expect(MemoryJudge.judge([stored, refused, search(5, ["m"])]).says("memory \"m\" was called missing"))
+            #expect(MemoryJudge.judge([stored, refused, search(5, ["m"])]).says("memory \"m\" was reported missing"))
             for outcome in [Call.Outcome.ok, .unknown] {
                 let deletion = call(1, "delete", "m", .null, outcome)
                 #expect(MemoryJudge.judge([stored, deletion, refused, search(5, [])]).violationCount == 0)
@@ -164,7 +164,7 @@ struct MemoryJudgeTests {
 
     @Test func `a match on a word that an update removed is detected`() {
         let update = call(1, "update", ["id": "m", "content": "c2", "word": "v"], ["version": 2])
-        #expect(MemoryJudge.judge([stored, update, search(2, ["m"])]).says("by a word that it does not have"))
+        #expect(MemoryJudge.judge([stored, update, search(2, ["m"])]).says("by a word that it does not contain"))
         #expect(MemoryJudge.judge([stored, update, search(2, [])]).violationCount == 0)
         #expect(MemoryJudge.judge([stored, update, search(2, ["m"], ["query": "v"])]).result == .valid)
         #expect(MemoryJudge.judge([stored, update, call(2, "recall", ["query": "w"], ["m"])]).violationCount == 0)

@@ -179,9 +179,9 @@ struct MeshJudgeTests {
         run.hold("memory s1", "shared = 2 [2]")
         #expect(run.result.result == .valid)
         run.stores["old-2"]?["memory s1"] = "shared = 1 [1]"
-        #expect(run.result.says("memory s1 is not the same everywhere"))
+        #expect(run.result.says("memory s1 differs between stores"))
         run.hold("memory s1", "shared = 1 [1]")
-        #expect(run.result.says("not what was written last"))
+        #expect(run.result.says("not the last value written"))
     }
 
     @Test func `refused changes, phantom facts and differing columns are detected`() {
@@ -193,7 +193,7 @@ struct MeshJudgeTests {
         #expect(other.result.says("cluster refuses to update memory t1"))
         other = run
         other.stores["old-1"]?["memory t9"] = "x"
-        #expect(other.result.says("old-1 has memory t9 = x, which nobody made"))
+        #expect(other.result.says("old-1 has memory t9 = x, which was never written"))
         other = run
         other.stores["cluster"]?["row memory t1"] = "priority 5"
         other.stores["single"]?["row memory t1"] = "priority 9"

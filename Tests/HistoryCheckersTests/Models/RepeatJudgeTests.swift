@@ -17,16 +17,16 @@ struct RepeatJudgeTests {
     }
 
     @Test func `a retry that is treated as a new write is detected`() {
-        #expect(RepeatJudge.judge([again(8)]).says("got another answer"))
-        #expect(RepeatJudge.judge([again(.null, .fail, error: "mismatch")]).says("refused when it was sent again"))
-        #expect(RepeatJudge.judge([again(.null, .fail, error: "404 not found")]).says("refused when it was sent again"))
+        #expect(RepeatJudge.judge([again(8)]).says("got a different response"))
+        #expect(RepeatJudge.judge([again(.null, .fail, error: "mismatch")]).says("refused when it was retried"))
+        #expect(RepeatJudge.judge([again(.null, .fail, error: "404 not found")]).says("refused when it was retried"))
     }
 
     @Test func `a false report of a reused idempotency key is detected`() {
         let refused = Call(
             process: 1, function: "transfer", outcome: .fail, invoked: 0, completed: 1,
             error: "422 {\"error\":\"Idempotency-Key was used before for a different request\"}")
-        #expect(RepeatJudge.judge([refused, again(7)]).says("confused the key"))
+        #expect(RepeatJudge.judge([refused, again(7)]).says("confused the idempotency keys"))
     }
 
     @Test func `an empty history is unknown`() {

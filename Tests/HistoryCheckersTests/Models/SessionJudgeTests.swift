@@ -82,11 +82,14 @@ struct SessionJudgeTests {
     @Test func `a stale value with a current index is detected`() {
         let writes = [call(0, "write", "old", 3, process: 2), call(1, "write", "new", 4, process: 1)]
         #expect(SessionJudge.judge(writes + [call(2, "read", "new", 9)]).violationCount == 0)
-        #expect(SessionJudge.judge(writes + [call(2, "read", "old", 9)]).says("read your writes: by the values"))
-        #expect(SessionJudge.judge(writes + [call(2, "read", .null, 9)]).says("read your writes: by the values"))
+        #expect(
+            SessionJudge.judge(writes + [call(2, "read", "old", 9)]).says("read your writes: the values of register"))
+        #expect(
+            SessionJudge.judge(writes + [call(2, "read", .null, 9)]).says("read your writes: the values of register"))
         let reads = writes + [call(2, "read", "new", 9, process: 3)]
         #expect(
-            SessionJudge.judge(reads + [call(3, "read", "old", 9, process: 3)]).says("monotonic reads: by the values"))
+            SessionJudge.judge(reads + [call(3, "read", "old", 9, process: 3)]).says(
+                "monotonic reads: the values of register"))
         #expect(SessionJudge.judge(reads + [call(3, "read", "old", 9, process: 4)]).violationCount == 0)
     }
 

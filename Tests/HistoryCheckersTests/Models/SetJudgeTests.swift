@@ -65,8 +65,8 @@ struct SetJudgeTests {
         }
         #expect(check([[], [element], [element]]).violationCount == 0)
         #expect(check([[], []]).violationCount == 0)
-        #expect(check([[], [element], []]).says("it was known, and the last reads lack it"))
-        #expect(check([[element], [], [element]]).says("a later read has it again"))
+        #expect(check([[], [element], []]).says("it was acknowledged or observed, but the final reads lack it"))
+        #expect(check([[element], [], [element]]).says("a later read contains it"))
     }
 
     @Test(arguments: 0..<5)
@@ -75,7 +75,7 @@ struct SetJudgeTests {
         let known = try knownElement(calls)
         remove(known.value, from: &calls[known.reads[known.reads.count / 2]])
         let result = SetJudge.judge(calls)
-        #expect(result.says("a later read has it again"))
+        #expect(result.says("a later read contains it"))
         #expect(result.violationCount == 1)
     }
 
@@ -87,10 +87,10 @@ struct SetJudgeTests {
 
         var calls = base
         calls[last].output = .array(elements + [999_999])
-        #expect(SetJudge.judge(calls).says("nobody added it"))
+        #expect(SetJudge.judge(calls).says("was never added"))
 
         calls[last].output = .array(elements + [elements[0]])
-        #expect(SetJudge.judge(calls).says("in one read twice"))
+        #expect(SetJudge.judge(calls).says("appears twice in one read"))
 
         calls = base
         let add = try #require(calls.firstIndex { $0.function == "add" && $0.input == elements[0] })

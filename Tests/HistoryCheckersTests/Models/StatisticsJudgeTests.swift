@@ -35,7 +35,7 @@ struct StatisticsJudgeTests {
             return call
         }
         #expect(doubts(refused, "calls of write succeeded"))
-        #expect(doubts(calls.filter { $0.key == "k1" }, "have the same one"))
+        #expect(doubts(calls.filter { $0.key == "k1" }, "use the same key"))
     }
 
     @Test func `transactions count as reads or writes by their micro-operations`() {
@@ -52,7 +52,7 @@ struct StatisticsJudgeTests {
         let unknown = try #require(calls.firstIndex { $0.outcome == .unknown })
         let process = calls[unknown].process
         for number in calls.indices[(unknown + 1)...].prefix(1) { calls[number].process = process }
-        #expect(doubts(calls, "process \(process) went on after an operation of unknown outcome"))
+        #expect(doubts(calls, "process \(process) continued after an operation of unknown outcome"))
 
         calls = [(0, 5), (3, 8)].map {
             Call(process: 1, function: "write", outcome: .ok, invoked: $0.0, completed: $0.1)
@@ -64,9 +64,9 @@ struct StatisticsJudgeTests {
         var calls = try history(seed: 3)
         let number = try #require(calls.firstIndex { $0.outcome == .ok })
         calls[number].endedNanoseconds = calls[number].invokedNanoseconds - 1
-        #expect(StatisticsJudge.judge(calls).says("ended before it began"))
+        #expect(StatisticsJudge.judge(calls).says("completed before it was invoked"))
         calls = try history(seed: 3)
         calls[number].completed = calls[number].invoked
-        #expect(StatisticsJudge.judge(calls).says("ended before it began"))
+        #expect(StatisticsJudge.judge(calls).says("completed before it was invoked"))
     }
 }

@@ -65,7 +65,7 @@ struct WatchJudgeTests {
         let position = try middle(calls)
         var changed = calls
         changed.remove(at: position)
-        #expect(WatchJudge.judge(changed).says("was told of earlier and later writes"))
+        #expect(WatchJudge.judge(changed).says("received earlier and later writes"))
         #expect(WatchJudge.judge(changed).violationCount == 1)
 
         changed = calls
@@ -78,16 +78,16 @@ struct WatchJudgeTests {
         var content = try #require(changed[position + 1].input.objectValue)
         content["delivery"] = "another"
         changed[position + 1].input = .object(content)
-        #expect(WatchJudge.judge(changed, allowsRepeats: true).says("not as the same delivery"))
+        #expect(WatchJudge.judge(changed, allowsRepeats: true).says("with a different delivery id"))
 
         // Two events without a delivery id do not count as the same delivery.
         content["delivery"] = JSONValue.null
         for number in [position, position + 1] { changed[number].input = .object(content) }
-        #expect(WatchJudge.judge(changed, allowsRepeats: true).says("not as the same delivery"))
+        #expect(WatchJudge.judge(changed, allowsRepeats: true).says("with a different delivery id"))
 
         changed = calls
         changed.swapAt(position, position + 1)
-        #expect(WatchJudge.judge(changed, allowsRepeats: true).says("was told of index"))
+        #expect(WatchJudge.judge(changed, allowsRepeats: true).says("received index"))
     }
 
     /// Checks the given event streams against five writes. The second is indeterminate and the last failed.
@@ -111,15 +111,15 @@ struct WatchJudgeTests {
         let all: [(Int, JSONValue)] = [(1, "a"), (2, "b"), (3, "c"), (4, "d")]
         #expect(small([all, all]).result == .valid)
         #expect(small([[(1, "a"), (3, "c"), (4, "d")]]).result == .valid, "the unknown write never happened")
-        #expect(small([all + [(5, "x")]]).says("about a write that failed"))
-        #expect(small([all + [(5, "y")]]).says("something that nobody wrote"))
+        #expect(small([all + [(5, "x")]]).says("reports a write that failed"))
+        #expect(small([all + [(5, "y")]]).says("a value that was never written"))
         #expect(small([all + [(5, "a")]]).says("acknowledged at another index"))
-        #expect(small([[(1, "a"), (3, "b"), (4, "d")]]).says("another value than was written"))
+        #expect(small([[(1, "a"), (3, "b"), (4, "d")]]).says("a different value than was written"))
     }
 
     @Test func `watchers that receive different events are detected`() {
         let all: [(Int, JSONValue)] = [(1, "a"), (2, "b"), (3, "c"), (4, "d")]
-        #expect(small([all, [(1, "a"), (3, "c"), (4, "d")]]).says("watcher w1 was not told of index 2"))
+        #expect(small([all, [(1, "a"), (3, "c"), (4, "d")]]).says("watcher w1 did not receive index 2"))
         #expect(small([all, [(3, "c"), (4, "d")]]).result == .valid, "it came later")
     }
 

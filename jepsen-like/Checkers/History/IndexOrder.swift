@@ -18,15 +18,15 @@ public enum IndexOrderJudge {
         var result = Judgement("index-order")
         let history = RegisterHistory(calls, initialValue: initialValue)
         for number in history.unreadable {
-            result.doubt("\(calls[number]) is no operation on a register", events: calls[number].places)
+            result.doubt("\(calls[number]) is not a register operation", events: calls[number].places)
         }
         let steps = history.keys.flatMap(\.steps)
         let indexed = steps.filter { !$0.isUnknown && calls[$0.call].index != nil }
         let completedCount = steps.count { !$0.isUnknown }
         if indexed.isEmpty {
-            result.doubt("no answer came with an index")
+            result.doubt("no response had a log index")
         } else if indexed.count < completedCount {
-            result.doubt("\(completedCount - indexed.count) of \(completedCount) answers came without an index")
+            result.doubt("\(completedCount - indexed.count) of \(completedCount) responses had no log index")
         }
         let earliest = compareWithTime(steps, calls, &result)
         let taken = takenIndexes(indexed, calls, &result)
@@ -73,7 +73,10 @@ public enum IndexOrderJudge {
             }
             guard let highest, isChange ? index <= highestIndex : index < highestIndex else { continue }
             result.violated(
-                "real time: \(call), yet before it began another had ended at \(highestIndex)\n    \(calls[highest])",
+                """
+                real time: \(call) was invoked after another operation had completed at the higher index \
+                \(highestIndex)\n    \(calls[highest])
+                """,
                 events: call.places + calls[highest].places)
         }
         return earliest
@@ -87,7 +90,7 @@ public enum IndexOrderJudge {
             .sorted { (calls[$0].index ?? 0) < (calls[$1].index ?? 0) }
         for (first, second) in zip(changes, changes.dropFirst()) where calls[first].index == calls[second].index {
             result.violated(
-                "two changes at one index: \(calls[first])\n    \(calls[second])",
+                "two writes at the same index: \(calls[first])\n    \(calls[second])",
                 events: calls[first].places + calls[second].places)
         }
         return changes.compactMap { calls[$0].index }

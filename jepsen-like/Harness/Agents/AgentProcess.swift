@@ -71,7 +71,7 @@ public final class AgentProcess: Sendable {
     /// - Throws: If the output ends, nothing arrives for a minute, or the line is not JSON.
     public func receive() async throws -> JSONValue {
         guard let line = await aside({ self.unread.withLock { self.readLine(&$0) } }) else {
-            throw HarnessError("process \(child.processID) ended or fell silent", isFinding: true)
+            throw HarnessError("process \(child.processID) exited or stopped responding", isFinding: true)
         }
         return try JSONValue.parse(line)
     }

@@ -122,7 +122,7 @@ extension Database {
             guard ContinuousClock.now < deadline, await pause(.milliseconds(50)) else {
                 let seen = zip(nodeIndices, wanted).map { nodeIndex, status in
                     status.map { "\($0.node) \($0.role) term \($0.term) applied \($0.applied)/\($0.committed)" }
-                        ?? "\(name(of: nodeIndex)) does not answer"
+                        ?? "\(name(of: nodeIndex)) does not respond"
                 }
                 let logs = nodeIndices.map { "\n\(name(of: $0)):" + NodeLogs.tail(nodes[$0].logPath) }.joined()
                 throw HarnessError(

@@ -38,7 +38,9 @@ extension EtcdDatabase {
             return .ok(.null, version: nil, index: Self.revision(body))
         }
         guard let text = Self.decoded(row["value"]), let value = JSONValue(bytes: Array(text.utf8)) else {
-            return .ok(.string("nobody wrote \(row.text.prefix(200))"), version: nil, index: Self.revision(body))
+            return .ok(
+                .string("a value that was never written: \(row.text.prefix(200))"), version: nil,
+                index: Self.revision(body))
         }
         let version = row["mod_revision"]?.stringValue.flatMap { UInt64($0) }
         return .ok(value, version: version, index: Self.revision(body))
@@ -80,7 +82,7 @@ extension EtcdDatabase {
             let response = try await connection.send(.post(path, body), within: MnemeDatabase.requestLimit)
             guard response.status == 200 else { return (nil, "\(response.status) \(response.bodyText.prefix(200))") }
             guard let value = JSONValue(bytes: response.bodyBytes) else {
-                return (nil, "an answer that is not JSON: \(response.bodyText.prefix(200))")
+                return (nil, "a response that is not JSON: \(response.bodyText.prefix(200))")
             }
             return (value, "")
         } catch {

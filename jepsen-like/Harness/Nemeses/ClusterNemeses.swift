@@ -37,7 +37,7 @@ public struct ReplaceNemesis: Nemesis {
 
     public func problem(in bed: TestBed) async -> String? {
         if let mneme = bed.mneme, mneme.founderCount < 3 {
-            return "a cluster of fewer than three nodes has none to spare"
+            return "a cluster of fewer than three nodes cannot lose a node"
         }
         return needsMneme(bed)
     }
@@ -114,8 +114,11 @@ extension ReplaceNemesis {
             // The leader may have failed before the removal was committed. The node is then right to keep running.
             guard await mneme.hasRemoved(id) else { return nil }
             return HarnessError(
-                "\(node.name) was removed from the cluster and ran on for \(hearingLimit) as if it were not, though it "
-                    + "could reach everybody", isFinding: true)
+                """
+                \(node.name) was removed from the cluster but kept running as a member for \(hearingLimit), although \
+                it could reach all other nodes
+                """,
+                isFinding: true)
         }
         return nil
     }

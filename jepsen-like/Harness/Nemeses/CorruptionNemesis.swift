@@ -13,7 +13,7 @@ public struct CorruptionNemesis: Nemesis {
 
     public func problem(in bed: TestBed) async -> String? {
         if let mneme = bed.mneme, mneme.founderCount < 3 {
-            return "a cluster of fewer than three nodes has no copy to spare"
+            return "a cluster of fewer than three nodes cannot lose a replica"
         }
         return needsMneme(bed)
     }
@@ -59,7 +59,7 @@ public struct CorruptionNemesis: Nemesis {
             // Use each offset only once, because a second flip could undo the first.
             let offsets = Set(drawn).sorted()
             for offset in offsets { bytes[offset] ^= 1 << UInt8.random(in: 0..<8, using: &rng) }
-            what = "bits turned at \(offsets.map(String.init).joined(separator: ", "))"
+            what = "bits flipped at \(offsets.map(String.init).joined(separator: ", "))"
         }
         try Self.overwrite(path, bytes)
         return ["file": .string(name), "damage": .string(what)]

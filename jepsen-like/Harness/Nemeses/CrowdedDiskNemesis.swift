@@ -47,7 +47,7 @@ public struct CrowdedDiskNemesis: Nemesis {
         while await mneme.isLow(nodeIndex) != false {
             guard mneme.nodes[nodeIndex].isRunning, ContinuousClock.now < deadline else {
                 throw HarnessError(
-                    "\(mneme.name(of: nodeIndex)) did not come through a crowded disk:"
+                    "\(mneme.name(of: nodeIndex)) did not recover after its disk was temporarily full:"
                         + NodeLogs.tail(mneme.nodes[nodeIndex].logPath),
                     isFinding: true)
             }

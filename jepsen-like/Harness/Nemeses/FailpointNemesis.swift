@@ -31,7 +31,7 @@ public struct FailpointNemesis: Nemesis {
 
     public func problem(in bed: TestBed) async -> String? {
         if let mneme = bed.mneme, !mneme.options.isTestBuild {
-            return "the nodes have no such points, unless they are a test build and --test-build says so"
+            return "failpoints require a test build and --test-build"
         }
         return needsMneme(bed) ?? needsNodes(3, bed)
     }
@@ -60,7 +60,7 @@ public struct FailpointNemesis: Nemesis {
             try await mneme.start(nodeIndex)
             guard isReached || !isDead else {
                 throw HarnessError(
-                    "\(node.name) was to die at \(point) and ended before it\(NodeLogs.tail(node.logPath))",
+                    "\(node.name) exited before it reached the failpoint \(point)\(NodeLogs.tail(node.logPath))",
                     isFinding: true)
             }
             return isReached ? detail : nil

@@ -25,8 +25,10 @@ enum LoneTerm {
             if isSameProcess, keepsRising(terms) {
                 let list = terms.map(String.init).joined(separator: ", ")
                 throw HarnessError(
-                    "\(mneme.name(of: nodeIndex)) heard nobody and raised its term all the same: \(list). A node that "
-                        + "cannot win must not stand, or it deposes a leader when it is back",
+                    """
+                    \(mneme.name(of: nodeIndex)) raised its term while it was isolated: \(list). A node that cannot \
+                    win must not start an election, or it deposes the leader when it reconnects
+                    """,
                     isFinding: true)
             }
             return evidence

@@ -7,7 +7,7 @@ import JSON
 /// killed. The evidence is the traffic that the store proxy affected, or a new process id.
 extension Nemesis {
     func needsMesh(_ bed: TestBed) -> String? {
-        bed.mesh == nil ? "needs stores beside the cluster, which only the workloads 'mesh' and 'titles' have" : nil
+        bed.mesh == nil ? "needs stores outside the cluster, which only the workloads 'mesh' and 'titles' have" : nil
     }
 }
 

@@ -40,12 +40,12 @@ extension Nemesis {
     public func problem(in bed: TestBed) async -> String? { nil }
 
     func needsMneme(_ bed: TestBed) -> String? {
-        bed.mneme == nil ? "\(bed.database.name) has no such command here" : nil
+        bed.mneme == nil ? "\(bed.database.name) does not support this operation" : nil
     }
     /// Returns a skip reason unless the run has the proxy, which is needed to drop or delay single messages in one
     /// direction.
     func needsProxy(_ bed: TestBed) -> String? {
-        needsMneme(bed) ?? (bed.database.proxy == nil ? "needs the proxy, which this run does without" : nil)
+        needsMneme(bed) ?? (bed.database.proxy == nil ? "needs the proxy, which this run does not use" : nil)
     }
     func needsNodes(_ count: Int, _ bed: TestBed) -> String? {
         bed.database.nodes.count < count ? "needs \(count) nodes or more" : nil

@@ -127,7 +127,7 @@ public struct PoorLinkNemesis: Nemesis {
     public init() {}
 
     public func problem(in bed: TestBed) async -> String? {
-        bed.database.proxy == nil ? "needs the proxy, which this run does without" : nil
+        bed.database.proxy == nil ? "needs the proxy, which this run does not use" : nil
     }
 
     public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {

@@ -58,7 +58,7 @@ public struct StopNemesis: Nemesis {
         guard exit == .code(0) || exit == .signal(SIGTERM) else {
             throw HarnessError(
                 """
-                \(bed.database.name(of: nodeIndex)) was asked to stop and ended with \(exit?.description ?? "nothing")
+                \(bed.database.name(of: nodeIndex)) was asked to stop and exited with \(exit?.description ?? "nothing")
                 """,
                 isFinding: true)
         }

@@ -61,7 +61,7 @@ public struct RestoredNemesis: Nemesis {
         while mneme.nodes[nodeIndex].isRunning {
             guard ContinuousClock.now < deadline, await pause(.milliseconds(50)) else {
                 throw HarnessError(
-                    "\(mneme.name(of: nodeIndex)) goes on with an older copy of its directory", isFinding: true)
+                    "\(mneme.name(of: nodeIndex)) keeps running on an older copy of its directory", isFinding: true)
             }
         }
         let log = FileManager.default.contents(atPath: mneme.nodes[nodeIndex].logPath) ?? Data()
@@ -69,8 +69,8 @@ public struct RestoredNemesis: Nemesis {
         guard exit == .code(endCode), String(decoding: log, as: UTF8.self).contains("older copy") else {
             throw HarnessError(
                 """
-                \(mneme.name(of: nodeIndex)) ended on an older copy with \(exit?.description ?? "nothing"), and these \
-                words:
+                \(mneme.name(of: nodeIndex)) exited with \(exit?.description ?? "nothing") on an older copy of its \
+                directory, and logged:
                 """
                     + NodeLogs.tail(mneme.nodes[nodeIndex].logPath), isFinding: true)
         }

@@ -23,7 +23,7 @@ public struct SilentLogNemesis: Nemesis {
             let exit = try await node.stop()
             guard exit == .code(0) else {
                 let end = exit?.description ?? "nothing"
-                throw HarnessError("\(node.name), whose log nobody read, ended with \(end)", isFinding: true)
+                throw HarnessError("\(node.name), whose log output was blocked, exited with \(end)", isFinding: true)
             }
             try await bed.database.start(nodeIndex)
             return pipe.isFull ? ["pipe": "full"] : nil

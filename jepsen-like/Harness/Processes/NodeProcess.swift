@@ -101,7 +101,7 @@ public final class NodeProcess: Sendable {
         state.withLock { _ = $0.signals.insert(SIGKILL) }
         child.send(SIGKILL)
         _ = await child.exited(within: .seconds(10))
-        throw HarnessError("\(name) did not end within \(limit) of being asked to", isFinding: true)
+        throw HarnessError("\(name) did not exit within \(limit) of being asked to stop", isFinding: true)
     }
 
     /// Allows the node to exit by itself, for example because it is being removed or its disk was damaged.
@@ -151,7 +151,9 @@ public final class NodeProcess: Sendable {
             guard let exit = state.child?.exit else { return }
             var isCrash = false
             if case .signal(let number) = exit { isCrash = !state.signals.contains(number) }
-            if isCrash || !state.endIsExpected { state.unexpectedEnds.append("\(name) ended by itself with \(exit)") }
+            if isCrash || !state.endIsExpected {
+                state.unexpectedEnds.append("\(name) exited unexpectedly with \(exit)")
+            }
             state.child = nil
             state.isPaused = false
         }

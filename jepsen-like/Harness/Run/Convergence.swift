@@ -16,7 +16,7 @@ enum Convergence {
             let report = try await DigestComparison(nodeIndices.map(mneme.endpoint), within: limit).run(content: true)
             for difference in report.differences { judgement.violated(difference) }
             judgement.fact("tables", report.tablesCompared)
-            judgement.need(report.tablesCompared, "table that the nodes could be compared by")
+            judgement.need(report.tablesCompared, "table to compare between the nodes")
             judgement.fact("index", Int(clamping: report.index ?? 0))
         } catch {
             judgement.doubt("the nodes could not be compared: \(error)")

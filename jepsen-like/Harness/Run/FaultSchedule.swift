@@ -108,9 +108,10 @@ public final class FaultSchedule: Sendable {
             judgement.facts.append(
                 (nemesis.name, ["strikes": .integer(Int64(tally.strikes)), "proven": .integer(Int64(tally.proven))]))
             if tally.strikes == 0 {
-                judgement.doubt("\(nemesis.name) never came to its turn")
+                judgement.doubt("\(nemesis.name) was never scheduled")
             } else if tally.proven == 0 {
-                judgement.doubt("\(nemesis.name) struck \(tally.strikes) times, and nothing shows that it happened")
+                judgement.doubt(
+                    "\(nemesis.name) was injected \(tally.strikes) times, with no evidence that it took effect")
             }
         }
         if let doubt = goal?.doubt(after: found) { judgement.doubt(doubt) }

@@ -16,7 +16,11 @@ enum HarnessJudge {
         let skipped = Set(schedule.skipped.map(\.name))
         for fault in options.faults where schedule.results[fault]?.proven ?? 0 == 0 {
             judgement.doubt(
-                "\(fault) was asked for and \(skipped.contains(fault) ? "could not be done here" : "is not proven")")
+                """
+                \(fault) was requested but \
+                \(skipped.contains(fault) ? "is not supported here" : "has no evidence of taking effect")
+                """
+            )
         }
         if let final = events.firstIndex(where: { $0.process == Event.nemesis && $0.function == "final" }) {
             let read = Set(calls.filter { $0.invoked > final && $0.outcome == .ok }.compactMap(\.node))
@@ -25,14 +29,14 @@ enum HarnessJudge {
             }
             judgeLastQuestions(calls.filter { $0.invoked > final }, &judgement)
         } else {
-            judgement.doubt("there was no last read")
+            judgement.doubt("there was no final read")
         }
         // Webhook deliveries are not requests, and are recorded with no duration.
         let requests = calls.filter { $0.outcome == .ok && $0.function != "event" }
         let times = requests.compactMap { call in call.endedNanoseconds.map { $0 - call.invokedNanoseconds } }.sorted()
         if !times.isEmpty, times[times.count / 2] < shortestNanoseconds {
             judgement.doubt(
-                "half of all answers took less than \(shortestNanoseconds / 1_000) µs: the stamps are wrong")
+                "half of all operations took less than \(shortestNanoseconds / 1_000) µs: the timestamps are wrong")
         }
         return judgement
     }
@@ -52,7 +56,7 @@ enum HarnessJudge {
         for call in reads {
             let query = Question(key: call.key, input: call.input)
             guard !answered.contains(query), open.insert(query).inserted else { continue }
-            judgement.doubt("no node answered this at the end: \(call)", events: [call.invoked])
+            judgement.doubt("no node responded to this final read: \(call)", events: [call.invoked])
         }
     }
 }

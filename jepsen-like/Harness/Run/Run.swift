@@ -215,7 +215,8 @@ public struct Run: Sendable {
             do throws(HarnessError) {
                 let exit = try await node.stop()
                 if exit != .code(0), options.database == .mneme {
-                    judgement.violated("\(node.name) was asked to end and ended with \(exit?.description ?? "nothing")")
+                    judgement.violated(
+                        "\(node.name) was asked to stop and exited with \(exit?.description ?? "nothing")")
                 }
             } catch {
                 judgement.violated(error.description)

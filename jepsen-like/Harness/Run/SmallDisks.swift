@@ -74,7 +74,7 @@ struct SmallDisks: Sendable {
             for await case let refusal? in group { return refusal }
             return nil
         }
-        if let refusal { throw HarnessError("the disks did not take their data, at \(refusal)", isFinding: true) }
+        if let refusal { throw HarnessError("preloading the data failed at \(refusal)", isFinding: true) }
     }
 
     /// Grows the disks with the largest database until the run is over.
@@ -101,10 +101,10 @@ struct SmallDisks: Sendable {
         let connection = NodeConnection(mneme.endpoint(of: 0))
         for number in 0..<stockCount {
             guard let response = await ask("GET", number, connection) else {
-                judgement.doubt("register \(number) of the stock could not be read")
+                judgement.doubt("preloaded register \(number) could not be read")
                 break
             }
-            if response.bodyBytes != value(number) { judgement.violated("register \(number) of the stock is lost") }
+            if response.bodyBytes != value(number) { judgement.violated("preloaded register \(number) is lost") }
         }
         return judgement
     }
@@ -122,19 +122,20 @@ struct SmallDisks: Sendable {
             guard let error = event.error, isForRoom(error) else { continue }
             refusedCount += 1
             if event.nanoseconds > excusedUntil {
-                judgement.violated("a write was refused although the budget had room: \(error)", events: [position])
+                judgement.violated(
+                    "a write was refused although the disk budget had free space: \(error)", events: [position])
             }
         }
         // `NodeLogs` reports exits that no fault explains. Lack of space is not a valid reason to exit even during a
         // fault.
         let lines = logs.flatMap { $0.split(separator: "\n") }
         for line in lines where (line.contains("stopping at once") || line.hasPrefix("Error")) && isForRoom(line) {
-            judgement.violated("a node ended for want of room: \(line.prefix(400))")
+            judgement.violated("a node exited because its disk was full: \(line.prefix(400))")
         }
         let installedCount = lines.count { $0.contains("installed a snapshot") }
         judgement.fact("writes_refused", refusedCount)
         judgement.fact("snapshots_installed", installedCount)
-        judgement.need(installedCount, "follower that came back to a snapshot")
+        judgement.need(installedCount, "follower that caught up from a snapshot")
         return judgement
     }
 

@@ -75,7 +75,7 @@ public final class StandingWatch: Sendable {
         let state = state.withLock { $0 }
         for difference in state.differences { judgement.violated(difference) }
         judgement.fact("states_compared", state.compared)
-        if bed.mneme != nil { judgement.need(state.digests.count, "node that said what it holds") }
+        if bed.mneme != nil { judgement.need(state.digests.count, "node that reported its state digest") }
         judgement.fact("harness_lag_ms", Int(state.longestLag.milliseconds))
         if let remark = Self.remark(onLag: state.longestLag) {
             judgement.facts.append(("availability_figures", .string(remark)))
@@ -87,6 +87,6 @@ public final class StandingWatch: Sendable {
     /// depend on client speed.
     static func remark(onLag lag: Duration) -> String? {
         guard lag > lagMax else { return nil }
-        return "not to be relied on: this process itself had to wait \(lag.milliseconds) ms for a processor"
+        return "unreliable: the harness itself waited \(lag.milliseconds) ms for a CPU"
     }
 }

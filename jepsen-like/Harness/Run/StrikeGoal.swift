@@ -21,7 +21,11 @@ public struct StrikeGoal: Hashable, Sendable {
     func doubt(after results: [String: FaultSchedule.Tally]) -> String? {
         let all = Self.sum(results)
         guard all.proven < proven else { return nil }
-        return "\(proven) proven faults were asked for; of \(all.strikes) that were tried \(all.proven) are proven"
+        return
+            """
+            \(proven) faults with evidence were required, but only \(all.proven) of the \(all.strikes) injected have \
+            evidence
+            """
     }
 
     private static func sum(_ results: [String: FaultSchedule.Tally]) -> FaultSchedule.Tally {

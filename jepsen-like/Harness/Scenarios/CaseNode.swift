@@ -93,7 +93,9 @@ struct CaseNode: Sendable {
     /// Stores a memory and returns its id. Throws unless the node responds with 201.
     func create(_ title: String, _ fields: JSONValue = [:]) async throws(CaseFailure) -> String {
         let reply = try await store(title, fields).expect(201)
-        guard let id = reply["id"].stringValue else { throw .broken("\(reply.question) gave no id: \(reply.summary)") }
+        guard let id = reply["id"].stringValue else {
+            throw .broken("\(reply.question) returned no id: \(reply.summary)")
+        }
         return id
     }
 

@@ -24,7 +24,7 @@ extension CaseStage {
     ) async throws(CaseFailure) -> JSONValue {
         let queried = running
         let seen = await atOnce(queried, read)
-        guard let first = seen.first else { throw .unprovoked("no node runs") }
+        guard let first = seen.first else { throw .unprovoked("no node is running") }
         guard seen.allSatisfy({ $0 == first }) else {
             throw .broken("\(what): expected the same on every node, saw \(Self.list(queried, seen))")
         }

@@ -35,7 +35,7 @@ struct CaseStage: Sendable {
         _ what: String, within limit: Duration = CaseStage.patience, _ condition: () async throws(CaseFailure) -> Bool
     ) async throws(CaseFailure) {
         guard try await comes(within: limit, condition) else {
-            throw .unprovoked("it did not come to this within \(limit): \(what)")
+            throw .unprovoked("precondition not reached within \(limit): \(what)")
         }
     }
 
@@ -48,7 +48,7 @@ struct CaseStage: Sendable {
         guard try await comes(within: limit, condition) else {
             // An interrupted wait was too short to count as a violation.
             if Task.isCancelled { throw .unprovoked("interrupted while waiting for this: \(what)") }
-            throw .broken("expected within \(limit), and it did not come to it: \(what)")
+            throw .broken("expected within \(limit), but did not happen: \(what)")
         }
     }
 
@@ -106,7 +106,7 @@ struct CaseStage: Sendable {
     /// Waits until a restarted node responds, and throws `broken` if it does not.
     private func answers(_ node: CaseNode) async throws(CaseFailure) {
         let process = mneme.nodes[node.place]
-        try await eventually("\(node.name) answers after its start", within: Self.startLimit) {
+        try await eventually("\(node.name) responds after starting", within: Self.startLimit) {
             () async throws(CaseFailure) in
             // A node that exited will not restart by itself, and the end of its log is more useful than a timeout.
             if !process.isRunning, let end = process.unexpectedEnds.last {

@@ -4,10 +4,10 @@ import JSON
 extension NamedCase {
     static let acknowledgements = [
         NamedCase(
-            "S13", "a link is acknowledged by a node that lacks one end", before: "the acknowledged link is nowhere",
+            "S13", "a link is acknowledged by a node that lacks one end", before: "the acknowledged link is lost",
             play: linkToTheUnknown),
         NamedCase(
-            "S14", "the node that acknowledged dies at once", before: "one node never hears of the deletion",
+            "S14", "the node that acknowledged dies at once", before: "one node never receives the deletion",
             play: deadOrigin),
         NamedCase(
             "S14b", "power fails right after an acknowledgement", before: "the write was not on any disk",
@@ -29,7 +29,7 @@ extension NamedCase {
         await fixture.drop(from: a, to: b)
         try await a.send("POST", "/api/v1/links", ["source_id": .string(y), "target_id": .string(x)]).expect(201)
         let atB = await b.value("/api/v1/links/\(y)", "links", .stale)
-        try fixture.provoked("B has not heard of the link", atB == [])
+        try fixture.provoked("B has not received the link", atB == [])
         // 3. A is killed, and its messages to B are lost. B and C must have the link, and so must A after its restart.
         try await fixture.kill(a)
         await fixture.heal()
@@ -52,7 +52,7 @@ extension NamedCase {
         try await a.send("POST", "/api/v1/archive", ["ids": [.string(n)]]).expect(200)
         try await a.update(o, ["title": "O2"]).expect(200)
         try fixture.provoked(
-            "C has not heard of it", await c.titles(in: CaseNode.namespace, .stale) == ["M", "N", "O"])
+            "C has not received it", await c.titles(in: CaseNode.namespace, .stale) == ["M", "N", "O"])
         // 2. A is killed before it can send these changes to C, so C must get them from B.
         try await fixture.kill(a)
         await fixture.heal()
@@ -88,6 +88,6 @@ extension NamedCase {
             // 3. Every acknowledged write must still be there.
             try await fixture.everywhere("all titles after blackout \(round)", is: .array(titles)) { await $0.titles() }
         }
-        try fixture.provoked("the blackouts took something away", lost > 0)
+        try fixture.provoked("the blackouts discarded unsynced data", lost > 0)
     }
 }

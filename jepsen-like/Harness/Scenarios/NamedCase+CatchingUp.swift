@@ -4,7 +4,8 @@ import JSON
 extension NamedCase {
     static let catchingUp = [
         NamedCase(
-            "S15", "a node missed a thousand rows of one time", before: "it gets the first page and never the rest",
+            "S15", "a node missed a thousand rows with the same timestamp",
+            before: "it gets the first page and never the rest",
             play: thousandRows),
         NamedCase(
             "S16", "a node missed one good row behind 500 bad ones", before: "it fetches the bad ones for ever",
@@ -13,7 +14,8 @@ extension NamedCase {
             "S17", "a clock was an hour ahead for a single write", before: "nothing written in the next hour arrives",
             hasShims: true, play: futureTime),
         NamedCase(
-            "S18", "a restart names the peers in another order", before: "rows are skipped: places are mixed up",
+            "S18", "a restart names the peers in another order",
+            before: "rows are skipped: the peers' cursors are mixed up",
             play: peerOrder),
         NamedCase(
             "S19", "an empty node joins while others write", before: "what is written at that moment never arrives",
@@ -34,11 +36,11 @@ extension NamedCase {
         for first in stride(from: 0, to: titles.count, by: 100) {
             let rows = titles[first..<first + 100].map { largeRow($0) }
             let taken = try await a.send("POST", "/api/v1/import", ["memories": .array(rows)]).expect(200)
-            try fixture.expect("rows taken in", taken["imported"], is: 100)
+            try fixture.expect("rows imported", taken["imported"], is: 100)
         }
         let all = await a.read("/api/v1/memories?limit=1000&namespace=bulk")
         let times = Set((all["memories"].arrayValue ?? []).map { $0["updated_at"] })
-        try fixture.provoked("all rows have one time", times.count == 1)
+        try fixture.provoked("all rows have the same timestamp", times.count == 1)
         try fixture.provoked("C has none of them", await c.titles(in: "bulk", .stale) == [])
         try fixture.provoked("C lacks ten entries of the log", await fixture.entriesLacking(at: c, upTo: all) >= 10)
         // 2. The links are healed, and C must get every row.
@@ -107,7 +109,7 @@ extension NamedCase {
             await b.memory(first, "updated_at").stringValue ?? "",
             await b.memory(second, "updated_at").stringValue ?? ""
         )
-        try fixture.provoked("the second row is older by its time", times.1 < times.0)
+        try fixture.provoked("the second row has the earlier timestamp", times.1 < times.0)
         try fixture.provoked("A lacks the second row", await a.memory(second, nil, .stale) == .null)
         // 3. The links are healed, and A must have both rows.
         await fixture.heal()
@@ -161,7 +163,7 @@ extension NamedCase {
         let times = (
             await a.memory(first, "created_at").stringValue ?? "", await a.memory(ofD, "created_at").stringValue ?? ""
         )
-        try fixture.provoked("what D wrote later has the earlier time", !ofD.isEmpty && times.1 < times.0)
+        try fixture.provoked("D's later write has the earlier timestamp", !ofD.isEmpty && times.1 < times.0)
         // 3. Every node, including D, must have all rows.
         let all = JSONValue.array(titles.sorted().map { .string($0) })
         try await fixture.everywhere("all titles", is: all) { await $0.titles() }

@@ -14,7 +14,7 @@ extension NamedCase {
             before: "404, and the others keep the memory",
             play: repeatedAfterFailure),
         NamedCase(
-            "S11", "a node changes what was archived behind its back", before: "archived and live at once",
+            "S11", "a node updates a memory without knowing that it was archived", before: "archived and live at once",
             play: archivedBehindItsBack),
         NamedCase(
             "S12", "nodes are restarted after a deletion", before: "a restart fetches what was deleted",
@@ -54,7 +54,7 @@ extension NamedCase {
         try await fixture.lead(a)
         await fixture.hold(from: a, to: c)
         let id = try await a.create("M")
-        try fixture.provoked("C has not heard of M", await c.memory(id, nil, .stale) == .null)
+        try fixture.provoked("C has not received M", await c.memory(id, nil, .stale) == .null)
         let deleted = try await a.delete(id).expect(200)
         // 2. B becomes the leader and brings C up to date, so C gets the deletion before A's held messages.
         try await fixture.lead(b)
@@ -102,11 +102,11 @@ extension NamedCase {
             try fixture.expect("\(again.question), repeated", again.body, is: outcome.body)
         }
         // 3. Each request must have taken effect exactly once, on all nodes.
-        try await fixture.everywhere("what is live", is: ["back"]) { await $0.titles() }
-        try await fixture.everywhere("what was decided", is: ["_standard:governed", "yes"]) {
+        try await fixture.everywhere("the live memories", is: ["back"]) { await $0.titles() }
+        try await fixture.everywhere("the decisions", is: ["_standard:governed", "yes"]) {
             await $0.titles(in: "governed")
         }
-        try await fixture.everywhere("what is archived", is: [.string(kept)]) {
+        try await fixture.everywhere("the archived memories", is: [.string(kept)]) {
             .array((await $0.value("/api/v1/archive", "archived").arrayValue ?? []).compactMap { $0["id"] })
         }
     }

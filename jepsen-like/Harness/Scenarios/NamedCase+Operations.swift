@@ -17,7 +17,7 @@ extension NamedCase {
         // 1. Forget a namespace.
         _ = try await a.create("old", ["namespace": "attic"])
         try await a.send("POST", "/api/v1/forget", ["namespace": "attic"]).expect(200)
-        try await fixture.everywhere("what was forgotten", is: []) { await $0.titles(in: "attic") }
+        try await fixture.everywhere("the forgotten memories", is: []) { await $0.titles(in: "attic") }
         // 2. Invalidate a link, then delete it.
         var link: JSONValue = ["source_id": .string(x), "target_id": .string(y), "relation": "supersedes"]
         try await a.send("POST", "/api/v1/links", link).expect(201)
@@ -31,7 +31,7 @@ extension NamedCase {
         // 3. Create an entity and find it by its alias.
         let entity: JSONValue = ["canonical_name": "PostgreSQL", "namespace": "cases", "aliases": ["pg"]]
         let made = try await a.send("POST", "/api/v1/entities", entity).expect(201)
-        try await fixture.everywhere("who is called pg", is: made["entity_id"]) {
+        try await fixture.everywhere("the agent named pg", is: made["entity_id"]) {
             await $0.value("/api/v1/entities/by_alias?alias=pg", "entity_id")
         }
         // 4. Import a row with old timestamps.
@@ -58,7 +58,7 @@ extension NamedCase {
         let path = "/api/v1/pending/\(proposal["pending_id"].stringValue ?? "")/approve"
         try await a.send("POST", path, headers: ["X-Agent-Id": "ada"]).expect(202)
         let decision = try await b.send("POST", path, headers: ["X-Agent-Id": "bob"]).expect(200)
-        try await fixture.everywhere("what two votes decided", is: "plan") {
+        try await fixture.everywhere("the result of two votes", is: "plan") {
             await $0.memory(decision["memory_id"].stringValue ?? "", "title")
         }
         // The decision is final.
@@ -78,16 +78,16 @@ extension NamedCase {
         try await fixture.eventually("M lives longer") { () async throws(CaseFailure) in
             if await a.memory(m, "expires_at") != short { return true }
             // A recall is reported to the leader only once, so it may be lost if the leader changes.
-            try fixture.provoked("B led all the time", await fixture.mneme.standing(of: b.place)?.term == term)
+            try fixture.provoked("B was the leader throughout", await fixture.mneme.standing(of: b.place)?.term == term)
             return false
         }
         // 2. All nodes must agree on the new expiry.
-        let long = try await fixture.everywhere("the end of M's life") { await $0.memory(m, "expires_at") }
+        let long = try await fixture.everywhere("M's expiry") { await $0.memory(m, "expires_at") }
         // 3. After three seconds, garbage collection is requested at C. It must remove N and keep M on every node.
         try await fixture.eventually("N has expired") { () async throws(CaseFailure) in await c.titles() == ["M"] }
         try await c.send("POST", "/api/v1/gc").expect(200)
         try await fixture.everywhere("N", is: .null) { await $0.memory(n) }
-        try await fixture.everywhere("the end of M's life", is: long) { await $0.memory(m, "expires_at") }
+        try await fixture.everywhere("M's expiry", is: long) { await $0.memory(m, "expires_at") }
         try await fixture.everywhere("all titles", is: ["M"]) { await $0.titles() }
     }
 }

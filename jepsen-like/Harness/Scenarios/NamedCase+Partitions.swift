@@ -9,7 +9,7 @@ extension NamedCase {
             before: "the old value, then the new, then the old",
             play: readsBehind),
         NamedCase(
-            "S23", "a write fails on a node that is alone", before: "it is read there, and later wins everywhere",
+            "S23", "a write fails on an isolated node", before: "it is read there, and later wins everywhere",
             play: failedWrite),
         NamedCase(
             "S24", "four nodes are split in halves, and one names other peers",
@@ -56,7 +56,7 @@ extension NamedCase {
         for _ in 0..<20 { try fixture.expect("titles at A", await a.titles(in: "cases", .stale), is: []) }
         let reply = await storing
         try fixture.expect("\(reply.question), alone", .bool(reply.isSuccess), is: false)
-        try fixture.provoked("A had taken M into its log", reply["outcome"] == "unknown")
+        try fixture.provoked("A had appended M to its log", reply["outcome"] == "unknown")
         try fixture.expect("titles at A after the failure", await a.titles(in: "cases", .stale), is: [])
         // 2. The links are healed. The client retries at B and learns the outcome. M must exist exactly once.
         await fixture.heal()
@@ -72,7 +72,7 @@ extension NamedCase {
         let lost = await a.store("N", key: "N", within: .seconds(1))
         try fixture.expect("\(lost.question), alone", .bool(lost.isSuccess), is: false)
         let after = await fixture.mneme.logExtent(of: a.place)?.last ?? 0
-        try fixture.provoked("A had taken N into its log", after > before)
+        try fixture.provoked("A had appended N to its log", after > before)
         try await fixture.kill(a)
         await fixture.heal()
         try await fixture.everywhere("all titles without A", is: ["M"]) { await $0.titles() }

@@ -9,7 +9,7 @@ extension NamedCase {
             play: concurrentUpdates),
         NamedCase(
             "S2", "a node whose clock is an hour ahead wrote last",
-            before: "acknowledged changes lose against the future",
+            before: "acknowledged updates lose to the future timestamp",
             hasShims: true, play: skewedClock),
         NamedCase(
             "S3", "priority and confidence are lowered", before: "the other nodes keep the highest ever",
@@ -17,10 +17,10 @@ extension NamedCase {
         NamedCase(
             "S4", "a memory is renamed", before: "the new title never leaves its node", play: rename),
         NamedCase(
-            "S5", "two clients create the same title at the same time", before: "two ids, and links that lead nowhere",
+            "S5", "two clients create the same title at the same time", before: "two ids, and dangling links",
             play: twoCreators),
         NamedCase(
-            "S6", "rows of one title and one time arrive in two orders",
+            "S6", "rows with the same title and timestamp arrive in two different orders",
             before: "the order of arrival decides on each node",
             play: equalTimes),
         NamedCase(
@@ -38,7 +38,7 @@ extension NamedCase {
         async let content = a.update(id, ["content": "x"])
         async let tags = b.update(id, ["tags": ["y"]])
         let changes = await (content, tags)
-        try fixture.provoked("both changes were under way together", changes.0.overlaps(changes.1))
+        try fixture.provoked("both updates were concurrent", changes.0.overlaps(changes.1))
         try changes.0.expect(200)
         try changes.1.expect(200)
         try await fixture.everywhere("M after two changes", is: ["x", ["y"]]) {
@@ -50,11 +50,11 @@ extension NamedCase {
         async let one = a.update(id, ["content": "of A"], headers: seen)
         async let other = b.update(id, ["content": "of B"], headers: seen)
         let replies = await [one, other].sorted { ($0.status ?? 0) < ($1.status ?? 0) }
-        try fixture.provoked("both conditional changes were under way together", replies[0].overlaps(replies[1]))
+        try fixture.provoked("both conditional updates were concurrent", replies[0].overlaps(replies[1]))
         try replies[0].expect(200)
         try replies[1].expect(409)
         try fixture.expect(
-            "what the loser is shown", replies[1]["current"]["content"] ?? .null, is: replies[0]["content"])
+            "the response to the losing update", replies[1]["current"]["content"] ?? .null, is: replies[0]["content"])
         try await fixture.everywhere("M's content", is: replies[0]["content"]) { await $0.memory(id, "content") }
     }
 
@@ -69,7 +69,7 @@ extension NamedCase {
         let times = (
             await a.memory(id, "created_at").stringValue ?? "", await a.memory(later, "created_at").stringValue ?? ""
         )
-        try fixture.provoked("M, written first, has the later time", times.0 > times.1)
+        try fixture.provoked("M, written first, has the later timestamp", times.0 > times.1)
         // 3. A updates M, and all nodes must have the update.
         try await a.update(id, ["content": "x"]).expect(200)
         try await fixture.everywhere("M's content", is: "x") { await $0.memory(id, "content") }
@@ -131,7 +131,7 @@ extension NamedCase {
         async let one = a.store("T", ["content": "of A"])
         async let other = b.store("T", ["content": "of B"])
         let replies = try await [one.expect(201), other.expect(201)].sorted { ($0.version ?? 0) < ($1.version ?? 0) }
-        try fixture.provoked("both were under way together", replies[0].overlaps(replies[1]))
+        try fixture.provoked("both operations were concurrent", replies[0].overlaps(replies[1]))
         // 2. There must be one memory with one id, holding the content that is last in the log.
         try fixture.expect("the id that the second creator got", replies[1]["id"], is: replies[0]["id"])
         let id = replies[0]["id"].stringValue ?? ""
@@ -179,7 +179,7 @@ extension NamedCase {
             async let one = importRow(a, row(title, "b"))
             async let other = importRow(c, row(title, "c"))
             let (first, second) = try await (one.expect(200), other.expect(200))
-            try fixture.provoked("both were under way together", first.overlaps(second))
+            try fixture.provoked("both operations were concurrent", first.overlaps(second))
             let last: JSONValue = first.index ?? 0 > second.index ?? 0 ? "of b" : "of c"
             try await fixture.everywhere("the content of \(title)", is: last) {
                 await $0.memory("\(title)-a", "content")
@@ -195,7 +195,7 @@ extension NamedCase {
         let times = (
             await a.memory(early, "created_at").stringValue ?? "", await a.memory(id, "created_at").stringValue ?? ""
         )
-        try fixture.provoked("what C wrote first has the later time", times.0 > times.1)
+        try fixture.provoked("C's earlier write has the later timestamp", times.0 > times.1)
         // 2. M is archived and restored at A. Its new timestamps are assigned once, so the whole row must be identical
         // on all nodes.
         try await a.send("POST", "/api/v1/archive", ["ids": [.string(id)]]).expect(200)

@@ -57,7 +57,7 @@ public struct BankWorkload: Workload {
                     return .failed("the accounts cannot be read")
                 }
                 let left = (changed["a\(from)"]?.integerValue ?? 0) - amount
-                guard left >= 0 else { return .failed("a\(from) has not enough") }
+                guard left >= 0 else { return .failed("a\(from) has insufficient funds") }
                 changed["a\(from)"] = .integer(Int64(left))
                 changed["a\(to)"] = .integer(Int64((changed["a\(to)"]?.integerValue ?? 0) + amount))
                 var sent = JSONObject([

@@ -95,7 +95,7 @@ public struct GovernanceWorkload: Workload {
             guard case .ok(let after, _, let index) = last else { return last }
             if after == before { return .ok(entries(after, rows), version: nil, index: index) }
         }
-        return .failed("the proposals did not stay the same while they were read")
+        return .failed("the proposals changed while they were being read")
     }
 
     private static func entries(_ pending: JSONValue, _ memories: JSONValue) -> JSONValue {

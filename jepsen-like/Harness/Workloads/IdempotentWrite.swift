@@ -45,6 +45,6 @@ extension Worker {
             if bed.isOver { break }
             await pause(.milliseconds(150))
         }
-        return mayHaveHappened.map { .unknown($0) } ?? .failed("no node took it")
+        return mayHaveHappened.map { .unknown($0) } ?? .failed("no node accepted the write")
     }
 }

@@ -62,7 +62,7 @@ public struct RulesWorkload: Workload {
                     return .ok(["requests": .integer(Int64(scenario.requestCount - before))], version: nil, index: nil)
                 } catch {
                     isRunning = false
-                    guard case .disagreement(let text) = error else { return .unknown("no node answered") }
+                    guard case .disagreement(let text) = error else { return .unknown("no node responded") }
                     return .ok(["disagreement": .string(text)], version: nil, index: nil)
                 }
             }

@@ -81,7 +81,12 @@ public struct WatchWorkload: Workload {
         // delivered.
         let unknown = calls.count { $0.function == "write" && $0.outcome == .unknown }
         if unmatched.count > unknown {
-            judgement.violated("\(unmatched.count) memories were told of, but only \(unknown) writes have no known end")
+            judgement.violated(
+                """
+                \(unmatched.count) unacknowledged memories were delivered, but only \(unknown) writes have an unknown \
+                outcome
+                """
+            )
         }
         return [judgement, Self.judgeCompleteness(calls)]
     }
@@ -97,14 +102,14 @@ public struct WatchWorkload: Workload {
             let delivered = Set(events.filter { $0.process == -1 - number }.compactMap { $0.output["memory"] })
             let missing = wanted.subtracting(delivered).count
             if missing > 0 {
-                judgement.violated("receiver w\(number) was never told of \(missing) acknowledged writes")
+                judgement.violated("receiver w\(number) never received \(missing) acknowledged writes")
             }
             for event in events where event.invokedNanoseconds < end - headStartNanoseconds {
                 guard let memory = event.output["memory"], !wanted.contains(memory), !delivered.contains(memory) else {
                     continue
                 }
                 judgement.violated(
-                    "receiver w\(number) was never told of a write without an answer, and the other was\n\(event)",
+                    "receiver w\(number) never received an indeterminate write that the other receiver did\n\(event)",
                     events: [event.invoked])
             }
         }

@@ -11,13 +11,13 @@ struct ChartSection {
             <noscript><p class="problem">The charts need JavaScript. The tables do not.</p></noscript>
             <section id="charts">
             <h2>What happened when</h2>
-            <p class="hint">All charts have the same time from left to right. Point at one for its numbers, or move
+            <p class="hint">All charts share the same time axis. Point at one for its numbers, or move
             through it with the arrow keys; a click, or the Enter key, shows that moment in the
             <a href="#timeline">timeline</a>.</p>
             \(legend)
-            \(run.faults.isEmpty ? "" : chart("fault-chart", "Faults", "What was broken on purpose, and for how long."))
+            \(run.faults.isEmpty ? "" : chart("fault-chart", "Faults", "Injected faults and their duration."))
             \(chart("latency-chart", "How long operations took", latencyHint))
-            \(chart("rate-chart", "How many operations began each second", "By what was asked for, and how it ended."))
+            \(chart("rate-chart", "How many operations began each second", "By operation and outcome."))
             \(roles)
             </section>
             \(timeline)
@@ -35,13 +35,13 @@ struct ChartSection {
     }
 
     private var roles: Markup {
-        if run.roles.isEmpty { return "<p class=\"hint\">Nobody watched which node was the leader.</p>" }
+        if run.roles.isEmpty { return "<p class=\"hint\">Leadership was not recorded.</p>" }
         let hint: Markup = """
             One row for each node. The \(Glossary.button(.leader)) is solid, with the number of its
             \(Glossary.button(.term)). Hatched is a leader of an earlier term, which may not know yet that there is a
             new one. The thin marks below are faults of this node.
             """
-        return chart("role-chart", "Who led the cluster", hint)
+        return chart("role-chart", "Leadership", hint)
     }
 
     /// The legend: the colour and shape of each outcome, and the colour of each kind of fault.

@@ -20,7 +20,7 @@ struct CounterExampleSection {
         return """
             <section id="examples">
             <h2>Contradictions</h2>
-            <p>Each with the calls that cannot all be right, marked with ➤, and those on the same thing around them.</p>
+            <p>The conflicting operations are marked with ➤, and shown with nearby operations on the same key.</p>
             \(examples)
             </section>
             """
@@ -38,7 +38,7 @@ struct CounterExampleSection {
             aria-label="When these calls began and ended; the table below has the same."></canvas></div>
             <div class="scroll"><table class="calls">
             <thead><tr><td></td><th>Began</th><th>Took</th><th>Process</th><th>Node</th><th>Operation</th><th>Key</th>
-            <th>Asked</th><th>Answer</th><th>Index</th></tr></thead>
+            <th>Request</th><th>Response</th><th>Index</th></tr></thead>
             <tbody>\(rows)</tbody>
             </table></div>
             <p class="links"><a href="\(link)">Show in the timeline</a></p>
@@ -50,7 +50,7 @@ struct CounterExampleSection {
     private func row(_ number: Int, isNamed: Bool) -> Markup {
         let call = run.calls[number]
         let took = call.endedNanoseconds.map { Format.duration(nanoseconds: $0 - call.invokedNanoseconds) } ?? "no end"
-        let mark: Markup = isNamed ? "<span title=\"named by the judge\">➤</span>" : ""
+        let mark: Markup = isNamed ? "<span title=\"reported by the checker\">➤</span>" : ""
         return """
             <tr\(isNamed ? " class=\"named\"" : "" as Markup)><td>\(mark)</td>
             <td>\(Format.moment(nanoseconds: call.invokedNanoseconds))</td><td>\(took)</td><td>\(call.process)</td>

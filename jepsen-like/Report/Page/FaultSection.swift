@@ -11,7 +11,7 @@ struct FaultSection {
         """
         <section id="faults">
         <h2>Faults</h2>
-        \(run.faults.isEmpty ? "<p>Nothing was broken on purpose.</p>" : table)
+        \(run.faults.isEmpty ? "<p>No faults were injected.</p>" : table)
         \(skippedTable)
         </section>
         """
@@ -64,7 +64,7 @@ struct FaultSection {
         }
         return """
             <h3>Skipped</h3>
-            <p>These faults were asked for, but could not be injected here. The run says nothing about them.</p>
+            <p>These faults were requested, but could not be injected here. The run says nothing about them.</p>
             <div class="scroll"><table class="skipped"><thead><tr><th>Fault</th><th>Reason</th></tr></thead>
             <tbody>\(rows)</tbody></table></div>
             """

@@ -16,39 +16,36 @@ enum Glossary {
             switch self {
             case .linearizable:
                 """
-                The nodes together behave like one machine that does one thing after another. As soon as a write is \
-                acknowledged, everybody who reads later sees it, whichever node they ask.
+                The cluster behaves like a single machine that executes one operation at a time. Once a write is \
+                acknowledged, every later read sees it, on any node.
                 """
             case .serializable:
-                """
-                Several steps that belong together take effect as a whole, as if the groups of steps had been done one \
-                after the other.
-                """
+                "Transactions take effect atomically, as if they had run one after another."
             case .leader:
-                "The node that puts all changes in order. When it falls silent, the others elect another one."
+                "The node that orders all writes. If it stops responding, the others elect a new leader."
             case .term:
                 "The number of an election. Each new leader has a higher one, and a term never has two leaders."
             case .evidence:
                 """
-                Something measured that shows that a fault took effect, such as a changed process number. A fault \
-                without it may never have happened, and then the run proves nothing about it.
+                A measurement that shows that a fault took effect, such as a changed process id. A fault without \
+                evidence may never have happened, so the run proves nothing about it.
                 """
             case .process:
                 """
-                One client, which asks for one thing at a time. After an operation whose end is unknown it goes on \
-                under a new number, because the old request may still be on its way.
+                A logical client that runs one operation at a time. After an operation with an unknown outcome it \
+                continues under a new number, because the old request may still be in flight.
                 """
             case .unknownOutcome:
                 """
-                No answer came, or none that tells. The operation may have taken effect, or may do so later. Both must \
-                be reckoned with.
+                There was no response, or an inconclusive one. The operation may have taken effect, may do so later, \
+                or may never do so. The checkers allow for each case.
                 """
             case .unknownVerdict:
-                "The judge found no contradiction, but could not look at everything that the promise is about."
+                "The checker found no violation, but could not check the whole guarantee."
             case .quantiles:
                 "Half of the operations took at most p50, and 99 of 100 took at most p99. The slowest 1 % took longer."
             case .logIndex:
-                "The place of a change in the list that all nodes agree on. The node reports it with its answer."
+                "The position of a write in the replicated log. The node reports it in its response."
             }
         }
     }

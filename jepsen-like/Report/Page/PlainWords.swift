@@ -15,54 +15,59 @@ struct FaultWords {
 
     private static let known: [String: FaultWords] = [
         "kill": FaultWords(
-            "nodes were killed", "Nodes ended at once, in the middle of their work, and were started again."),
-        "stop": FaultWords("nodes were stopped", "Nodes were asked to end, as for an upgrade, and were started again."),
+            "nodes were killed", "Nodes were killed with SIGKILL and restarted."),
+        "stop": FaultWords("nodes were stopped", "Nodes were stopped gracefully, as for an upgrade, and restarted."),
         "pause": FaultWords(
-            "nodes were frozen", "Nodes stood still, and went on without knowing that time had passed."),
+            "nodes were frozen", "Nodes were paused with SIGSTOP and later resumed."),
         "stranger": FaultWords(
-            "another cluster came close", "A cluster of the same name took the port of a node and dialled another."),
-        "silent-log": FaultWords("nobody read a log", "A node ran with its output on a full pipe."),
-        "partition": FaultWords("the network was cut", "Some nodes could not reach others, although all were running."),
+            "another cluster interfered",
+            "A cluster with the same name took over one node's port and connected to another node."),
+        "silent-log": FaultWords("log output was blocked", "A node ran with its output on a full pipe."),
+        "partition": FaultWords(
+            "the network was partitioned", "Some nodes could not reach others, although all were running."),
         "slow": FaultWords(
             "the network was made unreliable",
-            "Messages between nodes came late, twice, in another order, or not at all."),
+            "Messages between nodes were delayed, duplicated, reordered or dropped."),
         "late-cut": FaultWords(
-            "the leader was cut off after late answers",
-            "Answers reached the leader late, and then nothing reached it any more."),
+            "the leader was isolated after delayed responses",
+            "Responses to the leader were delayed, and then the leader was isolated."),
         "stale-leader": FaultWords(
-            "a leader was replaced behind its back",
-            "A leader heard old answers and believed in its office, while the others had chosen another."),
+            "a leader became stale",
+            "A leader kept receiving delayed responses and acted as leader while the others elected a new one."),
         "lame-handover": FaultWords(
-            "a leader died on a slow network", "All messages were late, and the leader ended at once."),
-        "isolate": FaultWords("one node was cut off", "One node could reach nobody, although all were running."),
-        "transfer": FaultWords("another node was made the leader", "The leader was told to hand over its office."),
+            "a leader died on a slow network", "All messages were delayed, and the leader was killed."),
+        "isolate": FaultWords(
+            "one node was isolated", "One node could not reach any other, although all were running."),
+        "transfer": FaultWords("another node was made the leader", "The leader was asked to transfer leadership."),
         "members": FaultWords(
             "a node was replaced", "A node was removed from the cluster, and an empty one took its place."),
-        "clock": FaultWords("clocks were changed", "Nodes were told a wrong time, or one that runs too fast."),
-        "crowded-disk": FaultWords("a disk was crowded", "Another program took the free room of a disk for a while."),
+        "clock": FaultWords("clocks were changed", "The clocks of nodes jumped or ran too fast."),
+        "crowded-disk": FaultWords(
+            "another program filled a disk", "Another program temporarily used up the free space of a disk."),
         "disk-full": FaultWords("a disk was full", "A node could not write to its disk."),
-        "disk-stall": FaultWords("a disk was slow", "Saving to disk took a node up to some seconds."),
-        "sync-error": FaultWords("a disk failed to save", "Saving to disk ended with an error, and the data was lost."),
-        "power": FaultWords("the power failed", "Nodes ended at once, and lost what was not yet safely on disk."),
+        "disk-stall": FaultWords("a disk was slow", "Disk syncs on a node stalled for up to a few seconds."),
+        "sync-error": FaultWords(
+            "a disk sync failed", "A disk sync returned an error, and the unsynced data was lost."),
+        "power": FaultWords("the power failed", "Nodes lost power, and with it their unsynced data."),
         "blackout": FaultWords(
-            "the power failed for all nodes", "All nodes lost what was not yet safely on disk, at once."),
+            "the power failed for all nodes", "All nodes lost power at once, and with it their unsynced data."),
         "cut-election": FaultWords(
             "the power failed in the middle of an election",
-            "Nodes chose a leader while no disk kept anything, and then all of them lost their power."),
+            "Nodes held an election while no disk sync completed, and then all of them lost power."),
         "last-copies": FaultWords(
-            "the last one who knew lost its power",
-            "Some nodes fell behind. Of those who knew the last changes, only one was left, and its power had failed."),
+            "the last up-to-date node lost power",
+            "Some nodes fell behind. Only one node with the latest writes stayed reachable, and it lost power."),
         "install-cut": FaultWords(
-            "a node failed while it was caught up",
-            "A node that had been away was sent a copy of everything, and ended as it took it over."),
+            "a node crashed during a snapshot installation",
+            "A lagging node was sent a snapshot and was killed while installing it."),
         "failpoint": FaultWords(
-            "nodes ended half-way through a step", "Nodes ended at once at a chosen point of their own work."),
+            "nodes crashed at a failpoint", "Nodes were killed at a chosen point in their code."),
         "corruption": FaultWords("a file was damaged", "Some bytes on the disk of a node were changed or cut off."),
     ]
 
     static func of(_ kind: String) -> FaultWords? { known[kind] }
 
-    /// Returns a clause with a count, such as `the network was cut 3 times`.
+    /// Returns a clause with a count, such as `the network was partitioned 3 times`.
     static func clause(_ kind: String, count: Int) -> String {
         let times =
             switch count {
@@ -83,21 +88,21 @@ enum JudgeWords {
         let linearizable: Markup = Glossary.button(.linearizable)
         let serializable: Markup = Glossary.button(.serializable)
         return switch name {
-        case "registers": "Whoever reads a value gets the one that was written last (\(linearizable))."
-        case "list-append": "Steps that belong together take effect together (\(serializable))."
-        case "set": "What was added stays, and from then on everybody sees it."
-        case "counter": "The counter has everything that was added to it, each addition once."
-        case "bank": "Moving money neither makes nor loses any, and no account falls below zero."
-        case "repeats": "A change that is asked for twice under one key is made once, and answered the same both times."
-        case "governance": "A proposal is carried out once at most, and only after enough different people agreed."
+        case "registers": "Every read returns the most recently written value (\(linearizable))."
+        case "list-append": "Transactions take effect atomically and in a single order (\(serializable))."
+        case "set": "An added element is never lost, and every later read contains it."
+        case "counter": "The counter includes every increment exactly once."
+        case "bank": "Transfers preserve the total balance, and no account falls below zero."
+        case "repeats": "A write that is retried with the same idempotency key applies once and gets the same response."
+        case "governance": "A proposal is executed at most once, and only after enough different agents approved it."
         case "claims": "A task has one owner at a time."
-        case "expiry": "What was stored for some time is there for that time, and not for longer."
-        case "memories": "What was stored is found, and what was deleted stays gone."
-        case "restore": "A backup that was made in the middle of trouble brings everything back."
-        case "sessions": "Nobody sees their own work vanish or time run backwards, whichever node they ask."
-        case "watch": "Whoever watches for changes hears of them in order."
-        case "watch-complete": "Whoever watches for changes hears of all of them."
-        case "availability": "After a fault, clients get answers again in good time."
+        case "expiry": "A memory with a TTL is visible until it expires, and no longer."
+        case "memories": "Stored memories are found, and deleted memories never reappear."
+        case "restore": "A backup taken during faults restores all data."
+        case "sessions": "Clients see their own writes and never read an older state, on any node."
+        case "watch": "Watchers receive changes in order."
+        case "watch-complete": "Watchers receive every change."
+        case "availability": "After a fault, operations succeed again within the time limit."
         default: nil
         }
     }
@@ -105,16 +110,16 @@ enum JudgeWords {
     /// Describes the invariants between nodes and the checks of the run itself.
     private static func cluster(_ name: String) -> Markup? {
         switch name {
-        case "convergence": "When all is well again, all nodes hold the same."
-        case "states": "Nodes that got equally far hold the same."
-        case "index-order": "The order that nodes report (\(Glossary.button(.logIndex))) explains every answer."
-        case "wire": "What nodes tell each other never contradicts itself."
+        case "convergence": "After all faults are healed, all nodes hold the same data."
+        case "states": "Nodes at the same applied index hold the same state."
+        case "index-order": "The order that nodes report (\(Glossary.button(.logIndex))) explains every response."
+        case "wire": "Messages between nodes never contradict each other."
         case "processes": "No node crashes by itself."
-        case "orderly-end": "A node that is asked to end does so."
-        case "faults": "What was to be broken was broken, so the other verdicts mean something."
-        case "statistics": "Enough was asked and answered for the other verdicts to mean something."
-        case "harness": "The test itself worked as it should."
-        case "history": "The record of the run is complete and in order."
+        case "orderly-end": "A node that is asked to stop exits cleanly."
+        case "faults": "The requested faults took effect, so the other results are meaningful."
+        case "statistics": "Enough operations succeeded for the other results to be meaningful."
+        case "harness": "The harness itself worked correctly."
+        case "history": "The history is complete and well-formed."
         default: nil
         }
     }

@@ -23,14 +23,14 @@ struct Story {
             }
         let seconds = Double(run.endedNanoseconds - run.beganNanoseconds) / 1e9
         let length = Format.decimal(seconds, places: seconds < 10 ? 1 : 0) + " seconds"
-        return "In \(length), clients asked \(cluster) for \(Format.count(run.calls.count, "operation")), \(faults)."
+        return "In \(length), clients sent \(Format.count(run.calls.count, "operation")) to \(cluster), \(faults)."
     }
 
     private var faults: String {
         let clauses = run.faultKinds.map { kind in
             FaultWords.clause(kind, count: run.faults.count { $0.kind == kind })
         }
-        guard let last = clauses.last else { return "and nothing was broken on purpose" }
+        guard let last = clauses.last else { return "and no faults were injected" }
         return "while " + (clauses.count == 1 ? last : clauses.dropLast().joined(separator: ", ") + " and " + last)
     }
 
@@ -38,15 +38,18 @@ struct Story {
     var result: String {
         let broken = judgements.count { $0.result == .invalid }
         let open = judgements.count { $0.result == .unknown }
-        if judgements.isEmpty { return "Nobody judged what came of it." }
+        if judgements.isEmpty { return "The history was not checked." }
         if broken > 0 {
-            return "\(Format.count(broken)) of \(Format.count(judgements.count, "promise")) "
-                + (broken == 1 ? "was broken." : "were broken.")
+            return "\(Format.count(broken)) of \(Format.count(judgements.count, "guarantee")) "
+                + (broken == 1 ? "was violated." : "were violated.")
         }
         if open > 0 {
-            return "No promise was seen broken, but \(Format.count(open)) of \(Format.count(judgements.count)) "
-                + "could not be checked to the end."
+            return
+                """
+                No violation was found, but \(Format.count(open)) of \(Format.count(judgements.count)) guarantees \
+                could not be fully checked.
+                """
         }
-        return judgements.count == 1 ? "The one promise held." : "All \(judgements.count) promises held."
+        return judgements.count == 1 ? "The only guarantee held." : "All \(judgements.count) guarantees held."
     }
 }

@@ -10,14 +10,14 @@ struct VerdictSection {
     var markup: Markup {
         """
         <section id="promises">
-        <h2>Promises</h2>
+        <h2>Guarantees</h2>
         <table class="verdicts">
-        <thead><tr><th>Verdict</th><th>Promise</th><th>Looked at</th></tr></thead>
+        <thead><tr><th>Result</th><th>Guarantee</th><th>Checked</th></tr></thead>
         <tbody>
         \(findings.judges.map(rows))
         </tbody>
         </table>
-        \(findings.judges.isEmpty ? "<p>No judge looked at this run.</p>" : "" as Markup)
+        \(findings.judges.isEmpty ? "<p>No checker ran on this history.</p>" : "" as Markup)
         </section>
         """
     }
@@ -66,7 +66,7 @@ struct VerdictSection {
 
     private func item(_ entry: FindingList.Entry) -> Markup {
         var links: [Markup] = []
-        if let anchor = entry.anchor { links.append("<a href=\"#\(anchor)\">The calls around it</a> ") }
+        if let anchor = entry.anchor { links.append("<a href=\"#\(anchor)\">Nearby operations</a> ") }
         if let link = entry.timelineLink { links.append("<a href=\"\(link)\">Show in the timeline</a>") }
         let actions: Markup = links.isEmpty ? "" : "<p class=\"links\">\(links)</p>"
         guard !entry.evidence.isEmpty else { return "<li>\(entry.sentence)\(actions)</li>" }

@@ -41,14 +41,14 @@ struct CampaignRunner {
         )
         console.line("reports: \(common.results)/index.html")
         if broken > 0 {
-            console.line("FAILED: a promise was broken")
+            console.line("FAILED: a guarantee was violated")
             throw ExitCode.broken
         }
         if unknown > 0 {
             console.line("INCONCLUSIVE: something could not be checked")
             throw ExitCode.undecided
         }
-        console.line("PASSED: every promise held")
+        console.line("PASSED: every guarantee held")
     }
 
     private func run(_ cell: Campaign.Cell, _ seed: UInt64) async throws -> Campaign.Row {

@@ -46,10 +46,12 @@ enum Runner {
         let report = "\(result.options.directory)/report.html"
         if FileManager.default.fileExists(atPath: report) { console.line("report: \(report)") }
         switch result.verdict {
-        case .valid: console.line("PASSED: every promise held")
-        case .invalid: console.line("FAILED: a promise was broken. Again: mneme-jepsen \(result.options.command)")
+        case .valid: console.line("PASSED: every guarantee held")
+        case .invalid:
+            console.line("FAILED: a guarantee was violated. Repeat with: mneme-jepsen \(result.options.command)")
         case .unknown:
-            console.line("INCONCLUSIVE: something could not be checked. Again: mneme-jepsen \(result.options.command)")
+            console.line(
+                "INCONCLUSIVE: something could not be checked. Repeat with: mneme-jepsen \(result.options.command)")
         }
     }
 }

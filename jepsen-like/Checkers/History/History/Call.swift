@@ -69,13 +69,18 @@ public struct Call: Hashable, Sendable {
             if event.kind == .invoke {
                 guard open.updateValue(calls.count, forKey: event.process) == nil else {
                     throw HistoryError(
-                        "event \(position): process \(event.process) begins before its last operation ended")
+                        """
+                        event \(position): process \(event.process) invokes an operation before its previous one \
+                        completed
+                        """
+                    )
                 }
                 calls.append(Call(begun: event, at: position))
                 continue
             }
             guard let number = open.removeValue(forKey: event.process) else {
-                throw HistoryError("event \(position): process \(event.process) ends an operation that it never began")
+                throw HistoryError(
+                    "event \(position): process \(event.process) completes an operation that it never invoked")
             }
             guard calls[number].function == event.function else {
                 throw HistoryError(

@@ -32,7 +32,7 @@ struct EDNHistory {
 
     private mutating func add(_ operation: EDNValue) throws(HistoryError) {
         let number = events.count
-        guard case .map = operation else { throw HistoryError("event \(number): is no map") }
+        guard case .map = operation else { throw HistoryError("event \(number): is not a map") }
         guard let kind = operation["type"].flatMap({ Event.Kind(rawValue: $0.name) }) else {
             throw HistoryError("event \(number): :type must be :invoke, :ok, :fail or :info")
         }

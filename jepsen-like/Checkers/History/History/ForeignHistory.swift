@@ -14,8 +14,11 @@ extension RunHistory {
         else { return results }
         return results.map { result in
             result.doubted(
-                "only the last answer contradicts the others, and its line has no end, so it may have been longer: add "
-                    + "a new line to the file if it is whole")
+                """
+                only the last response contradicts the others, and its line may be truncated: if the file is complete, \
+                end it with a newline
+                """
+            )
         }
     }
 }
@@ -55,12 +58,15 @@ struct ForeignCalls {
         if orphanCount < calls.count {
             return results.map { result in
                 result.doubted(
-                    "a part of the history is missing, which may explain what does not fit: operations that end but "
-                        + "never began: \(orphanCount)")
+                    """
+                    part of the history is missing, which may explain the anomaly; completions without an invocation: \
+                    \(orphanCount)
+                    """
+                )
             }
         }
         return results.map { result in
-            result.doubted("no operation has a beginning here, so nobody can tell which answers were too old") {
+            result.doubted("the history has no invocations, so stale reads cannot be detected") {
                 // List reads reveal the version order without real time. Only a phantom value can be explained by
                 // missing events.
                 result.name == "list-append" && !$0.text.hasPrefix("phantom")

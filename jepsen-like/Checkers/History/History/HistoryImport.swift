@@ -22,7 +22,7 @@ public enum HistoryImport {
             history = RunHistory(events: try EDNHistory.events(bytes))
         default: history = RegisterLog.read(bytes)
         }
-        if history.events.isEmpty { throw HistoryError("there is no event in it, in any known form") }
+        if history.events.isEmpty { throw HistoryError("it contains no events in any known format") }
         if hasKeys ?? usesKeys(history.events) { takeKeys(&history.events) }
         return history
     }

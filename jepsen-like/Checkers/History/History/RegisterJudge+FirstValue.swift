@@ -26,10 +26,9 @@ extension RegisterJudge {
                     output: otherFirstValue, outcome: .ok, invoked: -1, completed: -1))
             reasons.append(
                 """
-                \(key.map { "key \($0)" } ?? "the register") fits if it held 0 at first, and not if it held nothing: \
-                if 
-                """
-                    + "it did, say so with --initial 0")
+                \(key.map { "key \($0)" } ?? "the register") is linearizable with the initial value 0, but not with \
+                nil: if it started at 0, pass --initial 0
+                """)
         }
         var result = judge(writes + calls, limits: limits)
         for reason in reasons { result.doubt(reason) }

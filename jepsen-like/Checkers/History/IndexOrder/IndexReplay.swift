@@ -66,7 +66,11 @@ struct IndexReplay {
     }
 
     private func refute(_ step: RegisterHistory.Step, _ value: Int32, _ source: Int?, _ result: inout Judgement) {
-        var text = "\(title): \(calls[step.call]), but the log up to there makes it \(history.values[Int(value)].text)"
+        var text =
+            """
+            \(title): \(calls[step.call]), but replaying the log up to that index gives \
+            \(history.values[Int(value)].text)
+            """
         if let source { text += "\n    \(calls[source])" }
         result.violated(text, events: calls[step.call].places + (source.map { calls[$0].places } ?? []))
     }

@@ -19,11 +19,11 @@ public enum RegisterJudge {
         var result = Judgement("registers")
         let history = RegisterHistory(calls, initialValue: initialValue)
         for number in history.unreadable {
-            result.doubt("\(calls[number]) is no operation on a register", events: calls[number].places)
+            result.doubt("\(calls[number]) is not a register operation", events: calls[number].places)
         }
-        if history.completedReadCount == 0 { result.doubt("no read was answered, so nothing was seen") }
+        if history.completedReadCount == 0 { result.doubt("no read succeeded, so nothing was observed") }
         if history.completedChangeCount == 0 {
-            result.doubt("no write was acknowledged, so there was nothing to see")
+            result.doubt("no write was acknowledged, so there was nothing to observe")
         }
         var undecidedCount = 0
         var stepsLeft = limits.stepsMax
@@ -80,9 +80,13 @@ public enum RegisterJudge {
     ) {
         let blocked = calls[steps[failure.blocked].call]
         let values = failure.states.map { history.values[Int($0)].text }.sorted().joined(separator: " or ")
-        var text = "\(key.title) is not linearizable: \(blocked) has no place; it can only have held \(values) then"
+        var text =
+            """
+            \(key.title) is not linearizable: \(blocked) cannot be linearized; the register could only hold \(values) \
+            at that point
+            """
         let placed = Set(failure.longestPrefix)
-        text += "\n\(placed.count) of \(steps.count) operations have an order that fits, which ends with"
+        text += "\n\(placed.count) of \(steps.count) operations can be linearized, ending with"
         var shown = [steps[failure.blocked].call]
         for number in failure.longestPrefix.suffix(evidenceMax) {
             text += "\n    \(calls[steps[number].call])"
@@ -92,7 +96,7 @@ public enum RegisterJudge {
             number != failure.blocked && !placed.contains(number)
                 && calls[steps[number].call].invoked < blocked.completed
         }
-        if !beside.isEmpty { text += "\nand these had begun, but do not help" }
+        if !beside.isEmpty { text += "\nthese concurrent operations do not explain it either" }
         for number in beside.suffix(evidenceMax) {
             text += "\n    \(calls[steps[number].call])"
             shown.append(steps[number].call)

@@ -63,11 +63,14 @@ public enum AvailabilityJudge {
                 gap.nanoseconds > limit
             else { continue }
             result.violated(
-                "no call succeeded for \(gap.nanoseconds / 1_000_000) ms after \(fault.function), which clients may "
-                    + "notice for \(limit / 1_000_000) ms at most", events: [position, gap.endPlace])
+                """
+                no operation succeeded for \(gap.nanoseconds / 1_000_000) ms after \(fault.function); the limit is \
+                \(limit / 1_000_000) ms
+                """,
+                events: [position, gap.endPlace])
         }
         for kind in gapLimitsNanoseconds.keys.sorted() where samples[kind] == nil {
-            result.doubt("\(kind) has a limit, but never happened")
+            result.doubt("\(kind) has a recovery time limit, but was never injected")
         }
         let recoveries = samples.keys.sorted().map { recovery($0, samples[$0] ?? []) }
         result.need(requests.count { $0.outcome == .ok }, "successful call")

@@ -83,7 +83,7 @@ public enum BankJudge {
             for name in names {
                 guard let balance = read.output[name]?.integerValue, (-balanceMax...balanceMax).contains(balance)
                 else {
-                    result.violated("a read has no usable balance of account \(name)", by: [read])
+                    result.violated("a read has no valid balance for account \(name)", by: [read])
                     return nil
                 }
                 if balance < 0, !allowsNegativeBalances {
@@ -97,7 +97,7 @@ public enum BankJudge {
             }
             let sum = balances.reduce(0, +)
             if sum != total {
-                result.violated("the balances make \(sum), not \(total)", by: [read])
+                result.violated("the balances sum to \(sum), not \(total)", by: [read])
                 return nil
             }
             return balances
@@ -111,7 +111,7 @@ public enum BankJudge {
                     let to = call.input["to"]?.stringValue.flatMap({ numbers[$0] }),
                     let amount = call.input["amount"]?.integerValue, (1...amountMax).contains(amount)
                 else {
-                    result.doubt("a transfer cannot be understood: the last balances are not judged", about: [call])
+                    result.doubt("a transfer is malformed, so the final balances are not checked", about: [call])
                     return false
                 }
                 if call.outcome == .ok {
@@ -135,14 +135,18 @@ public enum BankJudge {
                 let wrong = changes.indices.filter { changes[$0] != 0 }
                     .map { "\(names[$0]) has \(balances[$0]) instead of \(expected[$0])" }
                 result.violated(
-                    "the last balances are not those of every acknowledged transfer once: "
+                    "the final balances do not match applying each acknowledged transfer once: "
                         + wrong.joined(separator: ", ")
-                        + "; no choice among \(candidates.count) unknown transfers explains that", by: [read])
+                        + "; no subset of the \(candidates.count) indeterminate transfers explains the difference",
+                    by: [read])
             case .undecided:
                 isExact = false
                 result.doubt(
-                    "the last balances are within the bounds of \(candidates.count) unknown transfers; whether some of "
-                        + "them explain the difference exactly was not decided", about: [read])
+                    """
+                    the final balances are within the bounds of \(candidates.count) indeterminate transfers, but the \
+                    checker could not decide whether a subset of them explains the difference exactly
+                    """,
+                    about: [read])
             }
         }
     }

@@ -22,7 +22,7 @@ public enum CounterJudge {
             for call in counters[key] ?? [] {
                 if call.function == "add", !(1...amountMax).contains(call.input.integerValue ?? 0) {
                     result.doubt(
-                        "an add is not of a whole number above zero: its counter is not judged", about: [call])
+                        "an add is not a positive integer, so its counter is not checked", about: [call])
                     usable = []
                     break
                 }
@@ -71,14 +71,14 @@ public enum CounterJudge {
         for (number, call) in calls.enumerated() where call.function == "read" && call.outcome == .ok {
             reads += 1
             guard let value = call.output.integerValue else {
-                result.violated("a read of a counter answered no whole number", by: [call])
+                result.violated("a counter read did not return an integer", by: [call])
                 continue
             }
             let (least, most) = (acknowledgedByEnd.before(call.invoked), possible.before(call.completed))
             if value < least {
-                result.violated("a read answered \(value), but \(least) had been acknowledged before it", by: [call])
+                result.violated("a read returned \(value), but \(least) had been acknowledged before it", by: [call])
             } else if value > most {
-                result.violated("a read answered \(value), but at most \(most) can have been added", by: [call])
+                result.violated("a read returned \(value), but at most \(most) can have been added", by: [call])
             } else {
                 samples.append(
                     Sample(
@@ -112,8 +112,10 @@ public enum CounterJudge {
                 let least = richest.surplus + acknowledgedByEnd.before(sample.invoked)
                 if sample.value < least {
                     result.violated(
-                        "a read answered \(sample.value), but an earlier one answered \(richest.value), which with the "
-                            + "adds acknowledged since makes \(least)",
+                        """
+                        a read returned \(sample.value), but an earlier read returned \(richest.value), so with the \
+                        adds acknowledged since then it must be at least \(least)
+                        """,
                         by: [calls[richest.number], calls[sample.number]])
                 }
             }

@@ -21,17 +21,17 @@ struct EventStream {
         guard places.insert(event.place).inserted else {
             let isRepeat = event.delivery != nil && deliveries[event.place] == event.delivery
             if !allowsRepeats {
-                result.violated("\(name) was told of index \(event.place.index) twice", by: [event.call])
+                result.violated("\(name) received index \(event.place.index) twice", by: [event.call])
             } else if !isRepeat {
                 result.violated(
-                    "\(name) was told of index \(event.place.index) again, but not as the same delivery",
+                    "\(name) received index \(event.place.index) again, but with a different delivery id",
                     by: [event.call])
             }
             return false
         }
         if let last = events.last, event.place.index < highest {
             result.violated(
-                "\(name) was told of index \(event.place.index) after \(highest)", by: [last.call, event.call])
+                "\(name) received index \(event.place.index) after \(highest)", by: [last.call, event.call])
         }
         deliveries[event.place] = event.delivery
         events.append(event)
@@ -73,7 +73,7 @@ struct WatchedWrites {
         if let write = acknowledged[event.place] {
             if let value = event.value, value != write.input {
                 result.violated(
-                    "the event of index \(index) has another value than was written", by: [write, event.call])
+                    "the event at index \(index) has a different value than was written", by: [write, event.call])
             }
             return
         }
@@ -81,12 +81,12 @@ struct WatchedWrites {
         if writes[.unknown] != nil { return }
         if let write = writes[.ok] {
             result.violated(
-                "the event of index \(index) is about a write that was acknowledged at another index",
+                "the event at index \(index) reports a write that was acknowledged at another index",
                 by: [write, event.call])
         } else if let write = writes[.fail] {
-            result.violated("the event of index \(index) is about a write that failed", by: [write, event.call])
+            result.violated("the event at index \(index) reports a write that failed", by: [write, event.call])
         } else {
-            result.violated("the event of index \(index) is about something that nobody wrote", by: [event.call])
+            result.violated("the event at index \(index) reports a value that was never written", by: [event.call])
         }
     }
 
@@ -98,7 +98,7 @@ struct WatchedWrites {
             expected += 1
             if stream.places.contains(id) { continue }
             result.violated(
-                "watcher \(watcher) was told of earlier and later writes, but not of index \(id.index)",
+                "watcher \(watcher) received earlier and later writes, but not index \(id.index)",
                 by: [acknowledged[id]].compactMap(\.self))
         }
         return expected

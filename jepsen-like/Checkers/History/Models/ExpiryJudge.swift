@@ -35,17 +35,17 @@ public enum ExpiryJudge {
             if ended < life.end.lowerBound {
                 seenAlive += 1
                 if call.output != true {
-                    result.violated("a memory was gone before its time", by: [life.store, call])
+                    result.violated("a memory disappeared before it expired", by: [life.store, call])
                 }
             } else if call.invokedNanoseconds > life.end.upperBound {
                 seenGone += 1
                 if call.output != false {
-                    result.violated("a memory was there after its time", by: [life.store, call])
+                    result.violated("a memory was still visible after it expired", by: [life.store, call])
                 }
             }
         }
-        result.need(seenAlive, "look at a memory within its time")
-        result.need(seenGone, "look at a memory after its time")
+        result.need(seenAlive, "read of a memory before its expiry")
+        result.need(seenGone, "read of a memory after its expiry")
         result.fact("memories", lives.count)
         result.fact("looks_within", seenAlive)
         result.fact("looks_after", seenGone)

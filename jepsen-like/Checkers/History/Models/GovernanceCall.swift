@@ -63,7 +63,7 @@ struct GovernanceCall {
             content = .propose(id)
         case "approve", "reject":
             guard let pending = call.input["pending"]?.stringValue, let agent = call.input["agent"]?.stringValue else {
-                throw HistoryError("a vote does not say on what or whose it is")
+                throw HistoryError("a vote lacks its proposal id or its agent")
             }
             if call.function == "reject" {
                 content = .reject(pending, agent: agent)
@@ -71,7 +71,7 @@ struct GovernanceCall {
             }
             let status = call.output["status"]?.stringValue.flatMap(Status.init)
             if isOK, status == nil || status == .rejected {
-                throw HistoryError("an approval was answered without a status that it can lead to")
+                throw HistoryError("an approval returned a missing or impossible status")
             }
             content = .approve(pending, agent: agent, status)
         case "final":
@@ -92,13 +92,17 @@ struct GovernanceCall {
     }
 
     private static func entries(_ output: JSONValue) throws(HistoryError) -> [String: Entry] {
-        guard let members = output.objectValue?.members else { throw HistoryError("a final read answered no object") }
+        guard let members = output.objectValue?.members else {
+            throw HistoryError("a final read did not return an object")
+        }
         var entries: [String: Entry] = [:]
         for member in members {
             guard let status = member.value["status"]?.stringValue.flatMap(Status.init),
                 let executed = member.value["executed"]?.integerValue,
                 let approvals = member.value["approvals"]?.arrayValue
-            else { throw HistoryError("proposal \(member.key) has no usable status, approvals or count at the end") }
+            else {
+                throw HistoryError("proposal \(member.key) has no valid status, approvals or count in a final read")
+            }
             entries[member.key] = Entry(
                 status: status, approvals: Set(approvals.compactMap(\.stringValue)), executed: executed)
         }

@@ -76,16 +76,16 @@ struct GovernanceHistory {
         let executions = proposal.decisions.filter { $0.memory != nil }
         if let first = executions.first, let other = executions.first(where: { $0.memory != first.memory }) {
             result.violated(
-                "proposal \(id) was executed twice: it made two memories", by: [first.call, other.call])
+                "proposal \(id) was executed twice: it created two memories", by: [first.call, other.call])
         } else if let first = executions.first, let other = executions.dropFirst().first {
             // A second memory with the same title may have been merged into the first, leaving only one visible.
             result.violated(
-                "proposal \(id) was executed twice: two votes were answered with it", by: [first.call, other.call])
+                "proposal \(id) was executed twice: two votes each reported executing it", by: [first.call, other.call])
         }
         let ends = proposal.decisions.map(\.call) + proposal.rejections
         guard let end = ends.min(by: { $0.completed < $1.completed }) else { return }
         for vote in proposal.approvals where vote.status == .pending && vote.call.invoked > end.completed {
-            result.violated("proposal \(id) was open again after it was decided", by: [end, vote.call])
+            result.violated("proposal \(id) was pending again after it was decided", by: [end, vote.call])
         }
     }
 
@@ -99,8 +99,8 @@ struct GovernanceHistory {
             guard isUndecided || !refusal.mayBeDecided else { continue }
             result.violated(
                 refusal.mayBeDecided
-                    ? "a vote on proposal \(id) was told that it is missing or decided, and neither can be"
-                    : "a vote on proposal \(id) was told that it is missing, though it was acknowledged",
+                    ? "a vote on proposal \(id) was refused as missing or already decided, but the proposal was neither"
+                    : "a vote on proposal \(id) was refused as missing, although the proposal was acknowledged",
                 by: [origin, refusal.call])
         }
     }
@@ -113,7 +113,7 @@ struct GovernanceHistory {
         for final in finals {
             guard let entry = final.entries[id] else {
                 if let call = proposal.proposal, call.completed < final.call.invoked {
-                    result.violated("proposal \(id) was acknowledged and is gone", by: [call, final.call])
+                    result.violated("proposal \(id) was acknowledged but is lost", by: [call, final.call])
                 }
                 continue
             }
@@ -123,8 +123,11 @@ struct GovernanceHistory {
                 entry.status.isTerminal || terminal.call.completed < final.call.invoked
             {
                 result.violated(
-                    "proposal \(id) is \(terminal.status.rawValue) by one read at the end and \(entry.status.rawValue) "
-                        + "by another", by: [terminal.call, final.call])
+                    """
+                    proposal \(id) is \(terminal.status.rawValue) in one final read and \(entry.status.rawValue) in \
+                    another
+                    """,
+                    by: [terminal.call, final.call])
             }
             if entry.status.isTerminal { terminal = (entry.status, final.call) }
         }
@@ -141,7 +144,7 @@ struct GovernanceHistory {
         } else if entry.executed == 1, !status.isApproval {
             result.violated("proposal \(id) was executed, but is \(status.rawValue)", by: [final])
         } else if entry.executed < 1, status == .executed {
-            result.violated("proposal \(id) is called executed, but had no effect", by: [final])
+            result.violated("proposal \(id) is reported as executed, but had no effect", by: [final])
         }
         if status.isApproval || entry.executed > 0, entry.approvals.count < quorum {
             result.violated(
@@ -149,11 +152,11 @@ struct GovernanceHistory {
                 by: [final])
         }
         if status == .rejected, !proposal.rejectionAttempts.contains(where: { $0.invoked < final.completed }) {
-            result.violated("proposal \(id) is rejected, but nobody rejected it", by: [final])
+            result.violated("proposal \(id) is rejected, but no agent rejected it", by: [final])
         }
         let voters = Set(proposal.approvals.filter { $0.call.invoked < final.completed }.map(\.agent))
         for agent in entry.approvals.subtracting(voters).sorted() {
-            result.violated("proposal \(id) has an approval of \(agent), who gave none", by: [final])
+            result.violated("proposal \(id) has an approval by \(agent), who never approved it", by: [final])
         }
     }
 
@@ -173,7 +176,7 @@ struct GovernanceHistory {
                     "proposal \(id) was \(vote.status?.rawValue ?? ""), but is \(status.rawValue)",
                     by: [vote.call, final])
             } else if !entry.approvals.contains(vote.agent), status != .rejected {
-                result.violated("the approval of \(id) by \(vote.agent) is gone", by: [vote.call, final])
+                result.violated("the approval of \(id) by \(vote.agent) is lost", by: [vote.call, final])
             }
         }
     }
@@ -185,8 +188,11 @@ struct GovernanceHistory {
         if unexpected.count > unknownProposals {
             let examples = unexpected.sorted().prefix(5).joined(separator: ", ")
             result.violated(
-                "\(unexpected.count) proposals are there that nobody had acknowledged, but only \(unknownProposals) "
-                    + "have an unknown outcome: \(examples)", by: finals.map(\.call))
+                """
+                \(unexpected.count) unacknowledged proposals exist, but only \(unknownProposals) have an unknown \
+                outcome: \(examples)
+                """,
+                by: finals.map(\.call))
         }
     }
 }

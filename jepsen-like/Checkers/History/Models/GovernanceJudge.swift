@@ -29,8 +29,8 @@ public enum GovernanceJudge {
         let acknowledged = history.proposals.values.filter { $0.proposal != nil }
         let readNodes = Set(history.finals.map { $0.call.node ?? "" }).count
         result.need(acknowledged.count, "acknowledged proposal")
-        result.need(history.finals.count, "read at the end")
-        result.need(acknowledged.count { $0.decisions.first != nil }, "acknowledged approval that decided")
+        result.need(history.finals.count, "final read")
+        result.need(acknowledged.count { $0.decisions.first != nil }, "acknowledged approval that decided a proposal")
         if !history.finals.isEmpty, readNodes < nodes {
             result.doubt("only \(readNodes) of \(nodes) nodes were read at the end")
         }

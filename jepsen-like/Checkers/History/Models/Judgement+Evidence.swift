@@ -16,7 +16,7 @@ extension Judgement {
     /// needs.
     /// - Parameter what: a singular noun phrase for the counted operations, such as "successful read".
     public mutating func need(_ count: Int, _ what: String) {
-        if count == 0 { doubt("there was no \(what), so this was not put to the test") }
+        if count == 0 { doubt("the history has no \(what), so this property was not tested") }
     }
 
     private static func text(_ sentence: String, _ calls: [Call]) -> String {

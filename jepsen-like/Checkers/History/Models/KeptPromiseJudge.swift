@@ -24,7 +24,7 @@ public enum KeptPromiseJudge {
         }
         for promise in kept.keys.sorted() {
             let count = kept[promise] ?? 0
-            if result.violationCount == 0 { result.need(count, "test of the promise '\(promise)'") }
+            if result.violationCount == 0 { result.need(count, "test of the guarantee '\(promise)'") }
             result.fact("kept_\(promise)", count)
         }
         return result
@@ -39,9 +39,9 @@ public enum KeptPromiseJudge {
             // The client observed an expiry earlier, but the memory may have lost its expiry since, which is allowed.
             guard let found = call.output[member.key]?.integerValue else { continue }
             if let least = member.value.integerValue, found < least {
-                return "\(member.key) is \(found), and was to be \(least) at least"
+                return "\(member.key) is \(found), expected at least \(least)"
             }
-            if member.value.isNull { return "\(member.key) is \(found), and there was to be none" }
+            if member.value.isNull { return "\(member.key) is \(found), expected null" }
         }
         return nil
     }

@@ -28,7 +28,7 @@ public enum MemoryJudge {
         var (required, returned, afterDeletion) = (0, 0, 0)
         for search in searches {
             guard let found = search.output.arrayValue else {
-                result.violated("a search answered no list", by: [search])
+                result.violated("a search did not return a list", by: [search])
                 continue
             }
             returned += found.count
@@ -37,10 +37,10 @@ public enum MemoryJudge {
                 judgeReturned(id, search, memories, &result)
                 guard let change = memories.contradiction(id, search) else { continue }
                 result.violated(
-                    "memory \(id.text) was found by a word that it does not have", by: [change, search])
+                    "memory \(id.text) was found by a word that it does not contain", by: [change, search])
             }
             if search.input["only"] == true, !ids.isSubset(of: search.input["expects"]?.arrayValue ?? []) {
-                result.violated("a search returned what its filter does not let pass", by: [search])
+                result.violated("a search returned a memory that does not match its filter", by: [search])
             }
             for id in memories.required(search) {
                 required += 1
@@ -83,7 +83,7 @@ public enum MemoryJudge {
         guard let changes = memories.changes[id] else { return }
         let stores = changes.filter { $0.function == "store" }
         if !stores.isEmpty, stores.allSatisfy({ $0.invoked > search.completed }) {
-            result.violated("memory \(id.text) was returned before anybody stored it", by: [search, stores[0]])
+            result.violated("memory \(id.text) was returned before it was stored", by: [search, stores[0]])
         }
         let deletion = changes.first {
             $0.function == "delete" && $0.outcome == .ok && $0.completed < search.invoked
@@ -103,7 +103,7 @@ public enum MemoryJudge {
         let mayBeGone = changes.contains { $0.function == "delete" && $0.invoked < refused.completed }
         guard let store, !mayBeGone else { return }
         result.violated(
-            "memory \(id.text) was called missing, but it was stored and nobody had deleted it", by: [store, refused])
+            "memory \(id.text) was reported missing, but it was stored and never deleted", by: [store, refused])
     }
 
     /// Checks that each returned id without an acknowledged store can be attributed to a separate indeterminate store.
@@ -119,8 +119,11 @@ public enum MemoryJudge {
             for id in search.output.arrayValue ?? [] where !memories.stored.contains(id) {
                 guard unexpected.insert(id).inserted, unexpected.count > begun else { continue }
                 result.violated(
-                    "memory \(id.text) was returned, but nobody stored it: \(begun) stores of unknown outcome cannot "
-                        + "explain \(unexpected.count) unknown ids", by: [search])
+                    """
+                    memory \(id.text) was returned but never stored: \(begun) stores of unknown outcome cannot explain \
+                    \(unexpected.count) unknown ids
+                    """,
+                    by: [search])
             }
         }
     }

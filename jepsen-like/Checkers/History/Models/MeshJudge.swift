@@ -53,7 +53,7 @@ public enum MeshJudge {
     public static func judge(_ calls: [Call], finally stores: [String: [String: String]]) -> Judgement {
         var result = Judgement("mesh")
         for name in mnemeStores + formerStores where stores[name] == nil {
-            result.doubt("nobody knows what \(name) holds")
+            result.doubt("the contents of \(name) are unknown")
         }
         let changes = calls.filter { $0.function == changeFunction }.map(MeshChange.init)
         let subjects = Dictionary(grouping: changes, by: \.thing)
@@ -75,7 +75,7 @@ public enum MeshJudge {
         for (name, facts) in stores.sorted(by: { $0.key < $1.key }) {
             for (fact, value) in facts.sorted(by: { $0.key < $1.key })
             where !known.contains(fact) && !fact.hasPrefix(rowKind) {
-                result.violated("\(name) has \(fact) = \(value), which nobody made")
+                result.violated("\(name) has \(fact) = \(value), which was never written")
             }
         }
     }
@@ -233,7 +233,7 @@ private struct MeshThing {
             let values = found.map { "\($0.store) has \($0.value ?? "nothing")" }.joined(separator: ", ")
             let history = changes.suffix(8).map { "  \($0.call)" }.joined(separator: "\n")
             return result.violated(
-                "\(fact) is not the same everywhere, or not what was written last: \(values)\n\(history)",
+                "\(fact) differs between stores, or is not the last value written: \(values)\n\(history)",
                 events: changes.suffix(8).map(\.call.invoked))
         }
     }

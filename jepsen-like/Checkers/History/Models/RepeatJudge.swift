@@ -18,7 +18,7 @@ public enum RepeatJudge {
         var succeeded = 0
         for call in calls {
             if call.error?.contains(confusion) == true {
-                result.violated("a node confused the key of a write with that of another", by: [call])
+                result.violated("a node confused the idempotency keys of two writes", by: [call])
                 continue
             }
             guard call.function == "again" else { continue }
@@ -26,15 +26,17 @@ public enum RepeatJudge {
             case .ok:
                 succeeded += 1
                 if call.output != call.input {
-                    result.violated("a write that was sent again under its key got another answer", by: [call])
+                    result.violated(
+                        "a write that was retried with the same idempotency key got a different response", by: [call])
                 }
             // A failed precondition or a 4xx status means that the node treated the retry as a new write.
             case .fail where call.error == "mismatch" || call.error?.hasPrefix("4") == true:
-                result.violated("an acknowledged write was refused when it was sent again under its key", by: [call])
+                result.violated(
+                    "an acknowledged write was refused when it was retried with the same idempotency key", by: [call])
             case .fail, .unknown: break
             }
         }
-        result.need(succeeded, "answer to a write that was sent again")
+        result.need(succeeded, "response to a retried write")
         result.fact("repeated_writes", succeeded)
         return result
     }

@@ -97,8 +97,11 @@ public enum SessionJudge {
                 // Two writes have been compared by the same indexes already.
                 if isRight || guarantee == .monotonicWrites { return }
                 result.violated(
-                    "\(guarantee.rawValue): by the values of register \(call.key ?? ""), the second operation saw or "
-                        + "made an older state", by: [before, call])
+                    """
+                    \(guarantee.rawValue): the values of register \(call.key ?? "") show that the second operation \
+                    read or wrote an older state
+                    """,
+                    by: [before, call])
             }
         }
         return placed

@@ -17,8 +17,11 @@ extension SetHistory {
             let (start, cause) = next.invoked > floor.place ? (next.invoked, next) : (floor.place, floor.call)
             guard start < next.completed else {
                 result.violated(
-                    "no order explains the reads: by what they have, the first operation comes after the second, "
-                        + "but it ended before that one began", by: [next] + [floor.call].compactMap(\.self))
+                    """
+                    no order explains the reads: by the elements observed, the first operation follows the second, but \
+                    it completed before the second was invoked
+                    """,
+                    by: [next] + [floor.call].compactMap(\.self))
                 return false
             }
             if start > place { (place, call) = (start, cause) }

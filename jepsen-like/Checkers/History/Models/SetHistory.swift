@@ -45,7 +45,7 @@ struct SetHistory {
             let number = number(of: call.input)
             if let other = elements[number].add {
                 result.doubt(
-                    "element \(call.input.text) was added more than once and cannot be judged", about: [other, call])
+                    "element \(call.input.text) was added more than once and cannot be checked", about: [other, call])
                 elements[number].isLeftOut = true
                 continue
             }
@@ -66,7 +66,7 @@ struct SetHistory {
         var marks = [Int](repeating: -1, count: elements.count)
         for call in calls where call.function == "read" && call.outcome == .ok {
             guard let values = call.output.arrayValue else {
-                result.violated("a read of a set answered something else", by: [call])
+                result.violated("a set read did not return a list", by: [call])
                 continue
             }
             var read = Read(call: call, elements: [])
@@ -75,7 +75,7 @@ struct SetHistory {
                 let number = number(of: value)
                 if number == marks.count { marks.append(-1) }
                 if marks[number] == reads.count {
-                    result.violated("element \(value.text) is in one read twice", by: [call])
+                    result.violated("element \(value.text) appears twice in one read", by: [call])
                     continue
                 }
                 marks[number] = reads.count
@@ -98,10 +98,10 @@ struct SetHistory {
             result.violated(
                 add.outcome == .fail
                     ? "element \(name) was read, but adding it had failed"
-                    : "element \(name) was read before anybody added it",
+                    : "element \(name) was read before it was added",
                 by: [add, read])
         } else {
-            result.violated("element \(name) was read, but nobody added it", by: [read])
+            result.violated("element \(name) was read, but was never added", by: [read])
         }
         elements[number].isLeftOut = true
     }
@@ -154,14 +154,19 @@ struct SetHistory {
                 tally.staleNanoseconds.append(
                     max(0, reads[absent].call.invokedNanoseconds - element.knownNanoseconds))
                 result.violated(
-                    "element \(name) was known when a read began that lacks it; a later read has it again", by: evidence
+                    """
+                    element \(name) is missing from a stale read: it was acknowledged or observed before that read \
+                    began, and a later read contains it
+                    """,
+                    by: evidence
                 )
             } else {
                 tally.lost += 1
                 result.violated(
                     present == nil
-                        ? "element \(name) is lost: its add was acknowledged, and no read ever had it"
-                        : "element \(name) is lost: it was known, and the last reads lack it", by: evidence)
+                        ? "element \(name) is lost: its add was acknowledged, and no read ever contained it"
+                        : "element \(name) is lost: it was acknowledged or observed, but the final reads lack it",
+                    by: evidence)
             }
         }
     }

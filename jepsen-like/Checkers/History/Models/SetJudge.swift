@@ -43,7 +43,7 @@ public enum SetJudge {
         }
         result.need(tally.acknowledged, "acknowledged add")
         result.need(tally.reads, "successful read")
-        result.need(tally.stable, "element that was seen to stay")
+        result.need(tally.stable, "stable element")
         result.fact("sets", sets.count)
         result.fact("adds", tally.adds)
         result.fact("acknowledged_adds", tally.acknowledged)

@@ -28,7 +28,7 @@ public enum StatisticsJudge {
         result.need(reads, "successful read")
         result.need(changes, "successful change")
         let keys = Set(calls.compactMap(\.key))
-        if keys.count == 1 { result.doubt("all calls with a key have the same one") }
+        if keys.count == 1 { result.doubt("all operations that have a key use the same key") }
         judgeProcesses(calls, &result)
         judgeStamps(calls, &result)
 
@@ -62,7 +62,7 @@ public enum StatisticsJudge {
             }
             result.doubt(
                 before.outcome == .unknown
-                    ? "process \(call.process) went on after an operation of unknown outcome"
+                    ? "process \(call.process) continued after an operation of unknown outcome"
                     : "process \(call.process) had two operations at the same time", about: [before, call])
         }
     }
@@ -70,7 +70,7 @@ public enum StatisticsJudge {
     private static func judgeStamps(_ calls: [Call], _ result: inout Judgement) {
         for call in calls {
             if call.completed <= call.invoked || call.endedNanoseconds ?? .max < call.invokedNanoseconds {
-                result.violated("an operation ended before it began", by: [call])
+                result.violated("an operation completed before it was invoked", by: [call])
             }
         }
     }

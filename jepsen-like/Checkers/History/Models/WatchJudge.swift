@@ -25,7 +25,7 @@ public enum WatchJudge {
         var repeats = 0
         for call in calls where call.function == eventFunction && call.outcome != .fail {
             guard let event = WatchedEvent(call) else {
-                result.violated("an event does not say who got it, or at which index it was", by: [call])
+                result.violated("an event lacks its watcher or its index", by: [call])
                 continue
             }
             if !watchers[event.watcher, default: EventStream()].take(event, allowsRepeats, &result) {
@@ -62,7 +62,7 @@ public enum WatchJudge {
                 }
                 if other.value != event.value {
                     result.violated(
-                        "two watchers were told different values at index \(event.place.index)",
+                        "two watchers received different values at index \(event.place.index)",
                         by: [other.call, event.call])
                 }
             }
@@ -73,8 +73,11 @@ public enum WatchJudge {
             for event in all where stream.spans(event.place.index) && !stream.places.contains(event.place) {
                 if writes.acknowledged[event.place] != nil { continue }
                 result.violated(
-                    "watcher \(stream.events[0].watcher) was not told of index \(event.place.index), of which "
-                        + "\(event.watcher) was", by: [event.call])
+                    """
+                    watcher \(stream.events[0].watcher) did not receive index \(event.place.index), but \
+                    \(event.watcher) did
+                    """,
+                    by: [event.call])
             }
         }
     }

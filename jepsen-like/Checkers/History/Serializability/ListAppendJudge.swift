@@ -19,17 +19,17 @@ public enum ListAppendJudge {
         result.fact("reads", history.reads.count)
         for number in history.unreadable {
             result.doubt(
-                "\(history.calls[number]) is no transaction of appends and reads", events: events([number], history))
+                "\(history.calls[number]) is not a transaction of appends and reads", events: events([number], history))
         }
         if let (first, second) = history.repeated {
             result.doubt(
-                "one value is appended twice to one key, so nobody can tell whose it is\n    \(history.calls[first])"
+                "one value is appended twice to one key, so its writer is ambiguous\n    \(history.calls[first])"
                     + "\n    \(history.calls[second])", events: events([first, second], history))
             return result
         }
-        if history.reads.isEmpty { result.doubt("no read was answered, so nothing was seen") }
+        if history.reads.isEmpty { result.doubt("no read succeeded, so nothing was observed") }
         if !history.appends.contains(where: { history.transactions[Int($0.transaction)].outcome == .ok }) {
-            result.doubt("no append was acknowledged, so there was nothing to see")
+            result.doubt("no append was acknowledged, so there was nothing to observe")
         }
         let versions = ListAppendVersions(history, &result)
         result.fact("unobserved", versions.unseenCount)
@@ -59,8 +59,10 @@ public enum ListAppendJudge {
         if search.shortest.isEmpty {
             let number = components.first?.first ?? contradictions.first ?? 0
             result.violated(
-                "no order of the transactions fits: \(components.map(\.count).max() ?? contradictions.count) of them "
-                    + "depend on each other, among them\n    \(calls[Int(number)])",
+                """
+                the transactions have no valid serial order: \(components.map(\.count).max() ?? contradictions.count) \
+                of them depend on each other, including\n    \(calls[Int(number)])
+                """,
                 events: events([Int(number)], versions.history))
         }
     }
@@ -73,7 +75,7 @@ public enum ListAppendJudge {
         for edge in cycle.edges where edge.from < transactionCount { members.append(edge.from) }
         if cycle.anomaly.order == .realTime, let last = cycle.edges.last { members.append(last.to) }
         let names = Dictionary(uniqueKeysWithValues: members.enumerated().map { ($1, "T\($0 + 1)") })
-        var text = "\(cycle.anomaly.name): \(members.count) transactions each have to come before the next, in a circle"
+        var text = "\(cycle.anomaly.name): \(members.count) transactions form a dependency cycle"
         for member in members { text += "\n    \(names[member] ?? "") = \(history.calls[Int(member)])" }
         var from = cycle.edges[0].from
         for edge in cycle.edges {

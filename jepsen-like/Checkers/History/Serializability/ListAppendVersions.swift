@@ -30,7 +30,7 @@ struct ListAppendVersions {
         for number in history.contradictory {
             let read = history.reads[number]
             result.violated(
-                "internal: \(words(read)) does not fit what its own transaction did before\n    \(call(read))",
+                "internal: \(words(read)) contradicts earlier operations of its own transaction\n    \(call(read))",
                 events: events(read.transaction))
         }
         findLongestReads()
@@ -91,7 +91,7 @@ struct ListAppendVersions {
     ) -> Bool {
         guard let number else {
             result.violated(
-                "phantom: \(words(read)) has \(value.text), which nobody appended\n    \(call(read))",
+                "phantom: \(words(read)) has \(value.text), which was never appended\n    \(call(read))",
                 events: events(read.transaction))
             return true
         }
@@ -119,8 +119,10 @@ struct ListAppendVersions {
             if follows || append.ordinal == 0 && before?.isLast != false { continue }
             let culprit = append.ordinal > 0 ? append : before ?? append
             result.violated(
-                "G0, dirty write: the appends of one transaction to key \(history.keys[key].text) do not stand "
-                    + "together at \(history.value(of: append).text)\n    \(call(culprit))",
+                """
+                G0, dirty write: the appends of one transaction to key \(history.keys[key].text) are not contiguous at \
+                \(history.value(of: append).text)\n    \(call(culprit))
+                """,
                 events: events(culprit.transaction))
         }
     }
@@ -149,8 +151,10 @@ struct ListAppendVersions {
                 reportDuplicate(value, in: read, &result)
             } else if !isImpossible(value, history.append(of: value, to: read.key), in: read, &result) {
                 result.violated(
-                    "incompatible order: \(words(read)) is no prefix of what another read saw, from \(value.text) on"
-                        + "\n    \(call(read))\n    \(call(longest))",
+                    """
+                    incompatible order: \(words(read)) is not a prefix of another read; they diverge at \
+                    \(value.text)\n    \(call(read))\n    \(call(longest))
+                    """,
                     events: events(read.transaction) + events(longest.transaction))
             }
             // A read that contradicts the version order must not produce dependency edges.

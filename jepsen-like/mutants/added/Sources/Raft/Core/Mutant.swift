@@ -1,34 +1,35 @@
-/// These bugs are injected on purpose, one at a time, to prove that the harness would notice them.
+/// A deliberate bug in the consensus core. Mutants are enabled one at a time to prove that the harness detects them.
 ///
-/// The patches of `jepsen-like/mutants` use the switches below, and must change nothing while no mutant is chosen. Numbers
-/// up to 48 are those of the project's mutation plan; the rest come from its own bug history and catalogue.
+/// The patches in `jepsen-like/mutants` use the switches below, and must not change behaviour while no mutant is
+/// selected. Numbers up to 48 come from the project's mutation plan; the rest come from its bug history and bug
+/// catalogue.
 
 public struct Mutant: Sendable, CustomStringConvertible {
     public let number: Int
     public let name: String
-    /// What is wrong with the code when it is on.
+    /// A description of the bug.
     public let fault: String
-    /// Where it really happened, or what it contradicts.
+    /// A real occurrence of the bug, or the rule that it violates.
     public let precedent: String
 
-    /// "M06"
+    /// The mutant's id, such as "M06".
     public var label: String { number < 10 ? "M0\(number)" : "M\(number)" }
     public var description: String { "\(label) \(name)" }
 
-    /// Chosen once, before the first node starts; zero is the control.
+    /// The number of the enabled mutant, or zero for the control run. Set once, before the first node starts.
     nonisolated(unsafe) public static var chosen = 0
-    /// Whether the local assertions (`Invariant.require`) are on. Off, a mutant must be caught by the checkers that
-    /// look from outside.
+    /// Whether local assertions (`Invariant.require`) are enabled. When they are off, the external checkers must catch
+    /// the mutant.
     nonisolated(unsafe) public static var assertionsAreOn = true
 
     public static let all: [Mutant] = [
         Mutant(
             number: 1, name: "votesBeforeSync",
-            fault: "vote and term leave before they are durable",
+            fault: "vote and term are sent before they are durable",
             precedent: "tikv#1610"),
         Mutant(
             number: 2, name: "forgetsTerm",
-            fault: "term and vote are not written unless entries are",
+            fault: "term and vote are persisted only together with entries",
             precedent: "hashicorp/raft#661, PySyncObj#202"),
         Mutant(
             number: 3, name: "votesTwice",
@@ -44,7 +45,7 @@ public struct Mutant: Sendable, CustomStringConvertible {
             precedent: "thesis §3.6.1"),
         Mutant(
             number: 6, name: "commitsOldTermByCounting",
-            fault: "a leader commits entries of earlier terms by counting",
+            fault: "a leader commits entries of earlier terms by counting replicas",
             precedent: "logcabin#44"),
         Mutant(
             number: 7, name: "skipsNoop",
@@ -52,19 +53,19 @@ public struct Mutant: Sendable, CustomStringConvertible {
             precedent: "tikv#6340"),
         Mutant(
             number: 8, name: "ignoresPreviousTerm",
-            fault: "an append is joined on its index alone",
+            fault: "an append is matched by its previous index only, ignoring the term",
             precedent: "paper figure 2"),
         Mutant(
             number: 9, name: "truncatesAlways",
-            fault: "every append cuts what follows it, conflict or not",
+            fault: "every append truncates the entries after it, even without a conflict",
             precedent: "openraft 9540c904"),
         Mutant(
             number: 10, name: "keepsStaleTail",
-            fault: "a conflict is overwritten but what follows it stays",
+            fault: "a conflicting entry is overwritten, but the entries after it are kept",
             precedent: "paper figure 2"),
         Mutant(
             number: 11, name: "commitsUnclamped",
-            fault: "a follower commits what the leader names, verified or not",
+            fault: "a follower adopts the leader's commit index, even beyond the entries known to match",
             precedent: "scylladb#9965"),
         Mutant(
             number: 12, name: "acknowledgesBeforeSync",
@@ -80,19 +81,19 @@ public struct Mutant: Sendable, CustomStringConvertible {
             precedent: "etcd#14370"),
         Mutant(
             number: 15, name: "readsLocally",
-            fault: "a leader answers its own reads without asking anyone",
+            fault: "a leader serves its own reads without confirming its leadership",
             precedent: "consul#54"),
         Mutant(
             number: 16, name: "readsWithoutRound",
-            fault: "followers' reads are answered without a round",
+            fault: "followers' reads are served without a heartbeat round",
             precedent: "thesis §6.4"),
         Mutant(
             number: 17, name: "reusesReadContext",
-            fault: "a repeated read question keeps its name, and late answers count",
+            fault: "a retried read request reuses its context, so late responses are accepted",
             precedent: "etcd#20418"),
         Mutant(
             number: 18, name: "stretchesLease",
-            fault: "a lease runs from the answer, without regard to drift",
+            fault: "a leader lease starts when the response arrives, and ignores clock drift",
             precedent: "tikv#964"),
         Mutant(
             number: 19, name: "readsBeforeApplied",
@@ -105,11 +106,11 @@ public struct Mutant: Sendable, CustomStringConvertible {
             precedent: "thesis §6.2"),
         Mutant(
             number: 22, name: "jointNeedsOnlyIncoming",
-            fault: "a joint configuration is decided by its new half",
+            fault: "a joint configuration needs only a majority of the new voters",
             precedent: "thesis §4.3"),
         Mutant(
             number: 23, name: "changesWithoutBarrier",
-            fault: "a change is taken before the last one, or anything of the term, is committed",
+            fault: "a membership change is accepted before the previous one, or any entry of the term, is committed",
             precedent: "Ongaro 2015"),
         Mutant(
             number: 24, name: "configuresAtCommit",
@@ -125,37 +126,37 @@ public struct Mutant: Sendable, CustomStringConvertible {
             precedent: "atomix#1070"),
         Mutant(
             number: 27, name: "snapshotLosesSessions",
-            fault: "a snapshot leaves the sessions out",
+            fault: "a snapshot omits the sessions",
             precedent: "thesis §6.3"),
         Mutant(
             number: 28, name: "sessionsIgnoreClient",
-            fault: "sessions are told apart by sequence alone",
+            fault: "sessions are identified by sequence number only",
             precedent: "thesis §6.3"),
         Mutant(
             number: 29, name: "publishesUnsyncedSnapshot",
-            fault: "an installed state is named before its bytes are durable",
+            fault: "an installed snapshot is published before it is durable",
             precedent: "rqlite#2747"),
         Mutant(
             number: 30, name: "trimsBeforeCheckpoint",
-            fault: "the log is cut at the applied index, checkpoint or not",
+            fault: "the log is compacted up to the applied index, even without a checkpoint",
             precedent: "etcd#13766"),
         Mutant(
             number: 31, name: "reappliesAfterInstall",
-            fault: "a restart after an install begins again before it",
+            fault: "a restart after a snapshot installation resumes from before the snapshot",
             precedent: "rqlite#2759"),
         Mutant(
             number: 32, name: "adoptsUninstalledSnapshot",
-            fault: "the position of a snapshot is taken up before its content",
+            fault: "a snapshot's log position is adopted before its content is installed",
             precedent: "rqlite#2747"),
         Mutant(
             number: 33, name: "installDropsLongerLog",
-            fault: "an install drops a log that matches it and goes on",
+            fault: "installing a snapshot discards a matching log that extends beyond it",
             precedent: "openraft#511"),
         Mutant(
             number: 34, name: "appliesTwice",
             fault: "a restart applies the last entry again",
             precedent: "etcd#13766"),
-        Mutant(number: 35, name: "skipsAnEntry", fault: "a restart leaves one entry out", precedent: "etcd#13766"),
+        Mutant(number: 35, name: "skipsAnEntry", fault: "a restart skips one entry", precedent: "etcd#13766"),
         Mutant(
             number: 36, name: "appliesByChance",
             fault: "apply depends on something that differs between nodes",
@@ -166,15 +167,15 @@ public struct Mutant: Sendable, CustomStringConvertible {
             precedent: "FAST'17"),
         Mutant(
             number: 38, name: "takesDamageForEnd",
-            fault: "a damaged record ends the log wherever it stands",
+            fault: "a corrupt record anywhere in the log is treated as its end",
             precedent: "Jepsen NATS 2.12.1"),
         Mutant(
             number: 39, name: "retriesFailedSync",
-            fault: "a failed sync is tried again and believed",
+            fault: "a failed sync is retried, and the retry's success is trusted",
             precedent: "fsyncgate"),
         Mutant(
             number: 40, name: "ignoresFullDisk",
-            fault: "an append that found no room counts as done",
+            fault: "an append that failed on a full disk counts as successful",
             precedent: "rabbitmq/ra#578"),
         Mutant(
             number: 41, name: "checkpointsUnsynced",
@@ -186,11 +187,11 @@ public struct Mutant: Sendable, CustomStringConvertible {
             precedent: "paper §5.2"),
         Mutant(
             number: 47, name: "skipsUnknownEntries",
-            fault: "clients use new commands at once, and an older build passes over what it does not know",
+            fault: "clients use new commands at once, and an older build skips unknown entries",
             precedent: "TigerBeetle 0.16.11"),
         Mutant(
             number: 48, name: "resendsOnEveryAnswer",
-            fault: "every answer sends everything outstanding again",
+            fault: "every response causes all outstanding entries to be resent",
             precedent: "etcd#10167"),
         Mutant(
             number: 49, name: "takesForwardsTwice",
@@ -198,19 +199,19 @@ public struct Mutant: Sendable, CustomStringConvertible {
             precedent: "cockroach#27868"),
         Mutant(
             number: 50, name: "keepsLeaseInTransfer",
-            fault: "a lease outlives the hand-over",
+            fault: "a leader lease outlives a leadership transfer",
             precedent: "tikv#1593"),
         Mutant(
             number: 51, name: "listensToLostDirectories",
-            fault: "a member whose directory was lost is listened to",
+            fault: "messages are accepted from a member that lost its data directory",
             precedent: "catalogue 9"),
         Mutant(
             number: 52, name: "truncationKeepsConfiguration",
-            fault: "a configuration stays in force when its entry is cut",
+            fault: "a configuration stays in force after its entry is truncated",
             precedent: "canonical/raft#250"),
         Mutant(
             number: 53, name: "countsReplacedWrites",
-            fault: "the end of a write proves entries that replaced the written ones",
+            fault: "a completed write marks entries as durable that have since replaced the written ones",
             precedent: "etcd-io/raft#8"),
         Mutant(
             number: 54, name: "leavesJointEarly",
@@ -226,19 +227,19 @@ public struct Mutant: Sendable, CustomStringConvertible {
             precedent: "openraft beb0302b"),
         Mutant(
             number: 57, name: "readsJoinRunningRound",
-            fault: "a read is answered by a round that began before it came",
+            fault: "a read is confirmed by a heartbeat round that began before the read arrived",
             precedent: "thesis §6.4"),
         Mutant(
             number: 58, name: "skipsDirectorySync",
-            fault: "a new log file is used before its name is durable",
+            fault: "a new log file is used before its directory entry is durable",
             precedent: "rabbitmq/ra#138"),
         Mutant(
             number: 59, name: "windowNeverTimesOut",
-            fault: "a full window waits for ever",
+            fault: "a full in-flight window never times out",
             precedent: "hashicorp/raft#612"),
         Mutant(
             number: 60, name: "transferNeverEnds",
-            fault: "a hand-over has no deadline",
+            fault: "a leadership transfer has no deadline",
             precedent: "hashicorp/raft#413"),
         Mutant(
             number: 61, name: "raisesLevelAlone",
@@ -246,12 +247,12 @@ public struct Mutant: Sendable, CustomStringConvertible {
             precedent: "mutation plan M47"),
         Mutant(
             number: 65, name: "passesOverProof",
-            fault: "a node that is shown that some disk went back in time goes on",
-            precedent: "three nodes put back from copies of different moments"),
+            fault: "a node keeps running despite evidence that a disk was rolled back",
+            precedent: "three nodes restored from copies taken at different times"),
         Mutant(
             number: 66, name: "takesAnyRun",
-            fault: "nobody minds that a directory has forgotten its last runs",
-            precedent: "one node put back from its older copy while another was down"),
+            fault: "a data directory that has lost its most recent runs is accepted",
+            precedent: "one node restored from an older copy while another was down"),
     ]
 }
 
@@ -315,6 +316,6 @@ extension Mutant {
     public static var raisesLevelAlone: Bool { chosen == 61 }
     public static var passesOverProof: Bool { chosen == 65 }
     public static var takesAnyRun: Bool { chosen == 66 }
-    /// The half of two bugs of the store (`StoreMutant`) that lies before the log.
+    /// Enables the part of the store mutants M62 and M63 (`StoreMutant`) that runs before a command enters the log.
     public static var goesByOwnClock: Bool { chosen == 62 || chosen == 63 }
 }

@@ -1,20 +1,22 @@
-/// What the bugs of `StoreMutant` do where leaving out a line is not enough.
+/// Implements the `StoreMutant` bugs that need more than skipping a line.
 ///
-/// This code runs only when its mutant is chosen. It must not end the process: a node with a bug has to go on, or no
-/// client could notice.
+/// This code runs only when its mutant is enabled. It must not crash the process: clients can observe the bug only if
+/// the node keeps running.
 enum StoreFaults {
-    /// M27. The snapshot stays a sound database at the same position.
+    /// M27: deletes the sessions from a snapshot, which remains a valid database at the same log position.
     static func removeSessions(fromSnapshot path: String, files: any StoreFiles) throws(StoreError) {
         let database = try Database(path: path, files: files, mode: .readWrite, cacheBytes: 1 << 20)
-        // Only one file is sent: nothing may be left beside it.
+        // Only the database file is sent, so no changes may remain in its WAL.
         try database.setCheckpointsOnClose(true)
         try database.execute("DELETE FROM sessions")
     }
 
-    /// M31 and M34, before a store is opened: its position falls one entry behind its content, so the log gives that entry
-    /// again. Only for a write with an idempotency key, whose session bears its index: such an entry is never the first of
-    /// its term, so the position keeps the right term. Nor does it go back to a snapshot's own entry, which the log no
-    /// longer has.
+    /// M31 and M34: moves the applied index back by one before the store is opened, so that the last entry is applied
+    /// again.
+    ///
+    /// This happens only if that entry is a write with an idempotency key, whose session records its index. Such an
+    /// entry is never the first of its term, so the stored term stays correct. The index never moves back before an
+    /// installed snapshot, whose entries are no longer in the log.
     static func stepBack(_ generation: Generation) throws(StoreError) {
         guard StoreMutant.appliesTwice || StoreMutant.reappliesAfterInstall else { return }
         let directory = generation.directory
@@ -30,17 +32,17 @@ enum StoreFaults {
             """)
     }
 
-    /// M32, before the first step of an install: the old state claims to be the snapshot. Only a crash before the switch
-    /// shows it.
+    /// M32: gives the old state the snapshot's log position before the installation starts. The bug is visible only
+    /// after a crash before the switch to the new state.
     static func adopt(_ position: InstalledPosition, by writer: Writer) throws(StoreError) {
         let directory = writer.generation.directory
-        // Without this the node would find its log too short for its state, and refuse to start.
+        // Otherwise the node would find its log too short for its state and refuse to start.
         try position.write(
             generationPath: directory.generationPath(writer.generation.number), files: directory.files)
         writer.context.meta.applied.index = position.index
         writer.context.meta.applied.term = position.term
         try writer.database.statement("BEGIN IMMEDIATE").run()
-        // A node that had applied next to nothing would stop at the first command that wants the newer tables.
+        // A node that had applied almost nothing would otherwise stop at the first command that needs the newer tables.
         try Migration.run(to: Schema.version, from: writer.context.meta.schemaVersion, in: writer.database)
         if !writer.context.meta.hasRules {
             for definition in Table.ruleDefinitions { try writer.database.execute(definition) }
@@ -60,10 +62,10 @@ enum StoreFaults {
     }
 }
 
-// M43: the same question without its filters, and what they would have let pass.
+// M43: helpers to run a query without its filters and to apply the filters afterwards.
 
 extension RecallQuery {
-    /// nil when there is nothing to leave out.
+    /// The query without its namespace and tag filters, or nil if it has none.
     var withoutFilters: RecallQuery? {
         guard namespace != nil || !tags.isEmpty else { return nil }
         var wider = self
@@ -87,7 +89,7 @@ extension RecallQuery {
 }
 
 extension SearchQuery {
-    /// nil when there is nothing to leave out.
+    /// The query without its namespace and tag filters, or nil if it has none.
     var withoutFilters: SearchQuery? {
         guard namespace != nil || tag != nil else { return nil }
         var wider = self

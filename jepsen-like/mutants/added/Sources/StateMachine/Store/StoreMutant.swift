@@ -1,100 +1,106 @@
-/// Bugs of the store to inject on purpose, one at a time, to prove that clients and their judges would notice them.
+/// A deliberate bug in the store. Mutants are enabled one at a time to prove that clients and checkers detect them.
 ///
-/// Nothing changes while no mutant is chosen. What a bug needs beyond a line left out is in `StoreFaults.swift`. The
-/// numbering is shared with the list of the consensus core (`Mutant`), which cannot be seen from here.
+/// Behaviour does not change while no mutant is selected. Bugs that need more than skipping a line are implemented in
+/// `StoreFaults.swift`. The numbering is shared with the consensus core's `Mutant`, which is not visible from this
+/// module.
 
 public struct StoreMutant: Sendable, CustomStringConvertible {
     public let number: Int
     public let name: String
-    /// What is wrong with the store when it is on.
+    /// A description of the bug.
     public let fault: String
 
-    /// "M27"
+    /// The mutant's id, such as "M27".
     public var label: String { "M\(number)" }
     public var description: String { "\(label) \(name)" }
 
-    /// Chosen once, before the store is opened; zero is the control. Nothing writes it after that.
+    /// The number of the enabled mutant, or zero for the control run. Set once, before the store is opened, and never
+    /// written again.
     nonisolated(unsafe) public static var chosen = 0
 
     public static let all: [StoreMutant] = [
-        StoreMutant(number: 27, name: "snapshotLosesSessions", fault: "a snapshot leaves the sessions out"),
+        StoreMutant(number: 27, name: "snapshotLosesSessions", fault: "a snapshot omits the sessions"),
         StoreMutant(
             number: 28, name: "sessionsIgnoreClient",
-            fault: "only what follows the last hyphen of an idempotency key counts, and not the client before it"),
+            fault: """
+                only the part of an idempotency key after the last hyphen is used, so the client prefix is ignored
+                """),
         StoreMutant(
             number: 29, name: "publishesUnsyncedSnapshot",
-            fault: "an installed state is named by CURRENT before its bytes are durable"),
+            fault: "CURRENT points to an installed snapshot before it is durable"),
         StoreMutant(
             number: 31, name: "reappliesAfterInstall",
             fault: "a node that has installed a snapshot applies its last write again after a restart"),
         StoreMutant(
             number: 32, name: "adoptsUninstalledSnapshot",
-            fault: "the position of a snapshot is taken up before its content"),
+            fault: "a snapshot's log position is adopted before its content is installed"),
         StoreMutant(number: 34, name: "appliesTwice", fault: "a restart applies the last write again"),
         StoreMutant(
             number: 41, name: "checkpointsUnsynced", fault: "a checkpoint is reported, and nothing was made durable"),
         StoreMutant(
             number: 42, name: "forgetsVectorsOfInstall",
-            fault: "vectors that came with a snapshot never get into memory, and nobody misses them there"),
+            fault: """
+                vectors from an installed snapshot are never loaded into memory, and their absence is not detected
+                """),
         StoreMutant(
             number: 43, name: "filtersAfterCut",
-            fault: "recall and search cut to the limit first and look at namespace and tags afterwards"),
+            fault: "recall and search apply the limit before the namespace and tag filters"),
         StoreMutant(
-            number: 45, name: "executesDecidedAgain", fault: "approving an approved action carries it out once more"),
+            number: 45, name: "executesDecidedAgain", fault: "approving an approved action executes it again"),
         StoreMutant(
             number: 47, name: "passesOverNewCommands",
             fault: "commands of feature level 2 change nothing, as in a build that does not know them"),
         StoreMutant(
             number: 62, name: "collectsByOneClock",
-            fault: "whoever leads collects and purges by its own clock"),
+            fault: "the leader garbage-collects and purges by its own clock"),
         StoreMutant(
             number: 63, name: "oneClockMovesTime",
             fault: "the clock of one node moves the store's time, and with it the age of idempotency keys"),
         StoreMutant(
             number: 64, name: "recallShortens",
-            fault: "a recall sets the end of a life, also to an earlier time"),
+            fault: "a recall sets the expiry even if that makes it earlier"),
         StoreMutant(
             number: 67, name: "agesWhileWaiting",
-            fault: "the life of a memory that waits for approval begins when it is asked for"),
+            fault: "the TTL of a memory that needs approval starts at the request, not at the approval"),
         StoreMutant(
             number: 68, name: "deletesAnyVersion",
-            fault: "a deletion that waited for approval takes whatever version there is"),
+            fault: "an approved deletion deletes the current version, not the requested one"),
         StoreMutant(
             number: 69, name: "asksFormerNamespace",
-            fault: "who may approve is decided where the memory was when the action was asked for"),
+            fault: "approvers are taken from the namespace that the memory was in when the action was requested"),
         StoreMutant(
             number: 70, name: "policyAges",
-            fault: "a policy ends with the life of the memory that holds it"),
+            fault: "a policy expires with the memory that holds it"),
         StoreMutant(
             number: 71, name: "passesByPolicies",
-            fault: "many memories at once, and moved ones, pass by policies"),
+            fault: "bulk stores and moves bypass policies"),
         StoreMutant(
             number: 72, name: "importInheritsEnd",
-            fault: "an import over a memory whose life is over gets its end"),
+            fault: "an import over an expired memory inherits its expiry"),
         StoreMutant(
             number: 73, name: "keepsOldQuorum",
-            fault: "an action that has enough votes since fewer are asked for stays undecided"),
+            fault: "an action stays pending although it has enough votes after the quorum was lowered"),
         StoreMutant(
             number: 74, name: "recallChangesVersion",
             fault: "the recall that promotes a memory changes its version"),
         StoreMutant(
             number: 75, name: "readsReplacedRows",
-            fault: "connections that were idle when a snapshot was installed go on with the rows before it"),
+            fault: "connections that were idle during a snapshot installation keep reading the old database"),
         StoreMutant(
             number: 76, name: "storingDropsPolicy",
             fault: "storing the text of a standard again drops the policy in it"),
         StoreMutant(
             number: 80, name: "forgetsByAnyWord",
-            fault: "a pattern takes what has any of its words"),
+            fault: "a forget pattern matches memories that contain any of its words, not all"),
         StoreMutant(
             number: 81, name: "purgesEveryNamespace",
-            fault: "a purge passes over its namespace"),
+            fault: "a purge ignores its namespace filter"),
         StoreMutant(
             number: 82, name: "takesFormerIDForPrefix",
-            fault: "the id of a memory that is gone names a longer one"),
+            fault: "the id of a deleted memory is treated as a prefix of a longer id"),
         StoreMutant(
             number: 83, name: "forgetsSetLives",
-            fault: "an end that somebody set is treated as a usual one"),
+            fault: "an explicit expiry is treated as a default one"),
         StoreMutant(
             number: 84, name: "summaryTakesLastScope",
             fault: "a summary has the scope of its last source"),
@@ -103,13 +109,13 @@ public struct StoreMutant: Sendable, CustomStringConvertible {
             fault: "lists show what is not visible from as_agent"),
         StoreMutant(
             number: 86, name: "overwritesOthers",
-            fault: "writing over another author's memory needs no right to delete"),
+            fault: "overwriting another author's memory does not require delete permission"),
         StoreMutant(
             number: 87, name: "sharesKeys",
             fault: "all callers share their idempotency keys"),
         StoreMutant(
             number: 88, name: "anybodyChangesPolicies",
-            fault: "a caller whom a policy refuses can lift it"),
+            fault: "a caller that a policy denies can remove that policy"),
         StoreMutant(
             number: 89, name: "archiveLosesLinks",
             fault: "links do not come back from the archive"),
@@ -119,20 +125,23 @@ public struct StoreMutant: Sendable, CustomStringConvertible {
         StoreMutant(
             number: 91, name: "messagesOverwrite",
             fault: "a message replaces an earlier one of its title"),
-        StoreMutant(number: 100, name: "appliesEndedKeys", fault: "apply trusts the node that took a write"),
-        StoreMutant(number: 101, name: "readsWithEndedKeys", fault: "a read is judged only before its barrier"),
+        StoreMutant(number: 100, name: "appliesEndedKeys", fault: "apply accepts a write whose key is no longer valid"),
+        StoreMutant(number: 101, name: "readsWithEndedKeys", fault: "a read is authorized only before its barrier"),
         StoreMutant(number: 102, name: "forgetsRevocations", fault: "a revocation is kept in memory alone"),
         StoreMutant(number: 103, name: "refusesNewKeys", fault: "a node refuses an unknown key without catching up"),
-        StoreMutant(number: 104, name: "grantsByPrefix", fault: "a subtree takes every name that begins like it"),
+        StoreMutant(number: 104, name: "grantsByPrefix", fault: "a subtree grant matches by plain string prefix"),
         StoreMutant(number: 105, name: "linksIgnoreKeys", fault: "links lead to memories that a key may not read"),
         StoreMutant(number: 106, name: "staysAttested", fault: "a memory stays attested when its text changes"),
-        StoreMutant(number: 107, name: "believesSignatures", fault: "any signature of a registered name holds"),
-        StoreMutant(number: 110, name: "readsMissOpenTransaction", fault: "a read does not wait for what was answered"),
+        StoreMutant(number: 107, name: "believesSignatures", fault: "any signature of a registered agent is accepted"),
         StoreMutant(
-            number: 111, name: "checkpointsOpenEntries", fault: "a checkpoint names entries that it does not hold"),
-        StoreMutant(number: 112, name: "dropsAnsweredEntries", fault: "a rollback takes answered entries with it"),
+            number: 110, name: "readsMissOpenTransaction",
+            fault: "a read does not wait for acknowledged writes to be committed"),
+        StoreMutant(
+            number: 111, name: "checkpointsOpenEntries", fault: "a checkpoint claims entries that it does not contain"),
+        StoreMutant(number: 112, name: "dropsAnsweredEntries", fault: "a rollback discards acknowledged entries"),
         StoreMutant(number: 113, name: "recallKeepsDroppedVectors", fault: "removed passages stay in memory"),
-        StoreMutant(number: 114, name: "recallMissesPassages", fault: "new passages reach the table alone"),
+        StoreMutant(
+            number: 114, name: "recallMissesPassages", fault: "new passages are stored but not loaded into memory"),
         StoreMutant(number: 115, name: "forgetsModelChoice", fault: "the next model is kept in memory alone"),
     ]
 }
