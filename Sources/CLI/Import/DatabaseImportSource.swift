@@ -4,9 +4,9 @@ import Foundation
 import JSON
 import Posix
 
-/// A database file of v0.6.3 (schema 16) or of a later release, read only.
+/// A read-only import source for a database file of v0.6.3 (schema 16) or a later release.
 ///
-/// Only the columns of v0.6.3 are read, which later releases still have. Files of an earlier schema are refused.
+/// Only the columns of v0.6.3 are read, which later releases still have. Files with an earlier schema are rejected.
 final class DatabaseImportSource: ImportSource {
     static let schemaVersionMin: Int64 = 16
     private let handle: OpaquePointer
@@ -16,7 +16,7 @@ final class DatabaseImportSource: ImportSource {
     private(set) var warnings: [String] = []
     /// The columns that this file has, by table.
     private var columns: [ImportTable: [String]] = [:]
-    /// The rowid behind which the next page begins.
+    /// The last rowid read from each table.
     private var after: [ImportTable: Int64] = [:]
 
     static let tables: [ImportTable: (name: String, columns: [String])] = [
@@ -43,34 +43,42 @@ final class DatabaseImportSource: ImportSource {
         .standards: ("namespace_meta", ["namespace", "standard_id", "parent_namespace", "updated_at", "agent_id"]),
     ]
 
-    /// - Parameter header: the first bytes of the file.
+    /// - Parameter header: The first bytes of the file, which show whether it is in WAL mode.
     init(path: String, header: [UInt8] = []) throws(ToolError) {
-        // The newest rows lie beside the file itself, not beside a link to it.
+        // Resolve symlinks, because the WAL file lies next to the real file.
         let path = URL(fileURLWithPath: path).resolvingSymlinksInPath().path
-        // Byte 18: 2 says that new rows go into a file of their own first. Without one SQLite would make it, and leave it.
-        let isAlone = header.count > 18 && header[18] == 2 && !FileManager.default.fileExists(atPath: path + "-wal")
+        // Header byte 18 is 2 in WAL mode. If there is no WAL file, open as immutable, or SQLite would create one and
+        // leave it behind.
+        let isWALMissing =
+            header.count > 18 && header[18] == 2 && !FileManager.default.fileExists(atPath: path + "-wal")
         do throws(ToolError) {
-            handle = try Self.opened(Place(path, query: isAlone ? "?immutable=1" : ""), path)
+            handle = try Self.opened(Place(path, query: isWALMissing ? "?immutable=1" : ""), path)
             copy = nil
         } catch {
-            // The message of the second attempt is the one that counts.
-            let place = try Place.untouched(path)
-            copy = place.copy
-            handle = try Self.opened(place, path)
+            // Retry without writing next to the file. Only the error of this second attempt is reported.
+            let location = try Place.untouched(path)
+            copy = location.copy
+            handle = try Self.opened(location, path)
         }
         let version = try number("SELECT max(version) FROM schema_version", of: path)
         guard version >= Self.schemaVersionMin else {
             throw ToolError(
-                "\(path) has schema version \(version); it is read from \(Self.schemaVersionMin) (v0.6.3) on: open it once "
-                    + "with that release, which migrates it")
+                """
+                \(path) has schema version \(version), but import needs \(Self.schemaVersionMin) (v0.6.3) or later: \
+                open it once with v0.6.3, which migrates it
+                """
+            )
         }
         if version > Self.schemaVersionMin {
-            leftOut.append("what schema \(version) has beyond \(Self.schemaVersionMin) (v0.6.3)")
+            leftOut.append("data that schema \(version) adds to schema \(Self.schemaVersionMin) (v0.6.3)")
         }
-        if isAlone {
+        if isWALMissing {
             warnings.append(
-                "there is no \(path)-wal. If the file was copied while its server ran, the newest memories are missing: "
-                    + "copy both files, or stop the server first")
+                """
+                \(path)-wal does not exist. If the database was copied while its server was running, the newest \
+                memories are missing: copy both files, or stop the server first
+                """
+            )
         }
         try look(path)
     }
@@ -91,17 +99,17 @@ final class DatabaseImportSource: ImportSource {
             }
             columns[table] = found
         }
-        for (name, words) in [("pending_actions", "pending actions"), ("subscriptions", "subscriptions")] {
+        for (name, label) in [("pending_actions", "pending actions"), ("subscriptions", "subscriptions")] {
             let count = try number("SELECT count(*) FROM \(name)", of: path)
-            if count > 0 { leftOut.append("\(count) \(words)") }
+            if count > 0 { leftOut.append("\(count) \(label)") }
         }
     }
 
-    /// Opening reads nothing yet; the first question shows whether it can be read.
-    private static func opened(_ place: Place, _ path: String) throws(ToolError) -> OpaquePointer {
+    /// Opens the file and runs a test query, because `sqlite3_open_v2` alone does not read it.
+    private static func opened(_ location: Place, _ path: String) throws(ToolError) -> OpaquePointer {
         var opened: OpaquePointer?
         let flags = SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_URI
-        var code = sqlite3_open_v2(place.address, &opened, flags, nil)
+        var code = sqlite3_open_v2(location.address, &opened, flags, nil)
         guard let opened else { throw ToolError("cannot open \(path): out of memory") }
         if code == SQLITE_OK { code = sqlite3_exec(opened, "SELECT count(*) FROM sqlite_master", nil, nil, nil) }
         guard code == SQLITE_OK else {
@@ -114,13 +122,13 @@ final class DatabaseImportSource: ImportSource {
 
     deinit {
         sqlite3_close_v2(handle)
-        // A copy that stays behind is in the directory for what is temporary.
+        // Ignore a failure, since a leftover copy is in the temporary directory.
         if let copy { try? FileManager.default.removeItem(atPath: copy) }
     }
 
     func next(_ table: ImportTable, limit: Int) throws(ToolError) -> [JSONValue] {
         guard counts.contains(where: { $0.table == table }) else { return [] }
-        // A `FormerSnapshot` has whole rows of the lists that schema 16 has no table for.
+        // A `LegacySnapshot` stores the lists that schema 16 has no table for as JSON rows in `mneme_rows`.
         let (name, columns) = (Self.tables[table]?.name ?? "mneme_rows", columns[table])
         let sql = """
             SELECT rowid, \(columns?.joined(separator: ", ") ?? "json") FROM \(name)
@@ -145,12 +153,12 @@ final class DatabaseImportSource: ImportSource {
 
     private static func row(_ statement: OpaquePointer, _ columns: [String]) -> JSONValue {
         var object = JSONObject()
-        for (place, column) in columns.enumerated() {
-            let value = value(statement, Int32(place + 1))
+        for (index, column) in columns.enumerated() {
+            let value = value(statement, Int32(index + 1))
             switch column {
             case "tags": object[column] = parsed(value, fallback: .array([]))
             case "metadata": object[column] = parsed(value, fallback: .object(JSONObject()))
-            // An unknown tier reads as mid there.
+            // v0.6.3 reads an unknown tier as `mid`.
             case "tier": object[column] = ["short", "mid", "long"].contains(value) ? value : "mid"
             default: object[column] = value
             }
@@ -158,7 +166,7 @@ final class DatabaseImportSource: ImportSource {
         return .object(object)
     }
 
-    /// JSON text in a column; what does not parse reads as empty, as it does there.
+    /// Parses a JSON column. As in v0.6.3, invalid JSON yields the empty `fallback`.
     private static func parsed(_ value: JSONValue, fallback: JSONValue) -> JSONValue {
         guard let text = value.stringValue else { return fallback }
         do {
@@ -184,7 +192,7 @@ final class DatabaseImportSource: ImportSource {
     private func prepared(_ sql: String) throws(ToolError) -> OpaquePointer {
         var statement: OpaquePointer?
         guard sqlite3_prepare_v2(handle, sql, -1, &statement, nil) == SQLITE_OK, let statement else {
-            throw ToolError("not a database of v0.6.3: \(String(cString: sqlite3_errmsg(handle)))")
+            throw ToolError("not a v0.6.3 database: \(String(cString: sqlite3_errmsg(handle)))")
         }
         return statement
     }
@@ -193,7 +201,7 @@ final class DatabaseImportSource: ImportSource {
         let statement = try prepared(sql)
         defer { sqlite3_finalize(statement) }
         guard sqlite3_step(statement) == SQLITE_ROW else {
-            throw ToolError("\(path) does not answer \(sql): \(String(cString: sqlite3_errmsg(handle)))")
+            throw ToolError("cannot run \(sql) on \(path): \(String(cString: sqlite3_errmsg(handle)))")
         }
         return sqlite3_column_int64(statement, 0)
     }

@@ -1,11 +1,11 @@
 import ClusterTools
-/// Detects whether a file to import is a database or an export, and in which encoding it was saved.
-///
-/// The file belongs to the user, so it is never changed and nothing is left beside it.
 import Foundation
 import Posix
 import TextFormats
 
+/// Opens a file for import, detecting whether it is a database or a JSON export, and its text encoding.
+///
+/// The file belongs to the user, so it is never changed and no other files are left next to it.
 enum ImportFile {
     private static let databaseMark = Array("SQLite format 3\0".utf8)
 
@@ -34,15 +34,18 @@ enum ImportFile {
             throw ToolError("\(path) is compressed: unpack it first")
         }
         let text = WrittenText.utf8(bytes)
-        // The pages of an encrypted database look like noise from the first byte on.
-        let isNoise = text.prefix(4_096).contains { $0 < 0x20 && ![0x09, 0x0A, 0x0C, 0x0D].contains($0) }
-        if !isNoise, let line = lineOfForeignByte(text) {
+        // An encrypted database looks like random bytes from the start, so it contains control characters.
+        let isBinary = text.prefix(4_096).contains { $0 < 0x20 && ![0x09, 0x0A, 0x0C, 0x0D].contains($0) }
+        if !isBinary, let line = lineOfForeignByte(text) {
             throw ToolError("\(path) is not UTF-8 (line \(line)): save it as UTF-8 and import it again")
         }
-        guard !isNoise else {
+        guard !isBinary else {
             throw ToolError(
-                "\(path) is neither text nor a plain database. If it is encrypted, export it where its passphrase is known "
-                    + "(`ai-memory export > export.json`) and import that file")
+                """
+                \(path) is neither text nor an unencrypted database. If it is encrypted, export it on a machine that \
+                has the passphrase (`ai-memory export > export.json`) and import that file
+                """
+            )
         }
         return try JSONImportSource(text, path: path)
     }
@@ -56,14 +59,14 @@ enum ImportFile {
 }
 
 extension DatabaseImportSource {
-    /// The file as SQLite can read it without writing anything.
+    /// A location from which SQLite can read the database without writing next to it.
     ///
-    /// A database in WAL mode wants two files beside it. Where they cannot be made, as in a directory that is
-    /// read-only, it is read as one that nobody changes; with rows in its write-ahead file, from a copy.
+    /// A database in WAL mode needs `-wal` and `-shm` files. If they cannot be created, as in a read-only directory,
+    /// the database is opened as immutable, or from a temporary copy if its WAL file is not empty.
     struct Place {
         /// The URI to pass to `sqlite3_open_v2` with `SQLITE_OPEN_URI`.
         var address: String
-        /// The path of a temporary copy, which has to be removed afterwards.
+        /// The directory of a temporary copy, which must be removed afterwards.
         var copy: String?
 
         init(_ path: String, query: String = "", copy: String? = nil) {
@@ -82,13 +85,13 @@ extension DatabaseImportSource {
                 try manager.copyItem(atPath: path, toPath: directory + "/copy.db")
                 try manager.copyItem(atPath: path + "-wal", toPath: directory + "/copy.db-wal")
             } catch {
-                throw ToolError("cannot copy \(path) to \(directory), which its write-ahead file needs: \(error)")
+                throw ToolError("cannot copy \(path) to \(directory) in order to read its WAL file: \(error)")
             }
             return Place(directory + "/copy.db", copy: directory)
         }
     }
 
-    /// Rows that are not in the database file yet; 0 without such a file.
+    /// Returns the size of the database's WAL file, or 0 if there is none.
     static func walBytes(_ path: String) -> Int64 {
         var status = stat()
         return stat(path + "-wal", &status) == 0 ? Int64(status.st_size) : 0

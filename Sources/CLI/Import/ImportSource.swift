@@ -1,18 +1,18 @@
 import ClusterTools
-/// Rows of another store, as the JSON objects that the import route takes, one table after the other.
-///
-/// Memories come before the rows that refer to them. Rows are handed out one batch at a time to bound memory.
 import JSON
 import Posix
 
+/// Provides the rows of another store table by table, as the JSON objects that the import route accepts.
+///
+/// Memories come before the rows that refer to them. Rows are returned in batches to bound memory use.
 public protocol ImportSource {
-    /// What there is, for the progress and for the end.
+    /// The number of rows in each table, in import order.
     var counts: [(table: ImportTable, rows: Int)] { get }
-    /// What there is and is not taken over, in words.
+    /// Descriptions of data in the source that is not imported.
     var leftOut: [String] { get }
-    /// What may be wrong with the file, in words.
+    /// Descriptions of possible problems with the source.
     var warnings: [String] { get }
-    /// The next rows of a table; empty at its end.
+    /// Returns the next rows of a table, or an empty array when there are no more.
     mutating func next(_ table: ImportTable, limit: Int) throws(ToolError) -> [JSONValue]
 }
 
@@ -20,17 +20,17 @@ public protocol ImportSource {
 public enum ImportTable: String, Sendable, CaseIterable {
     /// Signers come first, because a signature is checked when its row arrives.
     case signers
-    /// Aliases follow the archive, because their entity may be there.
+    /// Aliases follow the archive, because their entity may be archived.
     case memories, links, archived, aliases, pending, subscriptions
     case setLives = "set_lives"
     case archivedLinks = "archived_links"
     case linkHistory = "link_history"
     case linkSignatures = "link_signatures"
-    /// Policies come last, because they would judge the rows behind them.
+    /// Standards come last, because their policies would otherwise apply to the rows imported after them.
     case standards
 }
 
-/// A JSON export. That of v0.6.3 has only memories and links.
+/// An import source for a JSON export. An export from v0.6.3 contains only memories and links.
 struct JSONImportSource: ImportSource {
     private static let formatVersionMax = 2
     private let rows: [ImportTable: [JSONValue]]
@@ -49,9 +49,9 @@ struct JSONImportSource: ImportSource {
     }
 
     init(_ value: JSONValue, path: String) throws(ToolError) {
-        // Whoever cuts an export down may leave the array alone.
+        // Also accept a bare array of memories, as left by a user who trimmed an export.
         guard let memories = value["memories"]?.arrayValue ?? value.arrayValue else {
-            throw ToolError("\(path) has no array `memories`: it is not an export")
+            throw ToolError("\(path) is not an export: it has no `memories` array")
         }
         if let version = value["format_version"]?.integerValue, version > Self.formatVersionMax {
             throw ToolError("\(path) has format_version \(version): import it with the build that exported it")

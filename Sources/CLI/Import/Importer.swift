@@ -3,28 +3,30 @@ import ClusterTools
 import JSON
 import Posix
 
-/// Brings a v0.6.3 database or export into a cluster, batch by batch.
+/// Imports a database or JSON export into a cluster in batches.
 ///
-/// Each batch is one command whose idempotency key names the run and its place in it, so a retry takes effect once.
-/// A new run has new keys and therefore restores what was deleted since. The import stops at the first failed batch.
+/// Each batch is one command whose idempotency key contains the run's id and the batch's offset, so a retry takes
+/// effect once. A new run uses new keys and therefore restores rows that were deleted since. The import stops at the
+/// first failed batch.
 public struct Importer: Sendable {
+    /// The totals and messages of one import.
     public struct Report: Sendable {
-        /// Here now as the file has them.
+        /// The number of memories that the cluster now has as they are in the file.
         public var memories = 0
         public var links = 0
-        /// nil from nodes that do not say.
+        /// The outcomes of the memories, or nil if the nodes do not report them.
         public var counts: Counts?
-        /// What was replaced or skipped, a line each.
+        /// One line for each row that was replaced or skipped.
         public var notes: [String] = []
         public var warnings: [String] = []
         /// Rows sent, by table.
         public var sent: [(table: String, rows: Int)] = []
         public var errors: [String] = []
         public var leftOut: [String] = []
-        /// Memories that went into one that was there under another id.
+        /// The number of memories that were merged into an existing memory with a different id.
         public var merged = 0
     }
-    /// What became of the memories.
+    /// The number of imported memories with each outcome.
     public struct Counts: Hashable, Sendable {
         public var created = 0
         public var replaced = 0
@@ -37,35 +39,40 @@ public struct Importer: Sendable {
             self.skipped = skipped
         }
     }
-    /// Where a row names a memory.
+    /// The fields that refer to a memory by id.
     private static let references = ["source_id", "target_id", "entity_id", "standard_id", "memory_id"]
-    /// As many as a node takes. Each batch is a transaction, which rewrites a page of every index for nearly each row of
-    /// a small one.
+    /// The most rows that a node accepts in one batch. Large batches are cheaper: each is one transaction, and a small
+    /// one rewrites a page of every index for nearly every row.
     private static let rowsMax = 1_000
     private static let bytesMax = 1 << 20
-    /// A full disk is answered with 429 too, and waiting does not help there.
+    /// The number of retries after a 429. It is limited because a full disk also causes a 429, and waiting does not
+    /// help then.
     private static let waitsMax = 3
     private static let waitSecondsMax = 120
     fileprivate static let linesMax = 1_000
 
     private let client: MemoryClient
-    /// `newer`, `replace` or `skip`: which of two memories stays; nil: as the node has it.
+    /// The conflict policy: `newer`, `replace` or `skip`. If nil, the node's default applies.
     private let onConflict: String?
 
-    /// - Parameter options: also say who imports, for namespaces with a policy.
+    /// Creates an importer for the cluster at `endpoints`.
+    /// - Parameters:
+    ///   - onConflict: The policy for memories that already exist: `newer`, `replace` or `skip`.
+    ///   - options: The client options. Namespace policies are checked against their agent id.
     public init(_ endpoints: [Endpoint], onConflict: String? = nil, options: ClientOptions = ClientOptions()) {
         client = MemoryClient(endpoints: endpoints, options: options)
         self.onConflict = onConflict
     }
 
-    /// - Parameter progress: table, rows sent so far, rows in all.
+    /// Imports the database or export at `path`.
+    /// - Parameter progress: Called after each batch with the table, the rows sent so far and the table's total.
     public func run(
         path: String, progress: (String, Int, Int) -> Void
     ) async throws(ToolError) -> Report {
         try await run(try ImportFile.open(path), progress: progress)
     }
 
-    /// The same for an export that is at hand.
+    /// Imports an export that is already parsed.
     public func run(export: JSONValue) async throws(ToolError) -> Report {
         try await run(try JSONImportSource(export, path: "the export")) { _, _, _ in }
     }
@@ -95,7 +102,7 @@ public struct Importer: Sendable {
         return report
     }
 
-    /// Rows that name a memory which lives on under another id name that one instead.
+    /// Rewrites references to merged memories, so that they use the surviving id.
     private static func renamed(_ rows: [JSONValue], _ merged: [[UInt8]: String]) -> [JSONValue] {
         guard !merged.isEmpty else { return rows }
         return rows.map { row in
@@ -107,14 +114,14 @@ public struct Importer: Sendable {
         }
     }
 
-    /// Rows as the body of one request.
+    /// The encoded rows of one request.
     private struct Batch {
         var rowCount = 0
-        /// Separated by commas.
+        /// The rows as JSON, separated by commas.
         var rows: [UInt8] = []
     }
 
-    /// No batch is larger than a request may be.
+    /// Splits rows into batches of at most `bytesMax` bytes. A larger row gets a batch of its own.
     private static func batches(_ rows: [JSONValue]) -> [Batch] {
         var batches: [Batch] = []
         var current = Batch()
@@ -131,7 +138,8 @@ public struct Importer: Sendable {
         return current.rowCount == 0 ? batches : batches + [current]
     }
 
-    /// A key may be limited to fewer bytes a second than an import sends. The node then says when to come back.
+    /// Sends a request and honours `Retry-After`, because the API key's byte rate limit may be lower than the import's
+    /// rate.
     private func sendWithinLimits(_ request: ClientRequest) async throws -> MemoryClient.Answer {
         var answer = try await client.send(request)
         for _ in 0..<Self.waitsMax where answer.response.status == 429 {
@@ -144,7 +152,8 @@ public struct Importer: Sendable {
         return answer
     }
 
-    /// - Returns: ids that live on under others.
+    /// Sends one batch and adds its result to `report`.
+    /// - Returns: The id of each memory that was merged, with the id that it was merged into.
     private func send(
         _ table: ImportTable, _ batch: Batch, key: String, _ report: inout Report
     ) async throws(ToolError) -> [(String, String)] {
@@ -156,12 +165,15 @@ public struct Importer: Sendable {
         do {
             answer = try await sendWithinLimits(request)
         } catch {
-            throw ToolError("the import stopped at a batch of \(table.rawValue): \(error); run it again to go on")
+            throw ToolError("the import stopped at a batch of \(table.rawValue): \(error); run it again to continue")
         }
         guard answer.response.status == 200 else {
             throw ToolError(
-                "the import stopped: \(answer.endpoint) answers \(answer.response.status) to a batch of "
-                    + "\(table.rawValue): \(answer.response.bodyText)")
+                """
+                the import stopped: \(answer.endpoint) returned status \(answer.response.status) for a batch of \
+                \(table.rawValue): \(answer.response.bodyText)
+                """
+            )
         }
         do {
             let value = try JSONValue.parse(answer.response.bodyBytes)
@@ -173,13 +185,13 @@ public struct Importer: Sendable {
             let merged = value["merged"]?.objectValue?.members ?? []
             return merged.compactMap { member in member.value.stringValue.map { (member.key, $0) } }
         } catch {
-            throw ToolError("\(answer.endpoint) answers what is no JSON: \(error)")
+            throw ToolError("\(answer.endpoint) returned invalid JSON: \(error)")
         }
     }
 }
 
 extension Importer.Report {
-    /// The counts and notes of one answer.
+    /// Adds the counts and notes of one response.
     fileprivate mutating func add(_ answer: JSONValue) {
         guard let created = answer["created"]?.integerValue else { return }
         var sum = counts ?? Importer.Counts()

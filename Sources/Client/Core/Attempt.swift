@@ -1,10 +1,11 @@
 import MnemeTLSInterface
 import NIOCore
 
-/// What became of one request to one endpoint. Only an answer of Mneme counts as an answer.
+/// The outcome of one request to one endpoint. Only a response from a Mneme node counts as `answered`.
 enum Attempt: Sendable {
     case answered(HTTPResponse)
-    /// `isLasting` says that asking there again at once is pointless; `isUnavailable`, that a node responded with 503.
+    /// `isPersistent` means that an immediate retry on this endpoint is pointless. `isUnavailable` means that a node
+    /// responded with 503.
     case failed(EndpointFailure, mayHaveTakenEffect: Bool, isLasting: Bool, isUnavailable: Bool = false)
 
     init(_ response: HTTPResponse, to request: ClientRequest, from endpoint: Endpoint) {
@@ -12,17 +13,17 @@ enum Attempt: Sendable {
         func failure(_ reason: String) -> EndpointFailure {
             EndpointFailure(endpoint: endpoint, reason: reason, isConnectFailure: false)
         }
-        // A node says in words which memory it does not have.
+        // A node's 404 for a memory always has a body, so an empty one comes from another server.
         let isUnknownPath =
             status == 404 && response.body.readableBytes == 0 && request.target.hasPrefix("/api/v1/memories")
         if !response.isFromMneme || isUnknownPath {
-            // A proxy that gives up may have passed the request on; one that redirects or refuses has not.
-            let isTurnedAway = (300..<499).contains(status) && status != 408
+            // A proxy that timed out may have forwarded the request. One that redirected or rejected it has not.
+            let isRejected = (300..<499).contains(status) && status != 408
             self = .failed(
-                failure(response.foreignText), mayHaveTakenEffect: !isTurnedAway,
+                failure(response.foreignText), mayHaveTakenEffect: !isRejected,
                 isLasting: status < 499 && status != 408 && status != 429)
         } else if status == 503, !ErrorText.saysCommitted(response) {
-            // A 503 is "nothing was written" or "the outcome is unknown"; the node says which.
+            // A 503 means either that nothing was written or that the outcome is unknown. The body says which.
             self = .failed(
                 failure("503 \(ErrorText.message(of: response))"),
                 mayHaveTakenEffect: ErrorText.saysOutcomeUnknown(response), isLasting: false, isUnavailable: true)
@@ -47,9 +48,11 @@ extension EndpointFailure {
 }
 
 extension HTTPResponse {
-    /// Every release puts this `Vary` on all answers of its API. A proxy may add to it, also on a line of its own.
+    /// Every release sets this `Vary` value on all API responses. A proxy may append to it or add another `Vary`
+    /// header.
     private static let mark = "origin, access-control-request-method, access-control-request-headers"
-    /// These two come from a node's connection, before its API sees the request.
+    /// The beginnings of two errors that a node's HTTP layer sends before the API sees the request, and so without
+    /// `Vary`.
     private static let earlyRefusals = [
         "the request is not valid HTTP/1.1, or its head", #"{"error":"too many large requests and answers"#,
     ]
@@ -59,17 +62,19 @@ extension HTTPResponse {
             || Self.earlyRefusals.contains { body.readableBytesView.starts(with: $0.utf8) }
     }
 
-    /// Other servers send that `Vary` too, and 404 is what they say to our paths. A node that has looked into its store
-    /// also tells at which index.
+    /// Whether this is a 404 that may come from another server. Other servers can send the same `Vary`, and respond to
+    /// Mneme's paths with 404. A node that has read its store also reports the applied index.
     var isDoubtful: Bool { status == 404 && header("x-mneme-applied-index") == nil }
 
+    /// Whether the server rejected a plain HTTP request because the port requires TLS.
     package var asksForTLS: Bool {
         body.readableBytesView.starts(with: plainHTTPRejection.utf8)
     }
 
+    /// The error message for a response that did not come from Mneme's API.
     package var foreignText: String {
         asksForTLS
             ? ClientError.tlsAdvice
-            : "HTTP status \(status) from something that is not Mneme (a proxy or another server)"
+            : "HTTP status \(status) from a proxy or another server that is not Mneme"
     }
 }

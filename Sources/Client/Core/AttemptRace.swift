@@ -1,9 +1,9 @@
 import NIOCore
 
-/// The attempts of one call that are under way, and what those that failed have shown.
+/// Tracks the concurrent attempts of one call, and the failures so far.
 ///
-/// An attempt that has had its share of the time is not given up, because its node may only be slow. The next one runs
-/// beside it and the first answer wins. The others end by their own timeouts.
+/// The attempts are hedged: one that exceeds the hedge delay is not cancelled, because its node may only be slow. The
+/// next attempt runs concurrently, and the first response wins. The others end at their own timeouts.
 struct AttemptRace: Sendable {
     typealias Winner = (index: Int, response: HTTPResponse)
 
@@ -12,13 +12,13 @@ struct AttemptRace: Sendable {
         case alarm(number: Int)
     }
 
-    /// The indexes of the endpoints whose answers are outstanding.
+    /// The indexes of the endpoints that have a request in flight.
     private(set) var asked: Set<Int> = []
     /// The last failure of each endpoint.
     private(set) var failures: [EndpointFailure]
     private(set) var mayHaveTakenEffect = false
     private var lasting: [Bool]
-    /// What each endpoint said with its latest 503.
+    /// The message of each endpoint's latest 503.
     private var refusals: [Int: String] = [:]
     private var doubtful: Winner?
     private var waits = 0
@@ -29,14 +29,14 @@ struct AttemptRace: Sendable {
         self.eventLoop = eventLoop
         lasting = Array(repeating: false, count: endpoints.count)
         failures = endpoints.map {
-            EndpointFailure(endpoint: $0, reason: "not asked, the time was up", isConnectFailure: false)
+            EndpointFailure(endpoint: $0, reason: "not tried before the call timed out", isConnectFailure: false)
         }
     }
 
-    /// Whether no node listens at any of the endpoints.
+    /// Whether every endpoint has failed in a way that makes an immediate retry pointless.
     var nobodyListens: Bool { asked.isEmpty && !lasting.contains(false) }
 
-    /// An answer that may be another server's counts once no better one can come.
+    /// An ambiguous 404, which is accepted once no better response can arrive.
     var lastResort: Winner? { nobodyListens && !mayHaveTakenEffect ? doubtful : nil }
 
     mutating func begin(_ index: Int, _ attempt: @escaping @Sendable () async -> Attempt) {
@@ -45,8 +45,8 @@ struct AttemptRace: Sendable {
         Task { continuation.yield(.ended(index: index, await attempt())) }
     }
 
-    /// Waits for an answer of any endpoint.
-    /// - Returns: nil when the time has passed first, or the attempt at `awaited` has failed.
+    /// Waits for a response from any endpoint.
+    /// - Returns: The first response, or nil if the time runs out or the attempt at `awaited` fails.
     mutating func wait(milliseconds: Int64, for awaited: Int? = nil) async throws(ClientError) -> Winner? {
         waits += 1
         let number = waits
@@ -57,8 +57,8 @@ struct AttemptRace: Sendable {
         defer { alarm.cancel() }
         for await event in events.stream {
             switch event {
-            case .alarm(let rung):
-                if rung == number { return nil }
+            case .alarm(let fired):
+                if fired == number { return nil }
             case .ended(let index, .answered(let response)):
                 guard response.isDoubtful else { return (index, response) }
                 doubtful = (index, response)
@@ -71,7 +71,8 @@ struct AttemptRace: Sendable {
             case .ended(let index, .failed(let failure, let effect, let isLasting, let isUnavailable)):
                 asked.remove(index)
                 failures[index] = failure
-                // The end of the call cuts the last attempt short, which must not hide why the node kept refusing.
+                // The call's deadline can cut the last attempt short. Keep the earlier 503, which explains the real
+                // problem.
                 if isUnavailable {
                     refusals[index] = failure.reason
                 } else if let earlier = refusals[index] {

@@ -1,15 +1,16 @@
-// Why a request did not get its answer.
+// The errors of `MemoryClient`.
 //
-// The error describes the whole call, across all nodes tried. If a write may have taken effect, the error must say so,
-// because the caller then cannot safely repeat it.
+// An error describes the whole call, across all nodes tried. If a write may have taken effect, the error must say so,
+// because the caller can then repeat it safely only with the same idempotency key.
 
 import JSON
 
-/// What one endpoint said or did, for the error that lists them all.
+/// The failure of one endpoint during a call.
 public struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
     public var endpoint: Endpoint
+    /// A human-readable description of the failure.
     public var reason: String
-    /// Whether nobody listened there, so that asking again at once is pointless.
+    /// Whether the connection could not be opened, so that an immediate retry is pointless.
     public var isConnectFailure: Bool
     public init(endpoint: Endpoint, reason: String, isConnectFailure: Bool) {
         self.endpoint = endpoint
@@ -19,36 +20,40 @@ public struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
     public var description: String { "\(endpoint): \(reason.escapedLine)" }
 }
 
-/// A call through `MemoryClient`.
+/// The reason why a `MemoryClient` call failed.
 public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// No endpoint answered usefully. `mayHaveTakenEffect` holds the key to retry with when it was a write whose end
-    /// is not known.
+    /// No endpoint served the request. If it was a write with an unknown outcome, `mayHaveTakenEffect` is the
+    /// idempotency key to retry it with.
     case allEndpointsFailed([EndpointFailure], mayHaveTakenEffect: String?)
-    /// A change of the cluster was sent and not answered. It has no key with which it could be repeated.
+    /// A membership change was sent, but its outcome is unknown. It has no idempotency key, so check `members()` before
+    /// retrying.
     case changeUnknown(EndpointFailure)
-    /// A node answered with an error status; `message` is its error text.
+    /// A node responded with an error status. `message` is its error text.
     case refused(endpoint: Endpoint, status: Int, message: String)
-    /// A node answered 2xx, but not with what the contract says.
+    /// The response does not have the expected format, or did not come from a Mneme node.
     case unexpectedAnswer(endpoint: Endpoint, reason: String)
-    /// The request cannot be sent as it is.
+    /// The request is invalid and was not sent.
     case invalidRequest(String)
+    /// The calling task was cancelled.
     case cancelled
     /// A plain HTTP request went to a port that requires TLS.
     case tlsRequired(endpoint: Endpoint)
 
-    package static let tlsAdvice = "it speaks TLS only: use https://, and name its authority by --certs or MNEME_CERTS"
+    package static let tlsAdvice = "the server requires TLS: use https://, and pass its CA with --certs or MNEME_CERTS"
 
     public var description: String {
         switch self {
         case .allEndpointsFailed(let failures, let key):
             ClientError.listing(failures, retryKey: key)
         case .changeUnknown(let failure):
-            "\(failure)\nThe change may or may not have taken effect, and still can; "
-                + "look at 'mneme cluster members' before you repeat it."
+            """
+            \(failure)\nThe change may have taken effect, or may still do so; check 'mneme cluster members' before you \
+            repeat it.
+            """
         case .refused(_, _, let message): message.escapedLine
-        case .unexpectedAnswer(let endpoint, let reason): "\(endpoint) answered out of contract: \(reason.escapedLine)"
+        case .unexpectedAnswer(let endpoint, let reason): "unexpected response from \(endpoint): \(reason.escapedLine)"
         case .invalidRequest(let reason): reason
-        case .tlsRequired(let endpoint): "\(endpoint) answered out of contract: \(Self.tlsAdvice)"
+        case .tlsRequired(let endpoint): "unexpected response from \(endpoint): \(Self.tlsAdvice)"
         case .cancelled: "cancelled"
         }
     }

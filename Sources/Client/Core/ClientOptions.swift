@@ -2,25 +2,30 @@ import Foundation
 
 /// A client's timeouts and identity, which are fixed when the client is created.
 public struct ClientOptions: Hashable, Sendable {
+    /// The environment variable that holds the default API key.
     public static let keyVariable = "MNEME_API_KEY"
+    /// The value of `MNEME_API_KEY`, or nil if it is unset.
     public static var environmentKey: String? { getenv(keyVariable).map { String(cString: $0) } }
 
-    /// Sent as `X-Agent-Id`; nil sends none.
+    /// The agent that writes are attributed to, sent as `X-Agent-Id`. If nil, the header is omitted.
     public var agentID: String?
-    /// Sent as `X-API-Key`; nil sends none.
+    /// The API key, sent as `X-API-Key`. If nil, the header is omitted.
     public var apiKey: String?
-    /// One endpoint, one attempt, in milliseconds.
+    /// The timeout for one attempt on one endpoint.
     public var attemptTimeoutMilliseconds: Int64
-    /// All attempts of one call together, in milliseconds.
+    /// The timeout for a whole call, including all retries.
     public var callTimeoutMilliseconds: Int64
-    /// Pause after every endpoint failed once, in milliseconds; an election takes a few of them.
+    /// The pause after every endpoint has been tried once. A leader election lasts a few of these pauses.
     public var roundPauseMilliseconds: Int64
-    /// Stop after the first round in which no endpoint accepted a connection.
+    /// Whether a call fails after the first round in which no endpoint accepted a connection. Set it to false to keep
+    /// trying while a cluster starts.
     public var givesUpWhenNobodyListens: Bool
+    /// The size and time limits of each connection.
     public var limits: HTTPConnection.Limits
-    /// Sent with every call that is not made under `TraceHeaders.current`.
+    /// The trace context for calls that are made while `TraceHeaders.current` is nil.
     public var trace = TraceHeaders.ofEnvironment
 
+    /// Creates options. `apiKey` defaults to `MNEME_API_KEY`, and surrounding whitespace is removed from it.
     public init(
         agentID: String? = nil, apiKey: String? = ClientOptions.environmentKey,
         attemptTimeoutMilliseconds: Int64 = 10_000,
@@ -28,7 +33,7 @@ public struct ClientOptions: Hashable, Sendable {
         givesUpWhenNobodyListens: Bool = true, limits: HTTPConnection.Limits = HTTPConnection.Limits()
     ) {
         self.agentID = agentID
-        // A key that was pasted, or read from a file, often has a blank or a line break around it.
+        // A key that was pasted or read from a file often has a space or a line break around it.
         self.apiKey = apiKey?.trimmingCharacters(in: .whitespacesAndNewlines.union(["\u{FEFF}"]))
         self.attemptTimeoutMilliseconds = attemptTimeoutMilliseconds
         self.callTimeoutMilliseconds = callTimeoutMilliseconds
@@ -38,7 +43,10 @@ public struct ClientOptions: Hashable, Sendable {
     }
 }
 
-/// What a read asks for; sent as `X-Consistency`.
+/// The consistency level of a read, sent as `X-Consistency`.
+///
+/// A `linearizable` read sees every write that was acknowledged before it started. A `lease` read relies on the leader
+/// lease to skip the quorum round trip. A `stale` read returns the node's current state, which may lack recent writes.
 public enum ReadLevel: String, Sendable, CaseIterable {
     case linearizable, lease, stale
 }

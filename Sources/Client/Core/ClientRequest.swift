@@ -2,6 +2,7 @@ import NIOCore
 
 /// One HTTP/1.1 request, independent of the node that it goes to.
 public struct ClientRequest: Hashable, Sendable {
+    /// The name and value of an HTTP header.
     public struct Header: Hashable, Sendable {
         public var name: String
         public var value: String
@@ -10,13 +11,14 @@ public struct ClientRequest: Hashable, Sendable {
             self.value = value
         }
     }
+    /// The HTTP method in upper case, such as `GET`.
     public var method: String
     /// Path and query, already percent-encoded.
     public var target: String
     public var headers: [Header]
-    /// JSON; nil sends none and no content type.
+    /// The JSON body. If nil, neither a body nor a content type is sent.
     public var body: [UInt8]?
-    /// Set on writes only: makes repeating the request safe.
+    /// The key that makes a write safe to retry. Leave it nil for reads.
     public var idempotencyKey: String?
 
     public init(
@@ -29,13 +31,14 @@ public struct ClientRequest: Hashable, Sendable {
         self.idempotencyKey = idempotencyKey
     }
 
-    /// The request as bytes, for `HTTPConnection.exchange`.
-    /// - Throws: `ClientError.invalidRequest` for a header value that is not visible ASCII.
+    /// Encodes the request for `HTTPConnection.exchange`.
+    /// - Throws: `ClientError.invalidRequest` if a header value is not printable ASCII.
     public func encoded(for endpoint: Endpoint) throws(ClientError) -> ByteBuffer {
         try prepared(for: endpoint).encoded
     }
 
-    /// - Throws: `ClientError.invalidRequest` for a header value that is not visible ASCII.
+    /// Converts the request to an `HTTPRequest` for this endpoint.
+    /// - Throws: `ClientError.invalidRequest` if a header value is not printable ASCII.
     package func prepared(for endpoint: Endpoint) throws(ClientError) -> HTTPRequest {
         var fields = headers.map { ($0.name, $0.value) }
         if let idempotencyKey { fields.append(("Idempotency-Key", idempotencyKey)) }
@@ -49,10 +52,11 @@ public struct ClientRequest: Hashable, Sendable {
 
 /// Builds a query string.
 public struct QueryString: Sendable {
+    /// The encoded query, including the leading `?`. It is empty if no parameter was added.
     public private(set) var text = ""
     public init() {}
 
-    /// Adds `name=value`; nothing when the value is nil.
+    /// Appends `name=value` with the value percent-encoded. Does nothing if the value is nil.
     public mutating func add(_ name: String, _ value: String?) {
         guard let value else { return }
         text += text.isEmpty ? "?" : "&"
@@ -60,11 +64,13 @@ public struct QueryString: Sendable {
         text += "="
         text += QueryString.percentEncoded(value)
     }
+    /// Appends an integer parameter. Does nothing if the value is nil.
     public mutating func add(_ name: String, _ value: Int?) {
         add(name, value.map { String($0) })
     }
 
-    /// Everything but unreserved characters (RFC 3986 §2.3) as %XX; good for path segments and query values alike.
+    /// Percent-encodes all but the unreserved characters (RFC 3986 §2.3). The result is valid as a path segment or a
+    /// query value.
     public static func percentEncoded(_ value: String) -> String {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(value.utf8.count)
@@ -88,9 +94,10 @@ public struct QueryString: Sendable {
     }
 }
 
-/// Names one attempt to change something, so that repeating it returns the first outcome.
+/// Generates idempotency keys. A write that is repeated with the same key takes effect once and returns its first
+/// outcome.
 public enum IdempotencyKey {
-    /// 128 random bits as 32 hex digits.
+    /// Returns a new key of 128 random bits, as 32 hexadecimal digits.
     public static func random() -> String {
         var generator = SystemRandomNumberGenerator()
         var text = ""

@@ -1,21 +1,26 @@
-// Who belongs to the cluster, and how a change of that went: the answers of `/cluster/v1/members` and its relatives.
+// The request and response types of `/cluster/v1/members` and the other membership routes.
 
 import JSON
 
+/// One node in the cluster's membership.
 public struct ClusterMember: Hashable, Sendable {
     public var id: UInt64
-    /// host:port of its Raft listener.
+    /// The `host:port` of the member's Raft listener.
     public var address: String
-    /// voter, learner, joining or outgoing.
+    /// `voter`, `learner`, `joining` or `outgoing`.
     public var role: String
+    /// The member's priority for becoming the leader. Higher values are preferred.
     public var priority: UInt64
-    /// Names its data directory, in hex; nil while no leader has heard from it.
+    /// The identifier of the member's data directory, in hexadecimal. It is nil until a leader has heard from the
+    /// member.
     public var incarnation: String?
-    /// The voter that leaves when this one votes.
+    /// The id of the voter that is removed when this member becomes a voter.
     public var replaces: UInt64?
-    /// Only the leader knows this.
+    /// The last log index known to be replicated on the member. Only the leader reports it.
     public var matchIndex: UInt64?
+    /// The number of log entries by which the member lags. Only the leader reports it.
     public var lagEntries: UInt64?
+    /// The time since the leader last heard from the member. Only the leader reports it.
     public var lastContactMilliseconds: UInt64?
 
     init(_ value: JSONValue) {
@@ -31,25 +36,30 @@ public struct ClusterMember: Hashable, Sendable {
     }
 }
 
+/// The cluster's membership, as seen by one node.
 public struct ClusterMembers: Hashable, Sendable {
+    /// The cluster's name.
     public var clusterID: String
-    /// The node that answered.
+    /// The id of the node that responded.
     public var nodeID: UInt64
+    /// That node's current Raft term.
     public var term: UInt64
+    /// The leader's id, or nil if the node knows no leader.
     public var leaderID: UInt64?
-    /// A change of voters is between its two steps.
+    /// Whether the cluster is in joint consensus, the intermediate step of a change of voters.
     public var isJoint: Bool
     /// The members, in ascending order of id.
     public var members: [ClusterMember]
-    /// The document as it came.
+    /// The complete JSON response.
     public var document: JSONValue
 
-    /// Tells the cluster from others of its name, in hex; nil while it has none.
+    /// A hexadecimal value that distinguishes this cluster from others with the same name, or nil if it has none yet.
     public var identity: String? { document["cluster_identity"]?.stringValue }
 
+    /// Returns the member with this id, or nil if there is none.
     public func member(_ id: UInt64) -> ClusterMember? { members.first { $0.id == id } }
 
-    /// - Returns: nil and the name of the field that is missing or of the wrong type.
+    /// Decodes a response. On failure it returns nil and the name of the missing or mistyped field.
     static func read(_ value: JSONValue) -> (members: ClusterMembers?, badField: String) {
         var reader = FieldReader(value: value)
         guard let rows = value["members"]?.arrayValue else { return (nil, "members") }
@@ -62,24 +72,29 @@ public struct ClusterMembers: Hashable, Sendable {
     }
 }
 
-/// How a change of membership went.
+/// The result of a membership change.
 public struct MembershipAnswer: Hashable, Sendable {
-    /// False: it is committed so far that the cluster finishes it by itself.
+    /// Whether the change is complete. If false, it has been committed and the cluster completes it on its own.
     public var isFinished: Bool
-    /// What is still to come.
+    /// A description of the remaining steps of an unfinished change.
     public var pending: String
     /// The ids of the added members, in the order of the request.
     public var ids: [UInt64]
+    /// The membership at the time of the response.
     public var cluster: ClusterMembers
-    /// The document as it came.
+    /// The complete JSON response.
     public var document: JSONValue
 }
 
+/// The result of a leadership transfer.
 public struct TransferAnswer: Hashable, Sendable {
+    /// The id of the leader after the transfer.
     public var leaderID: UInt64
+    /// The Raft term of that leader.
     public var term: UInt64
+    /// How long the transfer took.
     public var milliseconds: UInt64
-    /// The document as it came.
+    /// The complete JSON response.
     public var document: JSONValue
 }
 
@@ -87,12 +102,13 @@ public struct TransferAnswer: Hashable, Sendable {
 public struct NewMember: Hashable, Sendable {
     /// The new member's id, or nil for the next free one.
     public var id: UInt64?
-    /// host:port of its Raft listener.
+    /// The `host:port` of the member's Raft listener.
     public var address: String
+    /// The member's priority for becoming the leader, or nil for the default.
     public var priority: UInt8?
-    /// Stays a learner until somebody promotes it.
+    /// Whether the member stays a learner until it is promoted explicitly.
     public var isLearner: Bool
-    /// The voter that leaves when this one votes.
+    /// The id of a voter to remove when this member becomes a voter.
     public var replaces: UInt64?
     public init(
         id: UInt64? = nil, address: String, priority: UInt8? = nil, isLearner: Bool = false, replaces: UInt64? = nil

@@ -14,17 +14,17 @@ enum ErrorText {
         guard !body.isEmpty else { return "HTTP status \(response.status)" }
         do throws(JSONError) {
             let value = try JSONValue.parse(body)
-            // `quorum_not_met` is a word for programs; what it means stands beside it.
+            // For a missed write quorum, `error` is the code `quorum_not_met` and `detail` has the readable message.
             if saysCommitted(response), let text = value["detail"]?.stringValue { return text }
             if let text = value["error"]?.stringValue { return text }
         } catch {
-            // Not JSON: then the text itself is the message.
+            // The body is not JSON, so use its text as the message.
         }
         return String(body.prefix(textCharactersMax))
     }
 
-    /// Whether a write took effect although too few of the other stores have it yet: another node would only say the
-    /// same.
+    /// Whether the write was committed but has not reached a quorum of federation peers. Retrying on another node would
+    /// give the same response.
     static func saysCommitted(_ response: HTTPResponse) -> Bool {
         do throws(JSONError) {
             return try JSONValue.parse(response.bodyBytes)["committed"]?.boolValue == true
@@ -33,12 +33,12 @@ enum ErrorText {
         }
     }
 
-    /// Whether a node handed a write to the log and does not know how it ended.
+    /// Whether the node proposed the write to the log but does not know whether it was committed.
     static func saysOutcomeUnknown(_ response: HTTPResponse) -> Bool {
         do throws(JSONError) {
             return try JSONValue.parse(response.bodyBytes)["outcome"]?.stringValue == "unknown"
         } catch {
-            // Not from one of our nodes (a proxy, say): nobody knows what happened behind it.
+            // The response is not from a node (it may be from a proxy), so the outcome is unknown.
             return true
         }
     }

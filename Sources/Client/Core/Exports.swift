@@ -1,4 +1,4 @@
-// Endpoints, connections and answers are part of the client's surface; they live in a target of their own, because
-// nodes speak to other stores with them too.
+// Re-exports endpoints, connections and responses, which are part of the client's API. They are in a separate target
+// because the server also uses them to contact peers.
 
 @_exported import MnemeHTTPClient

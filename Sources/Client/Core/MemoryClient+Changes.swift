@@ -1,16 +1,20 @@
-// Typed calls that change a memory which exists, or link it to another.
+// The calls that update an existing memory or link it to another.
 
 import JSON
 
-/// A field that is nil stays as it is.
+/// The fields to change in an existing memory. A field that is nil keeps its value.
 public struct UpdateRequest: Hashable, Sendable {
     public var title: String?
     public var content: String?
+    /// `short`, `mid` or `long`.
     public var tier: String?
     public var namespace: String?
     public var tags: [String]?
+    /// From 1 to 10.
     public var priority: Int?
+    /// From 0 to 1.
     public var confidence: Double?
+    /// The expiry time in RFC 3339 format.
     public var expiresAt: String?
     public var metadata: JSONObject?
 
@@ -41,17 +45,22 @@ public struct UpdateRequest: Hashable, Sendable {
     }
 }
 
+/// The outcome of `MemoryClient.update`.
 public enum UpdateResult: Hashable, Sendable {
+    /// The memory was updated. `entityTag` identifies its new version.
     case updated(MemoryRecord, entityTag: String?)
-    /// Somebody else has changed it since, and nothing was written. This is what it holds now.
+    /// The memory no longer has the version given in `ifMatch`, so nothing was written. `current` is its present state.
     case conflict(current: MemoryRecord, entityTag: String?)
+    /// No memory has this id.
     case notFound
 }
 
 extension MemoryClient {
+    /// Updates the given fields of a memory.
     /// - Parameters:
-    ///   - entityTag: the version that was read. If it is given, another version is not overwritten.
-    ///   - idempotencyKey: nil makes one.
+    ///   - entityTag: The version that was read. If given, the update succeeds only if the memory still has this
+    ///     version.
+    ///   - idempotencyKey: If nil, the client generates a key.
     public func update(
         id: String, _ request: UpdateRequest, ifMatch entityTag: String? = nil, idempotencyKey: String? = nil
     ) async throws(ClientError) -> UpdateResult {
@@ -63,19 +72,22 @@ extension MemoryClient {
                 idempotencyKey: idempotencyKey ?? IdempotencyKey.random()))
         let response = answer.response
         if response.status == 404 { return .notFound }
-        // Any other 409, such as that of a title which is taken, is thrown with its words below.
+        // Any other 409, such as a title conflict, is thrown below with the server's message.
         if response.status == 409, let current = (try? JSONValue.parse(response.bodyBytes))?["current"],
             let memory = MemoryRecord(current)
         {
             return .conflict(current: memory, entityTag: response.header("ETag"))
         }
-        guard let memory = MemoryRecord(.object(try object(answer))) else { throw outOfContract(answer, "no memory") }
+        guard let memory = MemoryRecord(.object(try object(answer))) else {
+            throw outOfContract(answer, "the memory is missing")
+        }
         return .updated(memory, entityTag: response.header("ETag"))
     }
 
+    /// Creates a directed link between two memories.
     /// - Parameters:
     ///   - relation: `related_to`, `supersedes`, `contradicts` or `derived_from`.
-    ///   - idempotencyKey: nil makes one.
+    ///   - idempotencyKey: If nil, the client generates a key.
     public func link(
         from sourceID: String, to targetID: String, relation: String = "related_to", idempotencyKey: String? = nil
     ) async throws(ClientError) {

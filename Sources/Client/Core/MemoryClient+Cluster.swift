@@ -1,9 +1,12 @@
 import JSON
 
-/// The calls about the cluster itself: its members and its leader.
+/// The calls that read and change the cluster's membership and leadership.
+///
+/// Changes have no idempotency key, so one whose outcome is unknown throws `ClientError.changeUnknown` and is not
+/// retried. In each call, `first` is the index of the endpoint to try first.
 extension MemoryClient {
-    /// Who belongs to the cluster, as one node knows it; match and lag are the leader's to know.
-    /// - Parameter fromLeader: asks the node that leads, when it is one of the endpoints.
+    /// Returns the cluster's membership as one node sees it. Only the leader reports replication progress.
+    /// - Parameter fromLeader: Whether to query the leader, if it is one of the endpoints.
     public func members(fromLeader: Bool = false, first: Int? = nil) async throws(ClientError) -> ClusterMembers {
         let request = ClientRequest(method: "GET", target: "/cluster/v1/members")
         let any = try clusterMembers(try await send(request, first: first))
@@ -14,7 +17,7 @@ extension MemoryClient {
                 answer = try clusterMembers(
                     try await sendOnce(request, to: index, timeoutMilliseconds: shareMilliseconds))
             } catch {
-                // The list is known already; only the figures of the leader would have been added.
+                // The membership is already known. Only the leader's replication progress would be missing.
                 continue
             }
             if answer.leaderID == answer.nodeID { return answer }
@@ -22,6 +25,8 @@ extension MemoryClient {
         return any
     }
 
+    /// Adds a node to the cluster.
+    /// - Parameter waitMilliseconds: How long to wait for the change to complete. See `MembershipAnswer.isFinished`.
     public func addMember(
         _ member: NewMember, waitMilliseconds: Int64, first: Int? = nil
     ) async throws(ClientError) -> MembershipAnswer {
@@ -30,6 +35,8 @@ extension MemoryClient {
         return try await change("POST", "/cluster/v1/members", body, waitMilliseconds, first)
     }
 
+    /// Removes a node from the cluster.
+    /// - Parameter waitMilliseconds: How long to wait for the change to complete. See `MembershipAnswer.isFinished`.
     public func removeMember(
         _ id: UInt64, waitMilliseconds: Int64, first: Int? = nil
     ) async throws(ClientError) -> MembershipAnswer {
@@ -37,6 +44,8 @@ extension MemoryClient {
         return try await change("DELETE", "/cluster/v1/members/\(id)", body, waitMilliseconds, first)
     }
 
+    /// Promotes a learner to a voter.
+    /// - Parameter waitMilliseconds: How long to wait for the change to complete. See `MembershipAnswer.isFinished`.
     public func promoteMember(
         _ id: UInt64, waitMilliseconds: Int64, first: Int? = nil
     ) async throws(ClientError) -> MembershipAnswer {
@@ -44,7 +53,10 @@ extension MemoryClient {
         return try await change("POST", "/cluster/v1/members/\(id)/promote", body, waitMilliseconds, first)
     }
 
-    /// Several changes in one step.
+    /// Adds, removes and promotes members, and sets their priorities, in one change.
+    /// - Parameters:
+    ///   - priorities: The new leadership priorities, by member id.
+    ///   - waitMilliseconds: How long to wait for the change to complete. See `MembershipAnswer.isFinished`.
     public func changeMembers(
         add: [NewMember] = [], remove: [UInt64] = [], promote: [UInt64] = [], priorities: [UInt64: UInt8] = [:],
         waitMilliseconds: Int64, first: Int? = nil
@@ -55,13 +67,14 @@ extension MemoryClient {
         body["promote"] = .array(promote.map(JSONValue.id))
         body["priorities"] = .object(
             JSONObject(priorities.sorted { $0.key < $1.key }.map { ("\($0.key)", .integer(Int64($0.value))) }))
-        // A priority is in force as soon as it is decided, so there is no end to wait for.
+        // A priority change takes effect as soon as it is committed, so there is nothing to wait for.
         let wait = add.isEmpty && remove.isEmpty && promote.isEmpty ? 0 : waitMilliseconds
         body["wait_ms"] = .integer(wait)
         return try await change("POST", "/cluster/v1/change", body, wait, first)
     }
 
-    /// Moves leadership to `target`, or to whoever is fittest.
+    /// Transfers leadership to `target`, or to the most suitable voter if `target` is nil.
+    /// - Parameter waitMilliseconds: How long to wait for the transfer to complete.
     public func transferLeadership(
         to target: UInt64?, waitMilliseconds: Int64, first: Int? = nil
     ) async throws(ClientError) -> TransferAnswer {
@@ -77,7 +90,7 @@ extension MemoryClient {
         return result
     }
 
-    // MARK: pieces
+    // MARK: Helpers
 
     private func change(
         _ method: String, _ target: String, _ body: JSONObject, _ waitMilliseconds: Int64, _ first: Int?

@@ -1,8 +1,10 @@
 import JSON
 
-/// Routes whose answers are shown as they come: keys, signers and the audit.
+/// Untyped access to routes whose responses are passed on unchanged, such as keys, signers and the audit.
 extension MemoryClient {
-    /// A write goes under a fresh idempotency key, so it takes effect once however many nodes are tried.
+    /// Sends a request and returns the JSON object of a successful response. A write gets a new idempotency key, so it
+    /// takes effect once even if several nodes are tried.
+    /// - Parameter target: The path and query, already percent-encoded.
     public func document(
         _ method: String, _ target: String, body: JSONObject? = nil
     ) async throws(ClientError) -> JSONValue {

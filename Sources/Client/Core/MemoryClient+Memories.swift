@@ -1,19 +1,26 @@
-// Typed calls for memories, search and recall.
+// The typed calls for memories, search and recall.
 //
-// They build requests and decode answers; the client's fail-over chooses the node.
+// They only build requests and decode responses. `MemoryClient.send` chooses the node.
 
 import JSON
 
-/// Filters shared by list and search; nil leaves one out.
+/// The filters of a list, search or recall. A filter that is nil is not applied.
 public struct MemoryFilter: Hashable, Sendable {
     public var namespace: String?
+    /// `short`, `mid` or `long`.
     public var tier: String?
+    /// The maximum number of results.
     public var limit: Int?
+    /// The number of results to skip.
     public var offset: Int?
+    /// The earliest creation time, in RFC 3339 format.
     public var since: String?
+    /// The latest creation time, in RFC 3339 format.
     public var until: String?
     public var tag: String?
+    /// Matches only memories written by this agent.
     public var agentID: String?
+    /// The viewing namespace. Only memories whose scope makes them visible from it are returned.
     public var asAgent: String?
     public init(
         namespace: String? = nil, tier: String? = nil, limit: Int? = nil, offset: Int? = nil, since: String? = nil,
@@ -43,19 +50,19 @@ public struct MemoryFilter: Hashable, Sendable {
     }
 }
 
-/// How a recall ranks and what it leaves behind; what is not said is up to the server.
+/// The ranking options and side effects of a recall. Options that are nil use the server's default.
 public struct RecallManner: Hashable, Sendable {
     /// `default`, `compat`, `keyword` or `vector`.
     public var ranking: String?
-    /// Each memory says what its score is made of.
+    /// Whether each result includes a breakdown of its score.
     public var explains: Bool
-    /// Being recalled counts as use.
+    /// Whether the recall counts as an access of the returned memories.
     public var touches: Bool
-    /// The namespace stands for everything below it too.
+    /// Whether the namespace filter also matches all namespaces below it.
     public var reachesSubtree: Bool
-    /// The node's reranker, if it has one, reads the best candidates.
+    /// Whether the node's reranker, if it has one, reorders the best candidates.
     public var reranks: Bool?
-    /// Each memory has a `snippet`: the passage of its content that fits best.
+    /// Whether each result includes a `snippet`, the passage of its content that matches best.
     public var quotes: Bool
     public init(
         ranking: String? = nil, explains: Bool = false, touches: Bool = true, reachesSubtree: Bool = false,
@@ -83,18 +90,20 @@ public struct RecallManner: Hashable, Sendable {
 public struct MemoryWithLinks: Hashable, Sendable {
     public var memory: MemoryRecord
     public var links: [LinkRecord]
+    /// The memory's version, which can be passed to `update` as `ifMatch`.
     public var entityTag: String?
 }
 
-/// A page of memories, and the whole answer around it.
+/// The results of a list, search or recall.
 public struct MemoryPage: Hashable, Sendable {
     public var memories: [MemoryRecord]
+    /// The complete JSON response.
     public var document: JSONObject
 }
 
 extension MemoryClient {
-    /// Stores one memory (an upsert on title and namespace).
-    /// - Parameter first: index of the endpoint to begin with.
+    /// Stores a memory. If one with the same title and namespace exists, it is updated instead.
+    /// - Parameter first: The index of the endpoint to try first.
     public func store(_ request: StoreRequest, first: Int? = nil) async throws(ClientError) -> StoreResult {
         let key = request.idempotencyKey ?? IdempotencyKey.random()
         let answer = try await send(
@@ -104,7 +113,7 @@ extension MemoryClient {
             first: first)
         let document = try object(answer)
         if answer.response.status == 202 { return .queued(QueuedAction(document: document)) }
-        guard let id = document["id"]?.stringValue else { throw outOfContract(answer, "no id") }
+        guard let id = document["id"]?.stringValue else { throw outOfContract(answer, "the id is missing") }
         return .stored(
             StoreReceipt(
                 id: id, tier: document["tier"]?.stringValue ?? "", namespace: document["namespace"]?.stringValue ?? "",
@@ -114,8 +123,9 @@ extension MemoryClient {
                 entityTag: answer.response.header("ETag"), idempotencyKey: key, endpoint: answer.endpoint))
     }
 
-    /// - Parameter id: a whole id or a prefix of exactly one.
-    /// - Returns: nil when there is no such memory.
+    /// Fetches a memory and its links.
+    /// - Parameter id: A full id, or a prefix that matches exactly one id.
+    /// - Returns: The memory, or nil if it does not exist.
     public func memory(
         id: String, consistency: ReadLevel = .linearizable, first: Int? = nil
     ) async throws(ClientError) -> MemoryWithLinks? {
@@ -123,19 +133,21 @@ extension MemoryClient {
         return try memory(from: try await send(read(target, consistency), first: first))
     }
 
-    /// Reads the answer to a get.
-    /// - Returns: nil when there is no such memory.
+    /// Decodes the response to `GET /api/v1/memories/{id}`.
+    /// - Returns: The memory, or nil if it does not exist.
     public nonisolated func memory(from answer: Answer) throws(ClientError) -> MemoryWithLinks? {
         if answer.response.status == 404, answer.response.isFromMneme { return nil }
         let document = try object(answer)
         guard let memory = document["memory"].flatMap(MemoryRecord.init) else {
-            throw outOfContract(answer, "no memory")
+            throw outOfContract(answer, "the memory is missing")
         }
         return MemoryWithLinks(
             memory: memory, links: (document["links"]?.arrayValue ?? []).compactMap(LinkRecord.init),
             entityTag: answer.response.header("ETag"))
     }
 
+    /// Lists the memories that match a filter.
+    /// - Parameter first: The index of the endpoint to try first.
     public func list(
         _ filter: MemoryFilter = MemoryFilter(), consistency: ReadLevel = .linearizable, first: Int? = nil
     ) async throws(ClientError) -> MemoryPage {
@@ -145,6 +157,7 @@ extension MemoryClient {
             from: try await send(read("/api/v1/memories" + query.text, consistency), first: first), member: "memories")
     }
 
+    /// Searches memories by keyword.
     public func search(
         _ text: String, _ filter: MemoryFilter = MemoryFilter(), consistency: ReadLevel = .linearizable
     ) async throws(ClientError) -> MemoryPage {
@@ -154,7 +167,10 @@ extension MemoryClient {
         return try page(from: try await send(read("/api/v1/search" + query.text, consistency)), member: "results")
     }
 
-    /// - Parameter budgetTokens: upper bound of the sum of the memories' estimated tokens.
+    /// Returns the memories that are most relevant to `context`, best first.
+    /// - Parameters:
+    ///   - budgetTokens: The limit on the total estimated tokens of the returned memories.
+    ///   - first: The index of the endpoint to try first.
     public func recall(
         _ context: String, _ filter: MemoryFilter = MemoryFilter(), budgetTokens: Int? = nil,
         manner: RecallManner = RecallManner(),
@@ -169,6 +185,8 @@ extension MemoryClient {
             from: try await send(read("/api/v1/recall" + query.text, consistency), first: first), member: "memories")
     }
 
+    /// Deletes a memory, or queues the deletion if a policy requires approval.
+    /// - Parameter idempotencyKey: If nil, the client generates a key.
     public func delete(id: String, idempotencyKey: String? = nil) async throws(ClientError) -> DeleteResult {
         let answer = try await send(
             ClientRequest(
@@ -179,7 +197,7 @@ extension MemoryClient {
         return answer.response.status == 202 ? .queued(QueuedAction(document: document)) : .deleted
     }
 
-    /// One node's status, from that node.
+    /// Returns the status of the node at `endpoints[index]`, without failing over to another node.
     public func status(
         of index: Int, timeoutMilliseconds: Int64 = 2000
     ) async throws(ClientError) -> NodeReport {
@@ -197,16 +215,18 @@ extension MemoryClient {
             headers: [ClientRequest.Header("X-Consistency", consistency.rawValue)])
     }
 
-    /// Reads the answer to a listing, whose rows are under `member`.
+    /// Decodes the response to a list, search or recall. `member` is the JSON key that holds the rows.
     public nonisolated func page(from answer: Answer, member: String) throws(ClientError) -> MemoryPage {
         let document = try object(answer)
-        guard let rows = document[member]?.arrayValue else { throw outOfContract(answer, "no \(member)") }
+        guard let rows = document[member]?.arrayValue else {
+            throw outOfContract(answer, "the field '\(member)' is missing")
+        }
         let memories = rows.compactMap(MemoryRecord.init)
         guard memories.count == rows.count else { throw outOfContract(answer, "a row is not a memory") }
         return MemoryPage(memories: memories, document: document)
     }
 
-    /// The answer's object, or the refusal as an error.
+    /// Returns the JSON object of a successful response, and throws for any other response.
     nonisolated func object(_ answer: Answer) throws(ClientError) -> JSONObject {
         let response = answer.response
         guard (200..<300).contains(response.status) else {

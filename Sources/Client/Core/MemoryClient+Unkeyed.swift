@@ -1,15 +1,15 @@
 import JSON
 
-/// Sends changes of the cluster, which have no idempotency key.
+/// Sends membership changes, which have no idempotency key.
 ///
-/// A change that a node may have made is never sent again. So it goes only to a node that has just answered a harmless
-/// question: a frozen one would carry it out whenever it wakes up.
+/// A change that a node may have made is never sent again. It is therefore sent only to a node that has just responded
+/// to a read-only probe, because a frozen node would execute it whenever it resumes.
 extension MemoryClient {
-    /// A node decides about a change for up to ten seconds before it begins to wait for the end.
+    /// A node may take up to ten seconds to accept a change before its wait for completion starts.
     private static let decisionMilliseconds: Int64 = 12_000
     private static let question = ClientRequest(method: "GET", target: "/cluster/v1/members")
 
-    /// Goes on to the next endpoint only where nothing can have happened.
+    /// Sends a change, and fails over to the next endpoint only if the change cannot have taken effect.
     func sendUnkeyed(
         _ method: String, _ target: String, _ body: JSONObject, _ waitMilliseconds: Int64, _ first: Int?
     ) async throws(ClientError) -> Answer {
@@ -36,7 +36,8 @@ extension MemoryClient {
         }
     }
 
-    /// A node may wait for the end of a change far longer than the call's time, but must not be silent for that long.
+    /// Sends a change while probing the node. The wait for completion may be far longer than the call timeout, but the
+    /// attempt fails if the node ignores probes for that long.
     private func watched(
         _ request: ClientRequest, index: Int, timeoutMilliseconds: Int64
     ) async throws(ClientError) -> Attempt {
@@ -47,21 +48,21 @@ extension MemoryClient {
                 await attempt(
                     request, message, index: index, timeoutMilliseconds: timeoutMilliseconds, isRepeatable: false))
         }
-        // It needs a connection of its own, or its questions would wait behind the change.
-        var patient = options
-        patient.givesUpWhenNobodyListens = false
-        let watcher = MemoryClient(endpoints: [endpoints[index]], options: patient, eventLoopGroup: eventLoop)
+        // The probes need their own connection, or they would queue behind the change.
+        var probeOptions = options
+        probeOptions.givesUpWhenNobodyListens = false
+        let prober = MemoryClient(endpoints: [endpoints[index]], options: probeOptions, eventLoopGroup: eventLoop)
         let silence = Attempt(.timedOut(afterMilliseconds: options.callTimeoutMilliseconds), at: endpoints[index])
-        let watch = Task {
-            await watcher.untilSilent()
+        let probing = Task {
+            await prober.untilSilent()
             end.yield(silence)
         }
-        defer { watch.cancel() }
+        defer { probing.cancel() }
         for await outcome in ends { return outcome }
         throw .cancelled
     }
 
-    /// It also returns when the task is cancelled.
+    /// Probes the node until it stops responding or the task is cancelled.
     private func untilSilent() async {
         while true {
             do {

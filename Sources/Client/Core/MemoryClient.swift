@@ -1,27 +1,30 @@
 import NIOCore
 import NIOPosix
 
-/// A client of a whole cluster: asks one node and goes to the next by itself.
+/// A client for a Mneme cluster that fails over between nodes automatically.
 ///
-/// The client keeps one connection per endpoint and remembers which endpoint worked last. It never repeats a write that
-/// has no idempotency key, because the write could take effect twice.
+/// Create one client and share it. It keeps one connection per endpoint and starts each call at the endpoint that last
+/// succeeded. It never repeats a write that has no idempotency key, because the write could take effect twice.
 public actor MemoryClient {
+    /// The nodes that the client can contact. The `first` and `index` parameters of calls are indexes into this array.
     public nonisolated let endpoints: [Endpoint]
     public nonisolated let options: ClientOptions
-    /// With less time than this no attempt is begun but the first: one that cannot be answered in time only makes the
-    /// outcome of a write unknown.
+    /// With less time than this left, no further attempt starts. An attempt that cannot finish in time would only make
+    /// the outcome of a write unknown.
     private static let attemptMillisecondsMin: Int64 = 50
-    /// This is longer than an election, so that a healthy cluster seldom gets a request twice.
+    /// The maximum hedge delay. It is longer than an election, so that a healthy cluster rarely receives a request
+    /// twice.
     private static let shareMillisecondsMax: Int64 = 2_000
 
     let eventLoop: any EventLoop
-    /// The connection to each endpoint, or the attempt to make it; shared by all callers.
+    /// The open or pending connection to each endpoint, shared by all calls.
     private var slots: [EventLoopFuture<HTTPConnection>?]
     private var preferred = 0
 
+    /// Creates a client. Connections are opened on first use.
     /// - Parameters:
-    ///   - endpoints: tried in this order until one works; not empty.
-    ///   - eventLoopGroup: carries the connections; the process-wide one unless given.
+    ///   - endpoints: The nodes, in the order in which they are tried. Must not be empty.
+    ///   - eventLoopGroup: The group that runs the connections. Defaults to the process-wide group.
     public init(
         endpoints: [Endpoint], options: ClientOptions = ClientOptions(),
         eventLoopGroup: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
@@ -37,18 +40,23 @@ public actor MemoryClient {
         for slot in slots { slot?.whenSuccess { $0.close() } }
     }
 
-    /// An answer and who gave it.
+    /// A response and the endpoint that sent it.
     public struct Answer: Sendable {
         public var endpoint: Endpoint
         public var response: HTTPResponse
     }
 
-    /// Sends until a node answers with anything but 503, through all endpoints, in rounds, until the call's time is up.
-    /// An endpoint that is silent for its share of the time is still waited for while the next one is asked.
+    /// Sends a request to any route, with failover.
     ///
-    /// A timeout or a lost connection leaves open whether the node acted; repeating is safe because reads change
-    /// nothing that matters and writes carry an idempotency key.
-    /// - Parameter first: index of the endpoint to begin with; nil begins with the one that worked last.
+    /// The endpoints are tried in rounds until a node responds with a status other than 503, or the call times out. A
+    /// 503 for a write that was committed is returned too. If an endpoint is slow, the next one is tried concurrently
+    /// and the first response wins.
+    ///
+    /// After a timeout or a lost connection the node may have processed the request. Retrying is safe because reads
+    /// have no significant side effects and writes carry an idempotency key.
+    /// - Precondition: The request is a `GET` or a recall, or has an idempotency key.
+    /// - Parameter first: The index of the endpoint to try first. If nil, the endpoint that last succeeded is tried
+    ///   first.
     public func send(_ request: ClientRequest, first: Int? = nil) async throws(ClientError) -> Answer {
         precondition(
             request.method == "GET" || request.idempotencyKey != nil || request.target.hasPrefix("/api/v1/recall"),
@@ -89,13 +97,14 @@ public actor MemoryClient {
         throw .allEndpointsFailed(race.failures, mayHaveTakenEffect: key)
     }
 
-    /// How long an endpoint is waited for alone. All have been asked within the first half of the call's time.
+    /// The hedge delay: how long to wait for one endpoint before also trying the next. It is chosen so that all
+    /// endpoints are tried within the first half of the call timeout.
     nonisolated var shareMilliseconds: Int64 {
         max(1, min(Self.shareMillisecondsMax, options.callTimeoutMilliseconds / Int64(2 * endpoints.count)))
     }
 
-    /// Asks exactly one endpoint, once; any status is an answer.
-    /// - Throws: `ClientError.allEndpointsFailed` with the one failure.
+    /// Sends a request to `endpoints[index]` without failover, and returns the response whatever its status.
+    /// - Throws: `ClientError.allEndpointsFailed` with that endpoint's failure.
     public func sendOnce(
         _ request: ClientRequest, to index: Int, timeoutMilliseconds: Int64? = nil
     ) async throws(ClientError) -> Answer {
@@ -132,7 +141,7 @@ public actor MemoryClient {
         return try request.prepared(for: endpoint)
     }
 
-    /// - Parameter isRepeatable: whether the node may get the request twice.
+    /// - Parameter isRepeatable: Whether it is safe for the node to receive the request twice.
     private func exchange(
         _ message: HTTPRequest, index: Int, timeoutMilliseconds: Int64, isRepeatable: Bool
     ) async throws(ExchangeError) -> HTTPResponse {
@@ -150,7 +159,7 @@ public actor MemoryClient {
             if connection.isActive { return (connection, false) }
             if slots[index] === slot { slots[index] = nil }
         }
-        // While this caller waited another one may have begun to connect: share that.
+        // Another call may have started connecting while this one was suspended. Share its connection.
         if let slot = slots[index] { return (try await opened(slot, index: index), true) }
         var limits = options.limits
         limits.connectTimeoutMilliseconds = min(limits.connectTimeoutMilliseconds, options.callTimeoutMilliseconds)

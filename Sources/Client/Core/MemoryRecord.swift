@@ -1,12 +1,13 @@
 import JSON
 
-/// A memory as a node printed it.
+/// A memory as returned by a node.
 ///
-/// Unknown fields are kept, so that `--json` can pass them on.
+/// Unknown fields are preserved, so that `--json` output can include them.
 public struct MemoryRecord: Hashable, Sendable {
+    /// All fields of the memory, including those that have no property here.
     public var fields: JSONObject
 
-    /// - Returns: nil unless the value is an object with an id, a title and a content.
+    /// Wraps a JSON value, or returns nil unless it is an object with `id`, `title` and `content`.
     public init?(_ value: JSONValue) {
         guard let fields = value.objectValue, fields["id"]?.stringValue != nil, fields["title"]?.stringValue != nil,
             fields["content"]?.stringValue != nil
@@ -15,18 +16,21 @@ public struct MemoryRecord: Hashable, Sendable {
     }
 
     public var id: String { text("id") }
+    /// `short`, `mid` or `long`.
     public var tier: String { text("tier") }
     public var namespace: String { text("namespace") }
     public var title: String { text("title") }
     public var content: String { text("content") }
+    /// The time of the last change, in RFC 3339 format.
     public var updatedAt: String { text("updated_at") }
+    /// The creation time, in RFC 3339 format.
     public var createdAt: String { text("created_at") }
     public var priority: Int { fields["priority"]?.integerValue ?? 0 }
     public var confidence: Double { fields["confidence"]?.doubleValue ?? 0 }
     public var accessCount: Int { fields["access_count"]?.integerValue ?? 0 }
-    /// Only recall results have a score.
+    /// The relevance score. Only recall results have one.
     public var score: Double? { fields["score"]?.doubleValue }
-    /// Only the results of a recall that asked for it have one.
+    /// The best-matching passage. Only results of a recall with `RecallManner.quotes` have one.
     public var snippet: String? { fields["snippet"]?.stringValue }
 
     private func text(_ key: String) -> String { fields[key]?.stringValue ?? "" }
@@ -34,7 +38,9 @@ public struct MemoryRecord: Hashable, Sendable {
 
 /// A directed relation between two memories.
 public struct LinkRecord: Hashable, Sendable {
+    /// All fields of the link, including those that have no property here.
     public var fields: JSONObject
+    /// Wraps a JSON value, or returns nil unless it is an object.
     public init?(_ value: JSONValue) {
         guard let fields = value.objectValue else { return nil }
         self.fields = fields

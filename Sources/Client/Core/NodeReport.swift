@@ -1,36 +1,48 @@
 import JSON
 
-/// One node's own account of itself: `GET /cluster/v1/status`.
+/// The status that a node reports about itself at `GET /cluster/v1/status`.
 public struct NodeReport: Hashable, Sendable {
+    /// A cluster member, as seen by the reporting node.
     public struct Peer: Hashable, Sendable {
         public var id: UInt64
+        /// The `host:port` of the member's Raft listener.
         public var address: String
-        /// voter, learner, joining or outgoing; empty from a node that does not say.
+        /// `voter`, `learner`, `joining` or `outgoing`. It is empty if the node does not report it.
         public var role: String
-        /// Only the leader knows this.
+        /// The last log index known to be replicated on the member. Only the leader reports it.
         public var matchIndex: UInt64?
+        /// The number of log entries by which the member lags. Only the leader reports it.
         public var lagEntries: UInt64?
+        /// The time since the leader last heard from the member. Only the leader reports it.
         public var lastContactMilliseconds: UInt64?
     }
     public var nodeID: UInt64
+    /// The cluster's name.
     public var clusterID: String
+    /// The node's Raft role, such as `leader` or `follower`.
     public var role: String
     public var term: UInt64
+    /// The leader's id, or nil if the node knows no leader.
     public var leaderID: UInt64?
+    /// The last log index that the node knows to be committed.
     public var commitIndex: UInt64
+    /// The last log index that the node has applied to its store.
     public var appliedIndex: UInt64
+    /// The index of the last entry in the node's log.
     public var lastIndex: UInt64
+    /// The index of the first entry that the node's log still holds.
     public var firstIndex: UInt64
+    /// The rolling state digest in hexadecimal. Nodes with the same `appliedIndex` have the same digest.
     public var digest: String
     public var logBytes: UInt64
     public var uptimeMilliseconds: UInt64
-    /// The node's own place in the cluster: a role of a member, `removed` or `unknown`; empty when it does not say.
+    /// The node's membership: a member role, `removed` or `unknown`. It is empty if the node does not report it.
     public var membership: String
     public var peers: [Peer]
-    /// The document as it came.
+    /// The complete JSON response.
     public var document: JSONValue
 
-    /// - Returns: nil and the name of the field that is missing or of the wrong type.
+    /// Decodes a response. On failure it returns nil and the name of the missing or mistyped field.
     static func read(_ value: JSONValue) -> (report: NodeReport?, badField: String) {
         var reader = FieldReader(value: value)
         let report = NodeReport(
@@ -58,7 +70,7 @@ extension NodeReport.Peer {
     }
 }
 
-/// Reads required fields and remembers the first that is not there.
+/// Reads required JSON fields, and records the first one that is missing or mistyped.
 struct FieldReader {
     let value: JSONValue
     var badField: String?

@@ -1,23 +1,29 @@
 import JSON
 
-/// What a caller wants stored, and what a node answered.
+/// A memory to store. Optional fields that are nil get the node's defaults.
 ///
-/// Validation is left to the node, whose error names the field and its limit.
+/// The client does not validate the fields. The node does, and its error names the field and its limit.
 public struct StoreRequest: Hashable, Sendable {
+    /// The title, which identifies the memory within its namespace.
     public var title: String
     public var content: String
-    /// The fields below are left to the node's defaults when nil.
+    /// `short`, `mid` or `long`. The tier determines the default TTL.
     public var tier: String?
     public var namespace: String?
     public var tags: [String]?
+    /// From 1 to 10.
     public var priority: Int?
+    /// From 0 to 1.
     public var confidence: Double?
     public var source: String?
+    /// The expiry time in RFC 3339 format.
     public var expiresAt: String?
+    /// The time to live, as an alternative to `expiresAt`.
     public var ttlSeconds: Int?
+    /// The visibility scope, which applies to callers that set `MemoryFilter.asAgent`.
     public var scope: String?
     public var metadata: JSONObject?
-    /// The name of a registered key and the value, as `docs/security.md` describes them.
+    /// The signature: the name of a registered key and the signature value, as described in `docs/operations/signatures.md`.
     public var signature: JSONValue?
     /// If this is nil, the client generates a key.
     public var idempotencyKey: String?
@@ -61,34 +67,44 @@ public struct StoreRequest: Hashable, Sendable {
     }
 }
 
-/// The acknowledgement of a store.
+/// The acknowledgement of a stored memory.
 public struct StoreReceipt: Hashable, Sendable {
-    /// The surviving row, which may be older than this request.
+    /// The memory's id. If the request updated an existing memory, this is that memory's id.
     public var id: String
     public var tier: String
     public var namespace: String
     public var title: String
+    /// The memory's author.
     public var agentID: String
+    /// The ids of memories with similar titles.
     public var potentialContradictions: [String]
-    /// The row's version, when the node names it.
+    /// The memory's version, if the node reported it. It can be passed to `update` as `ifMatch`.
     public var entityTag: String?
+    /// The key that the write was sent with.
     public var idempotencyKey: String
+    /// The node that acknowledged the write.
     public var endpoint: Endpoint
 }
 
-/// An action that waits for somebody's approval.
+/// A write that a namespace policy has queued for approval.
 public struct QueuedAction: Hashable, Sendable {
+    /// The complete JSON response.
     public var document: JSONObject
+    /// The id with which the action can be approved or rejected.
     public var pendingID: String { document["pending_id"]?.stringValue ?? "" }
 }
 
+/// The outcome of `MemoryClient.store`.
 public enum StoreResult: Hashable, Sendable {
     case stored(StoreReceipt)
+    /// A policy requires approval, so the memory has not been stored yet.
     case queued(QueuedAction)
 }
 
+/// The outcome of `MemoryClient.delete`.
 public enum DeleteResult: Hashable, Sendable {
     case deleted
     case notFound
+    /// A policy requires approval, so the memory has not been deleted yet.
     case queued(QueuedAction)
 }

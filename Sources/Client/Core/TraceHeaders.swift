@@ -1,16 +1,18 @@
 import Foundation
 
-/// The W3C trace context of a call, which a node writes into its log beside the log index of the call.
+/// The W3C trace context of a call. A node logs it together with the call's Raft log index.
 public struct TraceHeaders: Hashable, Sendable {
-    /// Calls inside `TraceHeaders.$current.withValue(trace) { … }` carry it, to every node that they try.
+    /// The trace of the current task. Calls inside `TraceHeaders.$current.withValue(trace) { … }` send it to every node
+    /// that they try.
     @TaskLocal public static var current: TraceHeaders?
 
     let headers: [ClientRequest.Header]
 
-    /// A value that cannot stand in a header is left out, because tracing must not make a call fail.
+    /// Creates a trace context. A value that is invalid in a header is omitted, because tracing must not make a call
+    /// fail.
     /// - Parameters:
-    ///   - parent: the value of `traceparent`.
-    ///   - state: the value of `tracestate`.
+    ///   - parent: The value of `traceparent`.
+    ///   - state: The value of `tracestate`.
     public init(parent: String, state: String? = nil) {
         func header(_ name: String, _ value: String?) -> ClientRequest.Header? {
             guard let value = value?.trimmingCharacters(in: .whitespacesAndNewlines),
@@ -21,7 +23,8 @@ public struct TraceHeaders: Hashable, Sendable {
         headers = [header("traceparent", parent), header("tracestate", state)].compactMap { $0 }
     }
 
-    /// What `TRACEPARENT` and `TRACESTATE` say, by which a traced script passes its context to the commands it runs.
+    /// The context in the `TRACEPARENT` and `TRACESTATE` environment variables, which a traced script sets for its
+    /// commands. It is nil if `TRACEPARENT` is unset.
     public static var ofEnvironment: TraceHeaders? {
         getenv("TRACEPARENT").map {
             TraceHeaders(parent: String(cString: $0), state: getenv("TRACESTATE").map { String(cString: $0) })

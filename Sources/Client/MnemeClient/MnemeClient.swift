@@ -1,15 +1,15 @@
 @_exported import Client
 @_exported import JSON
 
-/// The one module that a program in another package imports; `docs/client.md` lists the names that stay.
+/// `MnemeClient` is the only module that other packages import. `docs/guide/swift-client.md` lists its stable API.
 ///
-/// With the trait `TLS` this target depends on the target of that name, which is all that `https` endpoints need.
+/// With the package trait `TLS`, this target also depends on the `TLS` target, which enables `https` endpoints.
 extension MemoryClient {
-    /// Makes no connection yet.
+    /// Creates a client from a list of endpoints. Connections are opened on first use.
     /// - Parameters:
-    ///   - endpoints: a comma list of `host:port`, `http://host:port`, `https://host:port` or `unix:/path`.
-    ///   - trust: if given, TLS is spoken to every endpoint that does not say `http://`.
-    /// - Throws: `EndpointError` for the first endpoint that cannot be read, a repeated one, or an empty list.
+    ///   - endpoints: A comma-separated list of `host:port`, `http://host:port`, `https://host:port` or `unix:/path`.
+    ///   - trust: If given, TLS is used for every TCP endpoint that does not start with `http://`.
+    /// - Throws: `EndpointError` for the first invalid or duplicate endpoint, or if the list is empty.
     public init(
         _ endpoints: String, trust: ClientTrust? = .ofEnvironment, options: ClientOptions = ClientOptions()
     ) throws(EndpointError) {

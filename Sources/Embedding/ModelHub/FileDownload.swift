@@ -1,22 +1,23 @@
 import Foundation
-/// Brings the bytes of one file of known size from a hub to the disk, going on where an earlier try ended.
-///
-/// It never writes more than that size. Whether the bytes are the right ones is for the caller to check.
 import MnemeHTTPClient
 import NIOCore
 import NIOPosix
 
+/// Downloads one file of known size from a model hub, resuming a partial download.
+///
+/// It never writes more than that size. The caller must verify the content.
 struct FileDownload {
     private static let redirectsMax = 8
 
     var address: HubAddress
     let byteCount: Int
-    /// What has come so far; open for writing.
+    /// The partial file, open for writing.
     let file: FileHandle
     let options: ModelHub.Options
     let progress: (_ byteCount: Int) -> Void
 
-    /// - Throws: `HubError`, or what the disk says. The bytes that have come stay in the file.
+    /// Downloads the rest of the file, retrying transient failures.
+    /// - Throws: `HubError` or a file system error. The bytes received so far stay in the file.
     func run() async throws {
         if try file.seekToEnd() > byteCount { try file.truncate(atOffset: 0) }
         var furthest = try file.seekToEnd()
@@ -25,7 +26,7 @@ struct FileDownload {
             do {
                 try await attempt()
             } catch let error as HubError where error.isPassing {
-                // A line that breaks again and again is good enough as long as it gets further.
+                // Reset the failure count after progress, so that an unreliable connection can still finish.
                 let reached = try file.seekToEnd()
                 failures = reached > furthest ? 1 : failures + 1
                 furthest = max(furthest, reached)
@@ -35,22 +36,23 @@ struct FileDownload {
         }
     }
 
-    /// Always begins at the hub, because the address that it redirects to is valid for a short time only.
+    /// Makes one attempt. It always starts at the hub, because redirect URLs expire quickly.
     private func attempt() async throws {
-        var place = address
+        var current = address
         for _ in 0...Self.redirectsMax {
             do {
-                guard let next = try await ask(place) else { return }
-                place = next
+                guard let next = try await ask(current) else { return }
+                current = next
             } catch let error as ExchangeError {
                 let isRefusal = if case .tlsRefused = error { true } else { false }
-                throw HubError("\(place.host): \(error)", isPassing: !isRefusal)
+                throw HubError("\(current.host): \(error)", isPassing: !isRefusal)
             }
         }
         throw HubError("\(address.host) redirects more than \(Self.redirectsMax) times")
     }
 
-    /// - Returns: where to ask instead, or nil when the file is complete.
+    /// Requests the rest of the file and appends the response body.
+    /// - Returns: The redirect target, or nil when the file is complete.
     private func ask(_ place: HubAddress) async throws -> HubAddress? {
         let connection = try await HTTPConnection.connect(
             to: place.endpoint, on: MultiThreadedEventLoopGroup.singleton.next(),
@@ -67,15 +69,15 @@ struct FileDownload {
         case 301, 302, 303, 307, 308:
             return try place.following(response.header("location"))
         case 404:
-            throw HubError("\(place.host) answers 404", isMissing: true)
+            throw HubError("\(place.host) returned status 404", isMissing: true)
         case 200:
-            // A server need not know ranges.
+            // The server ignored the range and sends the whole file.
             try file.truncate(atOffset: 0)
         case 206 where response.header("content-range")?.hasPrefix("bytes \(offset)-") == true:
             break
         default:
             let isPassing = response.status >= 500 || response.status == 408 || response.status == 429
-            throw HubError("\(place.host) answers \(response.status)", isPassing: isPassing)
+            throw HubError("\(place.host) returned status \(response.status)", isPassing: isPassing)
         }
         var written = Int(try file.seekToEnd())
         while true {
@@ -91,18 +93,19 @@ struct FileDownload {
         throw HubError("\(place.host) sent only \(written) of \(byteCount) bytes", isPassing: true)
     }
 
-    /// Such as the page of a network that wants a login: nothing of it is worth keeping.
+    /// Discards the partial file and returns an error. The response was some other content, such as a captive portal's
+    /// login page.
     private func wrongSize(from place: HubAddress) throws -> HubError {
         try file.truncate(atOffset: 0)
-        return HubError("\(place.host) sends something else than the \(byteCount) bytes of this file")
+        return HubError("\(place.host) sent a response that does not match the file's size of \(byteCount) bytes")
     }
 
     private func next(of stream: StreamedResponse) async throws -> (response: HTTPResponse, isLast: Bool) {
         try Task.checkCancellation()
-        let piece = try await stream.next(within: .milliseconds(options.silenceMillisecondsMax))
-        guard let response = piece.response, piece.isLast || response.body.readableBytes > 0 else {
+        let chunk = try await stream.next(within: .milliseconds(options.silenceMillisecondsMax))
+        guard let response = chunk.response, chunk.isLast || response.body.readableBytes > 0 else {
             throw ExchangeError.timedOut(afterMilliseconds: options.silenceMillisecondsMax)
         }
-        return (response, piece.isLast)
+        return (response, chunk.isLast)
     }
 }

@@ -1,10 +1,10 @@
 import Foundation
-/// The address of a file on a hub, and where a redirect from it leads.
 import MnemeHTTPClient
 
+/// A failure to download a model.
 public struct HubError: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String
-    /// Whether asking again may help.
+    /// Whether a retry may succeed.
     var isPassing = false
     /// Whether the server has no such file.
     var isMissing = false
@@ -16,18 +16,19 @@ public struct HubError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 }
 
+/// The parsed URL of a file on a model hub.
 struct HubAddress: Hashable, Sendable {
     let url: URL
     let endpoint: Endpoint
-    /// The value of the `Host` header. Signed addresses are valid only without a port that goes without saying.
+    /// The value of the `Host` header. It omits the default port, which would invalidate a signed URL.
     let host: String
-    /// Path and query as they are sent.
+    /// The path and query for the request line.
     let target: String
 
-    /// - Returns: nil for anything but an `http` or `https` address without a user name.
+    /// Returns nil unless the text is an `http` or `https` URL without a user name.
     init?(_ text: String, relativeTo base: HubAddress? = nil) {
         guard let url = URL(string: text, relativeTo: base?.url)?.absoluteURL,
-            // The caller reports the failure, with the whole address.
+            // The caller reports an invalid URL, so the parse error is not needed.
             let parsed = try? HTTPURL(parsing: url.absoluteString)
         else { return nil }
         self.url = url
@@ -36,10 +37,10 @@ struct HubAddress: Hashable, Sendable {
         target = parsed.target
     }
 
-    /// Where a `Location` header leads.
+    /// Resolves the `Location` header of a redirect. A redirect from `https` to `http` is rejected.
     func following(_ location: String?) throws(HubError) -> HubAddress {
         guard let location, let next = HubAddress(location, relativeTo: self) else {
-            throw HubError("\(host) redirects to something that is no http or https address")
+            throw HubError("\(host) sent a redirect without a valid http or https URL")
         }
         guard endpoint.trust == nil || next.endpoint.trust != nil else {
             throw HubError("\(host) redirects from https to http")

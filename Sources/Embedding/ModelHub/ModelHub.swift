@@ -1,51 +1,55 @@
 import Embedding
 import Foundation
 
-/// Fetches the files of a model from huggingface.co, or from a mirror of it, into a folder.
+/// Downloads the files of a model from huggingface.co or a mirror into a folder.
 ///
-/// A file grows under another name, is checked against its pinned SHA-256 and then renamed. So a node never maps half a
-/// file, one that runs keeps the file it has, and nothing has to be believed of the server.
+/// Each file is downloaded under a temporary name, checked against its pinned SHA-256 and then renamed. A node
+/// therefore never maps a partial file, a running node keeps the file that it has open, and the server need not be
+/// trusted.
 public struct ModelHub: Sendable {
     struct Options: Sendable {
-        /// Tries in a row that bring nothing new.
+        /// The maximum number of consecutive attempts that make no progress.
         var attemptsMax = 4
-        /// After the first failed try; it grows with each.
+        /// The delay after the first failed attempt. It grows linearly with each further failure.
         var pause = Duration.seconds(1)
         var silenceMillisecondsMax: Int64 = 60_000
     }
 
+    /// A notification from `fetch`.
     public enum Event: Hashable, Sendable {
         case progress(KnownModel.File, byteCount: Int)
-        /// A file with other content was in the way, and is now at this path.
+        /// An existing file with different content was moved to this path.
         case setAside(path: String)
     }
 
-    /// How a folder looks, by names and sizes.
+    /// Whether a folder contains a model, judged only by file names and sizes.
     public enum Presence: String, Sendable {
         case absent, partial, present
-        /// It has weights of another size.
+        /// The folder has a weights file of a different size.
         case different
     }
 
     private static let partialSuffix = ".partial"
 
-    /// Without a slash at the end.
+    /// The hub's base URL, without a trailing slash.
     private let base: String
     var options = Options()
 
-    /// - Parameter environment: `HF_ENDPOINT` in it names a mirror.
+    /// Creates a client for huggingface.co, or for the mirror in `HF_ENDPOINT` if `environment` sets it.
     public init(environment: [String: String]) throws(HubError) {
-        let said = (environment["HF_ENDPOINT"] ?? "").trimmingCharacters(in: .whitespacesAndNewlines)
-        var base = said.isEmpty ? "https://huggingface.co" : said.contains("://") ? said : "https://" + said
+        let configured = (environment["HF_ENDPOINT"] ?? "").trimmingCharacters(in: .whitespacesAndNewlines)
+        var base =
+            configured.isEmpty
+            ? "https://huggingface.co" : configured.contains("://") ? configured : "https://" + configured
         while base.hasSuffix("/") { base.removeLast() }
         guard let address = HubAddress(base), !address.target.contains("?") else {
             throw HubError(
-                "HF_ENDPOINT must be an address such as https://huggingface.co, without a user name or query")
+                "HF_ENDPOINT must be a URL such as https://huggingface.co, without a user name or query")
         }
         self.base = base
     }
 
-    /// Where a file of a model is published.
+    /// Returns the download URL of a file at the model's pinned revision.
     public func url(of file: KnownModel.File, in model: KnownModel) -> String {
         url(of: file, in: model, at: model.revision)
     }
@@ -54,6 +58,7 @@ public struct ModelHub: Sendable {
         "\(base)/\(model.repository)/resolve/\(revision)/\(file.name)"
     }
 
+    /// Checks whether `folder` contains the model, without reading or hashing the files.
     public static func presence(of model: KnownModel, in folder: String) -> Presence {
         func size(_ name: String) -> Int? {
             var information = stat()
@@ -64,8 +69,9 @@ public struct ModelHub: Sendable {
         return model.files.contains { (size($0.name) ?? size($0.name + partialSuffix)) != nil } ? .partial : .absent
     }
 
-    /// Makes `folder` hold the model. Files that are right already are read, but not fetched again.
-    /// - Returns: whether anything was fetched.
+    /// Downloads the model into `folder`. Existing files are verified, and are not downloaded again if they are
+    /// correct.
+    /// - Returns: Whether any file was downloaded.
     @discardableResult
     public func fetch(
         _ model: KnownModel, into folder: String, observe: @escaping (Event) -> Void = { _ in }
@@ -80,7 +86,10 @@ public struct ModelHub: Sendable {
             } catch let error as HubError {
                 throw HubError(
                     "cannot fetch \(file.name) of \(model.name): \(error)\n"
-                        + "Run the command again to go on, name a mirror in HF_ENDPOINT, or put these into \(folder):\n"
+                        + """
+                        Run the command again to resume, set HF_ENDPOINT to a mirror, or put these files in \
+                        \(folder):\n
+                        """
                         + missing.drop { $0 != file }.map { "  " + url(of: $0, in: model) }.joined(separator: "\n"))
             } catch {
                 throw HubError("cannot write \(folder)/\(file.name): \(error.localizedDescription)")
@@ -92,10 +101,10 @@ public struct ModelHub: Sendable {
     private func fetch(
         _ file: KnownModel.File, of model: KnownModel, to path: String, _ observe: @escaping (Event) -> Void
     ) async throws {
-        // A mirror may know the main branch only. What it has there is good if it has the pinned SHA-256.
+        // A mirror may serve only the main branch. Its file is acceptable if it has the pinned SHA-256.
         guard let address = HubAddress(url(of: file, in: model)),
             let fallback = HubAddress(url(of: file, in: model, at: "main"))
-        else { throw HubError("\(base) is no address") }
+        else { throw HubError("\(base) is not a valid URL") }
         let partial = path + Self.partialSuffix
         let descriptor = open(partial, O_WRONLY | O_CREAT | O_CLOEXEC, 0o644)
         guard descriptor >= 0 else { throw Self.systemError("cannot write \(partial)") }
@@ -112,7 +121,7 @@ public struct ModelHub: Sendable {
             }
         }
         try handle.synchronize()
-        // It may be somebody's own training.
+        // Keep an existing file, since it may be the user's own fine-tuned model.
         if rename(path, path + ".replaced") == 0 { observe(.setAside(path: path + ".replaced")) }
         guard rename(partial, path) == 0 else { throw Self.systemError("cannot rename \(partial)") }
     }
@@ -122,24 +131,26 @@ public struct ModelHub: Sendable {
         try await download.run()
         while !file.isAt(partial) {
             try download.file.truncate(atOffset: 0)
-            // What an earlier run left may be what is wrong.
-            guard isResumed else { throw HubError("\(download.address.host) sent a file with another SHA-256") }
+            // The bytes left by an earlier run may be the corrupt ones, so retry a resumed download once from the
+            // start.
+            guard isResumed else { throw HubError("\(download.address.host) sent a file with the wrong SHA-256") }
             isResumed = false
             try await download.run()
         }
     }
 
-    /// Makes the folder and keeps other fetches out of it until the descriptor is closed.
+    /// Creates the folder and locks it against other downloads until the returned descriptor is closed.
     private static func lock(_ folder: String) throws(HubError) -> Int32 {
         do { try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true) } catch {
-            throw HubError("cannot make the folder \(folder): \(error.localizedDescription)")
+            throw HubError("cannot create the folder \(folder): \(error.localizedDescription)")
         }
         let descriptor = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else { throw systemError("cannot open \(folder)") }
-        // Some network file systems have no such locks. There the SHA-256 alone catches two that write at once.
+        // Some network file systems do not support `flock`. On those, only the SHA-256 check detects concurrent
+        // writers.
         if flock(descriptor, LOCK_EX | LOCK_NB) != 0, errno == EWOULDBLOCK {
             close(descriptor)
-            throw HubError("another fetch is writing into \(folder); wait until it has ended")
+            throw HubError("another download is writing to \(folder); wait for it to finish")
         }
         return descriptor
     }

@@ -1,3 +1,3 @@
-// `PeerURL` is part of `FederationOptions`.
+// Re-exports `LegacySync`, because `FederationOptions` exposes its `PeerURL`.
 
 @_exported import LegacySync

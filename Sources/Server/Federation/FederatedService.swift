@@ -1,14 +1,15 @@
 import Service
-/// A cluster that is one peer among stores of v0.6.3: its writes are answered when enough of them have them.
-///
-/// This wrapper adds only the waiting. It never comes between a write and the log.
 import StateMachine
 
+/// A `MemoryService` that responds to a write only after a quorum of federation peers has received it.
+///
+/// The wrapper only adds the wait after the commit. It never delays or blocks the commit itself.
 struct FederatedService<Base: MemoryService>: MemoryService {
     let base: Base
     let gate: QuorumGate
     private let begun = ContinuousClock.now
-    /// A cluster that begins reaches the level of the stream as soon as it has a leader.
+    /// How long after startup writes wait for peers regardless of the feature level. A new cluster reaches
+    /// `FeatureLevel.changes` as soon as it has a leader.
     private static var beginning: Duration { .seconds(5) }
 
     func submit(
@@ -21,7 +22,8 @@ struct FederatedService<Base: MemoryService>: MemoryService {
         return committed
     }
 
-    /// A repeated request changes nothing, so it waits for the entry of its first attempt.
+    /// Returns the log index to wait for. A retried request changes nothing, so it waits for the entry of its first
+    /// attempt.
     private func firstIndex(of envelope: CommandEnvelope, _ committed: Committed) async -> UInt64 {
         guard envelope.idempotency != nil, gate.options.quorumWrites > 1 else { return committed.index }
         // The write is committed, so a failed read must not fail it. It then waits for the newest change.
@@ -29,8 +31,8 @@ struct FederatedService<Base: MemoryService>: MemoryService {
         return first ?? committed.index
     }
 
-    /// Below that level there is no stream to tell them from: peers wait until every member runs this build, and no write
-    /// waits for them.
+    /// Whether changes can be pushed to peers. Below `FeatureLevel.changes` there is no change stream, so nothing is
+    /// pushed and writes do not wait for peers until every member is upgraded.
     private var canTellPeers: Bool {
         featureLevel() >= FeatureLevel.changes || ContinuousClock.now - begun < Self.beginning
     }

@@ -1,15 +1,25 @@
 import Logging
-/// The stores of v0.6.3 beside this one: the leader of the cluster tells them and reads them, every node waits for
-/// them.
-///
-/// The tasks for each peer run only while this node leads. Another node of this cluster must never count as a peer,
-/// because it is not another store.
 import MnemeHTTPClient
 import NIOCore
 import Service
 import StateMachine
 import TLS
 
+/// Replicates between this cluster and its federation peers: separate stores, either v0.6.3 nodes or other Mneme
+/// clusters, that speak the sync protocol of v0.6.3.
+///
+/// A change reaches a peer in these steps:
+///
+/// 1. The state machine appends it to the change stream when the write is applied.
+/// 2. On the leader, the peer's `PeerReplicator` reads it and converts it to a `PushItem`.
+/// 3. `PushPlanner` adds the precautions that the merge rules of v0.6.3 require.
+/// 4. `PushDelivery` posts it to `/api/v1/sync/push` through `PeerClient` and `PeerConnection`.
+/// 5. `PeerProgressRecorder` commits the peer's new position to the Raft log.
+/// 6. On the node that received the write, `QuorumGate` sees that position in `PeerProgressMonitor` and releases the
+///    response.
+///
+/// In the other direction, `PeerCatchUp` pulls the peer's changes periodically. The push and pull tasks run only while
+/// this node is the leader. `SameClusterCheck` ensures that a node of this cluster never counts as a peer.
 public final class Federation: Sendable {
     public let options: FederationOptions
     let watch: StandingWatch
@@ -23,7 +33,9 @@ public final class Federation: Sendable {
     private let clock: any TimeSource
     private let logger: Logger
 
-    /// - Parameter leadsSince: the index of the first entry of this node's term as leader; nil while it does not lead.
+    /// Creates the federation and starts observing peer progress in `store`. Call `run` to start replication.
+    /// - Parameter leadsSince: Returns the index of the first log entry of this node's term as leader, or nil if it is
+    ///   not the leader.
     public init(
         options: FederationOptions, service: any MemoryService, store: MemoryStore,
         storeID: @escaping @Sendable () -> String? = { nil }, leadsSince: @escaping @Sendable () -> UInt64?,
@@ -41,36 +53,36 @@ public final class Federation: Sendable {
         store.observePeers { [watch] in watch.update($0) }
     }
 
-    /// The same service, but its writes are answered only when enough peers have them.
+    /// Wraps `base` so that each write waits for a quorum of peers before it returns.
     public func waitingForPeers(_ base: some MemoryService) -> any MemoryService {
         FederatedService(base: base, gate: QuorumGate(options: options, watch: watch))
     }
 
-    /// Until the task is cancelled.
+    /// Replicates with the peers whenever this node is the leader, until the task is cancelled.
     public func run() async {
-        var hasSaid = false
+        var hasLogged = false
         while !Task.isCancelled {
             if let index = leadsSince() {
                 if service.featureLevel() >= FeatureLevel.changes {
                     await lead(since: index)
-                } else if !hasSaid {
-                    hasSaid = true
+                } else if !hasLogged {
+                    hasLogged = true
                     logger.notice(
-                        "peers are told nothing, and no write waits for them, until every member runs this build")
+                        "peer replication and write quorums are disabled until every cluster member is upgraded")
                 }
             }
             await pause()
         }
     }
 
-    /// Until this node leads no more.
+    /// Runs the push and pull tasks of every peer until this node loses leadership.
     private func lead(since index: UInt64) async {
-        let notes = PeerNotes(service: service, clock: clock, loops: loops, logger: logger)
+        let recorder = PeerNotes(service: service, clock: clock, loops: loops, logger: logger)
         await withTaskGroup(of: Void.self) { group in
-            group.addTask { await notes.run() }
+            group.addTask { await recorder.run() }
             for peer in options.peers {
-                group.addTask { await self.makeTeller(peer, notes, since: index).run() }
-                group.addTask { await self.catchUp(with: peer, notes) }
+                group.addTask { await self.makeTeller(peer, recorder, since: index).run() }
+                group.addTask { await self.catchUp(with: peer, recorder) }
             }
             while leadsSince() != nil, !Task.isCancelled { await pause() }
             group.cancelAll()
@@ -86,9 +98,9 @@ public final class Federation: Sendable {
         let sibling = SiblingCheck(connection, service)
         let context = context(of: peer) { request async throws(ExchangeError) in
             try sibling.beforePush()
-            let answer = try await connection.send(request)
-            if request.method == "POST" { try await sibling.afterPush(answer) }
-            return answer
+            let response = try await connection.send(request)
+            if request.method == "POST" { try await sibling.afterPush(response) }
+            return response
         }
         return PeerTeller(
             peer: context, startChange: Change.number(index: index) - 1, options: options, watch: watch, notes: notes,

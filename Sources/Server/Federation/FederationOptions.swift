@@ -1,31 +1,33 @@
 import Operations
 
-/// What `mneme serve` was told about the stores of v0.6.3 beside it.
+/// The federation settings of `mneme serve`: the peers, the write quorum and the pull interval.
 ///
 /// These options are local to a node, so code that applies commands must never read them.
 public struct FederationOptions: Sendable {
-    /// Stores that must have a write before it is answered, this one counted; at least 1.
+    /// The number of stores, including this one, that must have a write before it is acknowledged. At least 1.
     public var quorumWrites: Int
     public var peers: [PeerURL]
-    /// How long a write waits for them.
+    /// How long a write waits for the quorum.
     public var quorumTimeoutMilliseconds: Int64 = 2_000
-    /// Pause between two looks at what the peers have; 0: none.
+    /// The interval between two pulls from a peer. Zero disables pulling.
     public var catchUpSeconds: Int64 = 30
-    /// The first look after a start, or after this node became the leader.
+    /// The delay before the first pull after this node becomes the leader.
     public var firstCatchUpSeconds: Int64 = 5
-    /// Sent as `X-API-Key`.
+    /// The key that is sent to peers in the `X-API-Key` header.
     public var apiKey: String?
-    /// `host:` and the name of this machine.
+    /// The agent id that identifies this node to peers: `host:` followed by the host name.
     public var sender: String
 
-    /// - Parameter quorumWrites: held between 1 and the number of stores.
+    /// Creates options with the default timeout and pull intervals.
+    /// - Parameter quorumWrites: Clamped to the range from 1 to the number of stores, including this one.
     public init(quorumWrites: Int, peers: [PeerURL], hostName: String) {
         self.peers = peers
         self.quorumWrites = min(max(1, quorumWrites), 1 + peers.count)
         sender = "host:" + Self.agentCharacters(of: hostName)
     }
 
-    /// v0.6.3 sends the name as it is, and every peer refuses it when a character is not allowed.
+    /// Replaces the characters that are invalid in an agent id with `-`. v0.6.3 sends the host name unchanged, and its
+    /// peers then reject the push.
     private static func agentCharacters(of name: String) -> String {
         let allowed = name.utf8.map { byte in
             Validation.agentID(String(decoding: [byte], as: UTF8.self)) == nil ? byte : UInt8(ascii: "-")

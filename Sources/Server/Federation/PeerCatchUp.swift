@@ -3,19 +3,20 @@ import Operations
 import Service
 import StateMachine
 
-/// Fetches what a peer changed, as v0.6.3 nodes fetch from each other, and merges it.
+/// Pulls a peer's changes from `GET /sync/since` and merges them, as v0.6.3 nodes do with each other.
 ///
-/// One clock that ran ahead would hide all rows that follow, so the newest minutes are always read again. Apply ensures
-/// that a peer's row does not override a deletion here.
+/// Pulling is driven by timestamps, so one row from a fast clock would hide all later rows. Each pass therefore reads
+/// the last few minutes again. The state machine ensures that a pulled row does not undo a local deletion.
 package struct PeerCatchUp: Sendable {
-    /// Rows that come into a peer late bear an earlier time.
+    /// The period that every pass reads again. Rows that reach a peer late still carry their earlier timestamp.
     private static let overlapNanoseconds: Int64 = 300 * 1_000_000_000
-    /// Everything is read again this often, for what came later still: imports keep their old times.
+    /// The interval between full passes, which find rows older than the overlap. Imported rows keep their old
+    /// timestamps, for example.
     private static let wholePause = Duration.seconds(86_400)
-    /// What one entry of the log takes in; it may hold four times as many bytes.
+    /// The row and byte limits of one proposal. A log entry can hold four times as many bytes.
     private static let proposalRowsMax = 500
     private static let proposalBytesMax = 1 << 20
-    /// How far it has been read is noted in steps, so that the log does not grow by every look.
+    /// The minimum advance of the pull position that is worth persisting, so that not every pass adds a log entry.
     private static let noteNanoseconds: Int64 = 60 * 1_000_000_000
     /// Added to the timeout of each request, since a page can be large.
     private static let pageMilliseconds: Int64 = 30_000
@@ -24,18 +25,18 @@ package struct PeerCatchUp: Sendable {
 
     package init(_ peer: PeerContext) { self.peer = peer }
 
-    /// Until the task is cancelled.
+    /// Pulls from the peer at the configured interval until the task is cancelled.
     func run(_ options: FederationOptions, notes: PeerNotes, health: PeerHealth, logger: Logger) async {
         guard options.catchUpSeconds > 0 else { return }
         let address = peer.address
-        var wholeAt = ContinuousClock.now
+        var lastFullPass = ContinuousClock.now
         var failures = 0
         await pause(seconds: options.firstCatchUpSeconds)
         while !Task.isCancelled {
-            let isWhole = ContinuousClock.now - wholeAt > Self.wholePause
-            if isWhole { wholeAt = .now }
+            let isFullPass = ContinuousClock.now - lastFullPass > Self.wholePause
+            if isFullPass { lastFullPass = .now }
             do throws(PeerFailure) {
-                let result = try await pass(fromBeginning: isWhole) { health.pulled(address, rows: $0) }
+                let result = try await pass(fromBeginning: isFullPass) { health.pulled(address, rows: $0) }
                 if let warning = result.warning { logger.warning("peer \(address) \(warning)") }
                 if let through = result.through { notes.add(.init(address: address, pulledThrough: through)) }
                 failures = 0
@@ -43,8 +44,8 @@ package struct PeerCatchUp: Sendable {
                 guard !Task.isCancelled else { return }
                 health.pullFailed(address)
                 failures += 1
-                // The first of a row, and then ever more rarely.
-                if failures.nonzeroBitCount == 1 { logger.notice("peer \(address) cannot be read: \(error)") }
+                // Log only the 1st, 2nd, 4th, 8th, ... consecutive failure.
+                if failures.nonzeroBitCount == 1 { logger.notice("cannot pull from peer \(address): \(error)") }
             }
             await pause(seconds: options.catchUpSeconds)
         }
@@ -73,9 +74,10 @@ package struct PeerCatchUp: Sendable {
             state = try await persisted()
         }
         guard let newest else { return (nil, pages.warning) }
-        // A time that lies ahead of this clock is not believed.
+        // Cap the position by the local clock, because a peer's timestamp may lie in the future.
         let through = min(newest, peer.nowNanoseconds() - Self.overlapNanoseconds)
-        // While much is written it is noted in steps; what has come to rest is noted whole, or it would be read for ever.
+        // While the peer is busy, persist the position only in large steps. Once it has caught up with the newest row,
+        // persist it exactly, or the last rows would be read again forever.
         let step = known.map { Timestamp.difference(through, $0) }
         let isClose = step.map { $0 == 0 || ((0..<Self.noteNanoseconds).contains($0) && through < newest) } ?? false
         return (isClose ? nil : Timestamp.text(nanoseconds: through), pages.warning)
@@ -88,8 +90,9 @@ package struct PeerCatchUp: Sendable {
     }
 
     /// Proposes the rows that would change something.
-    /// - Parameter acked: the last change that the peer had received when it was asked. Its row of a memory that was
-    ///   archived here since is ignored, however late its time: v0.6.3 gives a restored row the time of arrival.
+    /// - Parameter acked: The last change that the peer had acknowledged when the page was requested. If a memory was
+    ///   archived here after that change, the peer's row is ignored whatever its timestamp, because v0.6.3 stamps a
+    ///   restored row with its arrival time.
     /// - Returns: how many rows were proposed.
     @discardableResult
     func merge(_ page: PeerPages.Page, acked: Int64) async throws(PeerFailure) -> Int {
@@ -122,7 +125,7 @@ package struct PeerCatchUp: Sendable {
                 _ = try await peer.service.submit(
                     CommandEnvelope(timeNanoseconds: now, command: .push(command)), timeoutMilliseconds: 10_000)
             } catch {
-                throw PeerFailure(description: "its rows cannot be written here: \(error)")
+                throw PeerFailure(description: "cannot write the peer's rows to this store: \(error)")
             }
             rest = rest.dropFirst(part.count)
         }

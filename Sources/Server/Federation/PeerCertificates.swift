@@ -1,13 +1,13 @@
 import TLS
 
-/// The files with which this node shows itself to `https` peers and recognises them.
+/// The client certificate and CA files that this node uses to connect to `https` peers.
 ///
-/// Unusable files are reported with the messages of v0.6.3. Verification is never turned off.
+/// Unusable files are reported with the error messages of v0.6.3. Server verification cannot be turned off.
 public struct PeerCertificates: Sendable {
-    /// PEM files; a certificate counts only with its key, as in v0.6.3.
+    /// The client certificate (PEM). As in v0.6.3, it is used only if `keyFile` is also set.
     public var certificateFile: String?
     public var keyFile: String?
-    /// Authorities besides those that the system trusts.
+    /// CA certificates (PEM) to trust in addition to the system's.
     public var authorityFile: String?
 
     public init(certificateFile: String? = nil, keyFile: String? = nil, authorityFile: String? = nil) {
@@ -16,10 +16,11 @@ public struct PeerCertificates: Sendable {
         self.authorityFile = authorityFile
     }
 
+    /// Loads the files into a TLS client context.
     public func context() throws(TLSError) -> TLSContext {
-        let isWhole = certificateFile != nil && keyFile != nil
+        let hasKeyPair = certificateFile != nil && keyFile != nil
         return try TLSContext.client(
-            authorityFile: authorityFile, certificateFile: isWhole ? certificateFile : nil,
-            keyFile: isWhole ? keyFile : nil)
+            authorityFile: authorityFile, certificateFile: hasKeyPair ? certificateFile : nil,
+            keyFile: hasKeyPair ? keyFile : nil)
     }
 }

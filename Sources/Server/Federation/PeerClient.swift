@@ -1,43 +1,46 @@
 import JSON
-/// Calls the sync routes of one peer, and remembers what its responses reveal: what kind of store it is, and how slow.
 import MnemeHTTPClient
 import Synchronization
 
+/// One HTTP request to a peer's sync API.
 package struct PeerRequest: Sendable {
     package var method: String
-    /// Path and query behind the peer's base address.
+    /// The path and query, relative to the peer's base URL.
     package var target: String
     package var body: [UInt8] = []
-    /// The `Idempotency-Key` of v0.6.3, which names the item in any script.
+    /// The `Idempotency-Key` header. As in v0.6.3 it is the item's id, which may contain non-ASCII characters.
     var key: String?
     var timeoutMilliseconds: Int64 = 0
 }
 
+/// Calls the sync routes of one peer. From the responses it learns the kind of store and adapts its request timeout.
 package final class PeerClient: Sendable {
+    /// Sends one request. The server uses `PeerConnection`, and the mesh simulator supplies its own.
     package typealias Transport = @Sendable (PeerRequest) async throws(ExchangeError) -> HTTPResponse
 
     enum Kind: Hashable {
         case unknown
         /// A node of v0.6.3.
         case legacy
-        /// Earlier builds, and stores without peers, have no id.
+        /// A Mneme store. The id is nil for earlier releases and for stores that have no peers configured.
         case mneme(storeID: String?)
 
         /// The id by which the peer's own changes can be recognized here.
         var storeID: String? { if case .mneme(let storeID) = self { storeID } else { nil } }
     }
 
-    /// A request that timed out is sent again, so a limit that stays too short would never let a slow peer finish. The
-    /// limit therefore starts above the deadline of a write and doubles with each timeout. It stays short enough that a
-    /// peer which dropped a request has everything within a minute of its return.
+    /// The range of the adaptive request timeout. A request that times out is sent again, so a fixed short timeout
+    /// would never let a slow peer finish. The timeout therefore starts above the quorum timeout and doubles after each
+    /// timeout. The upper bound lets a peer that dropped a request catch up within a minute of recovering.
     private static let timeoutMilliseconds: ClosedRange<Int64> = 4_000...45_000
-    /// v0.6.3 commits the items of a push one by one.
+    /// Extra timeout per item, because v0.6.3 commits the items of a push one by one.
     private static let itemMilliseconds: Int64 = 20
 
     private let transport: Transport
     private let timeoutMin: Int64
     private let state: Mutex<(kind: Kind, timeout: Int64)>
 
+    /// Creates a client whose request timeout is at least twice `quorumTimeoutMilliseconds`.
     package init(quorumTimeoutMilliseconds: Int64, transport: @escaping Transport) {
         self.transport = transport
         timeoutMin = max(Self.timeoutMilliseconds.lowerBound, 2 * quorumTimeoutMilliseconds)
@@ -68,7 +71,7 @@ package final class PeerClient: Sendable {
         guard response.status == 200, let page = response.json, page["memories"]?.arrayValue != nil else {
             return (response, nil)
         }
-        // The body decides, since a proxy may drop headers. Only Mneme returns `after_id`.
+        // Detect the kind of store from the body, since a proxy may drop headers. Only Mneme returns `after_id`.
         setKind(page["after_id"] == nil ? .legacy : .mneme(storeID: page["store_id"]?.stringValue))
         return (response, page)
     }
@@ -96,7 +99,7 @@ package final class PeerClient: Sendable {
 }
 
 extension HTTPResponse {
-    /// nil if the body is not JSON.
+    /// The parsed body, or nil if it is not JSON.
     var json: JSONValue? {
         do throws(JSONError) { return try JSONValue.parse(bodyBytes) } catch { return nil }
     }

@@ -3,9 +3,9 @@ import MnemeHTTPClient
 import NIOCore
 import TLS
 
-/// The connection of this node to one peer.
+/// The HTTP connection from this node to one peer.
 struct PeerConnection: Sendable {
-    /// A reader whose page exceeds this size requests fewer rows.
+    /// The maximum response size. If a page exceeds it, `PeerPageReader` requests fewer rows.
     private static let responseBytesMax = 32 << 20
 
     let peer: PeerURL

@@ -1,7 +1,7 @@
 import Service
 import StateMachine
 
-/// One peer and this store, as sending and fetching need them. The mesh simulator supplies its own transport and clock.
+/// The dependencies for pushing to and pulling from one peer. The mesh simulator supplies its own transport and clock.
 package struct PeerContext: Sendable {
     let address: String
     let client: PeerClient
@@ -24,12 +24,12 @@ package struct PeerContext: Sendable {
         self.nowNanoseconds = nowNanoseconds
     }
 
-    /// Reads this store. A failure ends the exchange with the peer, which is then tried again.
+    /// Reads the local store. A failure aborts the current push or pull, which is retried later.
     func read<Result: Sendable>(
         _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
     ) async throws(PeerFailure) -> Result {
         do throws(ServiceError) { return try await service.read(body) } catch {
-            throw PeerFailure(description: "this store cannot be read: \(error)")
+            throw PeerFailure(description: "cannot read the local store: \(error)")
         }
     }
 }

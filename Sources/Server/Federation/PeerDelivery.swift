@@ -1,30 +1,30 @@
 import APICodec
 import JSON
-/// Brings items to one peer, and finds out what it made of them.
-///
-/// If the peer will not take an item of a push, that item is singled out so that it does not block those behind it. A
-/// peer's own trouble must never be blamed on an item.
 import LegacySync
 import MnemeHTTPClient
 import StateMachine
 
-/// A peer that cannot be told anything right now.
+/// A failure that affects the peer as a whole rather than one item. The push or pull is retried later.
 package struct PeerFailure: Error, CustomStringConvertible {
     package var description: String
-    /// What it asked for with `Retry-After`.
+    /// The delay that the peer requested with `Retry-After`.
     var pauseSeconds: Int64?
 }
 
+/// Sends items to one peer in batches and interprets its responses.
+///
+/// If the peer rejects a batch, the batch is bisected and the rejected item is dead-lettered, so that it does not block
+/// later items. A failure of the peer itself must never be attributed to an item.
 struct PeerDelivery: Sendable {
     typealias Post =
         @Sendable (_ body: [UInt8], _ key: String?, _ itemsCount: Int) async throws(ExchangeError) -> HTTPResponse
-    /// What a peer may need first: the memories at both ends of a link.
+    /// Returns the rows that the peer needs before it can accept an item, such as the memories at both ends of a link.
     typealias Related = @Sendable (PushItem) async throws(PeerFailure) -> [PushItem]
 
     private static let itemsMax = 500
-    /// Each is a commit of its own at a peer.
+    /// The batch size for pending actions, which is small because a peer commits each one separately.
     private static let pendingsMax = 20
-    /// However long a peer asks for: who was away is to have everything within a minute of its return.
+    /// The cap on `Retry-After`, so that a peer that was down catches up within a minute of recovering.
     private static let pauseSecondsMax: Int64 = 30
 
     let sender: String
@@ -32,15 +32,17 @@ struct PeerDelivery: Sendable {
     let post: Post
     let related: Related
 
-    /// - Returns: what the peer refused for good.
+    /// Sends the items, list by list.
+    /// - Returns: Dead letters for the items that the peer rejected.
     func deliver(_ items: [PushItem]) async throws(PeerFailure) -> [ParkedItem] {
         try await deliver(items, isDryRun: false).parked
     }
 
-    /// Deletes a v0.6.3 node's rows of these memories, to make way for their present ones.
-    /// - Returns: the items whose rows stay because the node refuses them or their deletion, and whether any row was there.
+    /// Deletes a v0.6.3 node's rows of these memories, so that their current versions can replace them.
+    /// - Returns: The items whose old rows remain because the node rejects the new version or the deletion, and whether
+    ///   any row was deleted.
     func removeRows(of items: [PushItem]) async throws(PeerFailure) -> (refused: [ParkedItem], foundAny: Bool) {
-        // A row that the node would refuse, for its size for example, must not cost it the one that it has.
+        // Do a dry run first. If the node would reject the new row, for example for its size, it must keep the old one.
         let refused = try await deliver(items, isDryRun: true).parked
         let refusedIDs = Set(refused.map(\.id))
         let deletions = items.filter { !refusedIDs.contains($0.id) }.map { item in
@@ -80,7 +82,7 @@ struct PeerDelivery: Sendable {
     {
         guard let rejection = try await tell(items, isDryRun: isDryRun, &outcome) else { return true }
         if rejection == .missing {
-            // The peer never had the memory live, or has it archived already. Getting it once more does no harm.
+            // The peer never had the memory, or has already archived it. Sending the row again is harmless.
             var withRows: [PushItem] = []
             for var item in items where item.precedingRow == nil {
                 item.precedingRow = try await related(item).first?.json
@@ -99,56 +101,60 @@ struct PeerDelivery: Sendable {
         return true
     }
 
-    /// - Returns: why something of it was not taken; nil when all of it was.
+    /// Posts one push request.
+    /// - Returns: The reason why the peer rejected at least one item, or nil if it accepted all of them.
     private func tell(
         _ items: [PushItem], isDryRun: Bool = false, _ outcome: inout Outcome
     ) async throws(PeerFailure) -> PushRejection? {
-        // Another node may be telling the peer by now, and newer things.
-        guard !Task.isCancelled else { throw PeerFailure(description: "this node is no longer the one to tell it") }
-        let answer: HTTPResponse
+        // After a leader change, the new leader may already be pushing newer changes.
+        guard !Task.isCancelled else { throw PeerFailure(description: "this node is no longer the leader") }
+        let response: HTTPResponse
         do throws(ExchangeError) {
-            answer = try await post(body(items, isDryRun: isDryRun), items.count == 1 ? items[0].id : nil, items.count)
+            response = try await post(
+                body(items, isDryRun: isDryRun), items.count == 1 ? items[0].id : nil, items.count)
         } catch {
             throw PeerFailure(description: "\(error)")
         }
-        guard (200..<300).contains(answer.status) else { return try await rejection(answer) }
-        // A page of some other server would count as an acknowledgement for ever.
-        guard let report = Self.report(answer) else {
+        guard (200..<300).contains(response.status) else { return try await rejection(response) }
+        // Check the body, or a 200 page from an unrelated web server would permanently count as an acknowledgement.
+        guard let report = Self.report(response) else {
             throw PeerFailure(
-                description: "answered \(answer.status), but not as a store does: \(answer.bodyText.prefix(80))")
+                description: "status \(response.status) without a valid sync response: \(response.bodyText.prefix(80))")
         }
         let ids = Set((report["ids"]?.arrayValue ?? []).map(\.stringValue))
         if !isDryRun, !ids.isEmpty, !items.allSatisfy({ ids.contains($0.id) }) {
-            return .error("\(answer.status), but its `ids` lack the id that was pushed")
+            return .error("\(response.status), but its `ids` lack the id that was pushed")
         }
         outcome.deletedCount += min(max(0, report["deleted"]?.integerValue ?? 0), items.count)
         let list = items.first?.list
-        let isOurs = answer.header("x-mneme-applied-index") != nil
-        if report["skipped"]?.integerValue ?? 0 > 0 { return isOurs ? .skipped : .skippedByLegacyNode }
+        let isMneme = response.header("x-mneme-applied-index") != nil
+        if report["skipped"]?.integerValue ?? 0 > 0 { return isMneme ? .skipped : .skippedByLegacyNode }
         return list == .archives && report["noop"]?.integerValue ?? 0 > 0 ? .missing : nil
     }
 
-    /// - Returns: the reason, if the error is about the items.
-    /// - Throws: if it is about the peer or this store.
+    /// Classifies an error response.
+    /// - Returns: The rejection, if the error concerns the items.
+    /// - Throws: `PeerFailure` if the error concerns the peer or this store.
     private func rejection(_ answer: HTTPResponse) async throws(PeerFailure) -> PushRejection {
         let text = answer.excerpt
         switch answer.status {
         case 400 where answer.rejectsSender:
-            throw PeerFailure(description: "answered 400: \(text)")
+            throw PeerFailure(description: "responded with status 400: \(text)")
         case 400, 409, 413, 422: return .error("\(answer.status): \(text)")
         default:
-            // Something on the way may not let one text through. Who refuses also an empty push refuses this store.
-            let isOfItem = (401..<500).contains(answer.status) && !Self.passing.contains(answer.status)
-            if isOfItem, try await takesAnything() { return .error("\(answer.status): \(text)") }
+            // A proxy or firewall may block one item's content. If an empty push is rejected too, the peer rejects this
+            // store as a whole.
+            let mayConcernItem = (401..<500).contains(answer.status) && !Self.passing.contains(answer.status)
+            if mayConcernItem, try await takesAnything() { return .error("\(answer.status): \(text)") }
             throw PeerFailure(
-                description: "answered \(answer.status)\(text.isEmpty ? "" : ": \(text)")",
+                description: "responded with status \(answer.status)\(text.isEmpty ? "" : ": \(text)")",
                 pauseSeconds: answer.header("retry-after").flatMap { Int64($0) }.map {
                     min(max(0, $0), Self.pauseSecondsMax)
                 })
         }
     }
 
-    /// Statuses that say: not now.
+    /// 4xx statuses that indicate a temporary condition.
     private static let passing: Set<Int> = [408, 425, 429]
 
     private func takesAnything() async throws(PeerFailure) -> Bool {
@@ -159,7 +165,7 @@ struct PeerDelivery: Sendable {
         }
     }
 
-    /// nil: not the answer of a store.
+    /// Returns the push report in the response, or nil if the response is not a valid sync response.
     private static func report(_ answer: HTTPResponse) -> JSONValue? {
         guard (200..<300).contains(answer.status), let report = answer.json else { return nil }
         return report["applied"]?.integerValue == nil ? nil : report
@@ -178,7 +184,7 @@ struct PeerDelivery: Sendable {
             writer.endArray()
         }
         let precedingRows = items.compactMap(\.precedingRow)
-        // v0.6.3 wants the list of memories in every push, also an empty one.
+        // v0.6.3 requires the `memories` list in every push, even if it is empty.
         if list != .memories { write(.memories, precedingRows) }
         if list == .restores, !precedingRows.isEmpty { write(.archives, items.map(\.json)) }
         write(list, items.map(\.json))

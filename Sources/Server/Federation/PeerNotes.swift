@@ -4,10 +4,11 @@ import Service
 import StateMachine
 import Synchronization
 
-/// What the leader's sender found out about the peers, on its way into the log.
+/// Commits the replicators' progress (positions and dead letters) to the Raft log, so that other nodes and the next
+/// leader see it.
 ///
-/// One proposal is under way at a time, and notes that come meanwhile are merged for each peer. So a busy sender costs
-/// the log one entry for each round trip, and is never held up.
+/// One proposal is in flight at a time, and updates that arrive meanwhile are merged per peer. A busy replicator
+/// therefore adds one log entry per Raft round trip and never waits for it.
 final class PeerNotes: Sendable {
     private struct State {
         var notes: [String: NotePeersCommand.Note] = [:]
@@ -26,24 +27,24 @@ final class PeerNotes: Sendable {
         self.logger = logger
     }
 
-    func add(_ note: NotePeersCommand.Note) {
+    func add(_ update: NotePeersCommand.Note) {
         let wake = state.withLock { state -> EventLoopPromise<Void>? in
-            var merged = state.notes[note.address] ?? NotePeersCommand.Note(address: note.address)
-            if let acked = note.acked { merged.acked = max(acked, merged.acked ?? acked) }
-            if let failed = note.failed { merged.failed = max(failed, merged.failed ?? failed) }
-            merged.copy = note.copy ?? merged.copy
-            merged.pulledThrough = note.pulledThrough ?? merged.pulledThrough
-            merged.hasTaken = merged.hasTaken || note.hasTaken
-            merged.parked += note.parked
-            merged.unparked += note.unparked
-            state.notes[note.address] = merged
+            var merged = state.notes[update.address] ?? NotePeersCommand.Note(address: update.address)
+            if let acked = update.acked { merged.acked = max(acked, merged.acked ?? acked) }
+            if let failed = update.failed { merged.failed = max(failed, merged.failed ?? failed) }
+            merged.copy = update.copy ?? merged.copy
+            merged.pulledThrough = update.pulledThrough ?? merged.pulledThrough
+            merged.hasTaken = merged.hasTaken || update.hasTaken
+            merged.parked += update.parked
+            merged.unparked += update.unparked
+            state.notes[update.address] = merged
             defer { state.wake = nil }
             return state.wake
         }
         wake?.succeed()
     }
 
-    /// Until the task is cancelled.
+    /// Proposes pending updates until the task is cancelled.
     func run() async {
         while !Task.isCancelled {
             let notes = await next()
@@ -56,20 +57,20 @@ final class PeerNotes: Sendable {
                         command: .notePeers(NotePeersCommand(notes: notes, at: Timestamp.text(nanoseconds: now)))),
                     timeoutMilliseconds: 10_000)
             } catch {
-                // Lost is only the knowledge that something was told: it will be told again.
-                logger.notice("how far the peers are cannot be kept yet: \(error)")
+                // Losing an update is safe: at worst, the changes that it acknowledged are pushed again.
+                logger.notice("cannot persist peer replication offsets yet: \(error)")
             }
         }
     }
 
-    /// Waits for the first note, and takes all there are.
+    /// Waits until an update is pending, then removes and returns all pending updates.
     private func next() async -> [NotePeersCommand.Note] {
         let promise = loops.next().makePromise(of: Void.self)
-        let isThere = state.withLock { state in
+        let hasUpdates = state.withLock { state in
             if state.notes.isEmpty { state.wake = promise }
             return !state.notes.isEmpty
         }
-        if isThere { promise.succeed() }
+        if hasUpdates { promise.succeed() }
         await withTaskCancellationHandler {
             do { try await promise.futureResult.get() } catch { return }
         } onCancel: {
@@ -81,11 +82,11 @@ final class PeerNotes: Sendable {
         }
         return state.withLock { state in
             defer { state.notes = [:] }
-            return state.notes.values.sorted { $0.address < $1.address }.map { note in
-                var note = note
-                note.parked = Array(note.parked.prefix(CommandLimits.batchMax))
-                note.unparked = Array(note.unparked.prefix(CommandLimits.batchMax))
-                return note
+            return state.notes.values.sorted { $0.address < $1.address }.map { update in
+                var update = update
+                update.parked = Array(update.parked.prefix(CommandLimits.batchMax))
+                update.unparked = Array(update.unparked.prefix(CommandLimits.batchMax))
+                return update
             }
         }
     }

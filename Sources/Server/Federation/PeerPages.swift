@@ -1,43 +1,44 @@
 import APICodec
 import JSON
-/// Reads a peer's rows in the order of their last change, page by page.
-///
-/// v0.6.3 can end a page among rows of one time, and never shows the rest to a request for later rows. So the last time
-/// of a full page is requested again.
 import LegacySync
 import MnemeHTTPClient
 import Operations
 import StateMachine
 
+/// Reads a peer's rows from `GET /sync/since` page by page, in order of `updated_at`.
+///
+/// v0.6.3 can end a page in the middle of rows with the same timestamp, and a request for later rows would skip the
+/// rest. The last timestamp of a full page is therefore requested again.
 struct PeerPages {
     struct Page {
-        /// The rows that are valid.
+        /// The rows that passed validation.
         var rows: [Memory] = []
         /// The latest `updated_at` of all rows.
         var latest: String?
-        /// Both are set only by Mneme stores.
+        /// The peer's store id. Only Mneme stores send it and `revivals`.
         var storeID: String?
         var revivals: [PresenceTime] = []
     }
 
     private static let pageDefault = 1_000
-    /// Statuses of a server that does not have the route.
+    /// Statuses which indicate that the server does not implement the route.
     private static let unsupported: Set<Int> = [404, 405, 501]
 
     private let client: PeerClient
     private let sender: String
     private let extraMilliseconds: Int64
     private var since: String?
-    /// Only Mneme stores return one.
+    /// The id of the last row read, which breaks ties between equal timestamps. Only Mneme stores return one.
     private var afterID = ""
-    /// The default page size, that of the next request, and the largest that the peer can return from here.
+    /// The default page size, the size of the next request, and the largest size that may be requested at this
+    /// position.
     private var usual = Self.pageDefault
     private var limit = Self.pageDefault
     private var widest = SyncProtocol.pageRowsMax
     private var previousQuery: String?
-    /// Why some rows could not be read.
+    /// A log message that is set if some rows could not be read.
     private(set) var warning: String?
-    /// The peer has no `GET /sync/since`.
+    /// Whether the peer does not implement `GET /sync/since`.
     private(set) var isUnsupported = false
 
     /// - Parameters:
@@ -50,15 +51,16 @@ struct PeerPages {
         self.extraMilliseconds = extraMilliseconds
     }
 
-    /// Whether the last page was not full. A peer also ends a page early when its rows are large.
+    /// Whether the last page was not full. This is only a hint, because a peer also ends a page early when its rows are
+    /// large.
     private(set) var isLikelyAtEnd = false
 
-    /// - Returns: nil when there are no more rows. Some rows come twice.
+    /// Returns the next page, or nil when there are no more rows. Consecutive pages may overlap.
     mutating func next() async throws(PeerFailure) -> Page? {
         while !Task.isCancelled {
             var query = "limit=\(limit)&peer=\(Self.escaped(sender))&after_id=\(Self.escaped(afterID))"
             if let since { query += "&since=\(Self.escaped(since))" }
-            // A peer that ignores the query would be sent the same one forever.
+            // Stop if the query did not advance, or a peer that ignores its parameters would be polled forever.
             guard query != previousQuery else { return nil }
             previousQuery = query
             let result: (response: HTTPResponse, page: JSONValue?)
@@ -74,25 +76,27 @@ struct PeerPages {
             guard let body = result.page else {
                 let status = result.response.status
                 isUnsupported = status == 200 || Self.unsupported.contains(status)
-                throw PeerFailure(description: "answered \(status): \(result.response.bodyText.prefix(200))")
+                throw PeerFailure(
+                    description: "responded with status \(status): \(result.response.bodyText.prefix(200))")
             }
             return read(body)
         }
-        throw PeerFailure(description: "this node no longer leads")
+        throw PeerFailure(description: "this node is no longer the leader")
     }
 
     private mutating func read(_ body: JSONValue) -> Page? {
         let elements = body["memories"]?.arrayValue ?? []
-        // In the peer's spelling and order, which is that of bytes. Another spelling would find the same rows again.
+        // Keep the peer's timestamp strings and sort them bytewise, as the peer does. A reformatted timestamp would
+        // return the same rows again.
         let times = elements.compactMap { $0["updated_at"]?.stringValue }
             .sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
         guard let last = times.last else { return nil }
         advance(times, last: last, afterID: body["after_id"]?.stringValue)
         var page = Page(latest: last, storeID: body["store_id"]?.stringValue)
-        // What cannot be read is the peer's own problem, and must not hold up the other rows.
+        // Ignore malformed data from the peer, so that it does not block the valid rows.
         page.revivals = (try? BodyFields(body).presenceTimes("revival_times")) ?? []
         for element in elements {
-            // The same holds for each row.
+            // Skip a malformed row for the same reason.
             guard let memory = try? MemoryFields.memory(BodyFields(element)) else { continue }
             if Validation.whole(memory, allowsAnySource: true) == nil { page.rows.append(memory) }
         }
@@ -109,20 +113,20 @@ struct PeerPages {
         if isLikelyAtEnd {
             since = last
         } else if let earlier = times.last(where: { $0.utf8.lexicographicallyPrecedes(last.utf8) }) {
-            // The last time may continue behind this page.
+            // More rows with the last timestamp may follow this page.
             since = earlier
         } else if limit < widest {
             limit = widest
             return
         } else {
-            warning = "has \(limit) or more rows of one time; it shows no more of them"
+            warning = "has \(limit) or more rows with the same timestamp; those beyond one page cannot be pulled"
             since = last
         }
         limit = usual
         widest = SyncProtocol.pageRowsMax
     }
 
-    /// For a query: `+` would be read as a blank, and a time has one.
+    /// Percent-encodes a query value. Timestamps contain `+`, which would otherwise be decoded as a space.
     private static func escaped(_ text: String) -> String {
         var result = ""
         for byte in text.utf8 {

@@ -1,22 +1,23 @@
 import APICodec
-/// Decides which items a peer gets, and when, so that its merge rules destroy nothing. `PeerDelivery` sends them.
-///
-/// A Mneme store gets every item except those that it sent itself. A v0.6.3 node needs three precautions:
-///
-/// - It merges by title and cannot rename. So its row of a renamed memory is deleted before any row of the page is sent,
-///   after a check that the row has no newer text.
-/// - It keeps no tombstones, and its pushes do not say which address they come from. A row that is relayed back to it
-///   can undo a deletion that is on its way here. So a relayed row is sent only if the node lacks it, and only after
-///   such a deletion has had time to arrive. This also holds for a Mneme build that has no store id.
-/// - It dates a restored row by the arrival of the restore. So its row is merged here before an earlier write is sent,
-///   and apply then dates that write after it.
 import MnemeHTTPClient
 import StateMachine
 
+/// Decides which items a peer receives, and when, so that its merge rules lose no data. `PushDelivery` sends them.
+///
+/// A Mneme store receives every item except those that it sent itself. A v0.6.3 node needs three precautions:
+///
+/// - It merges by title and cannot rename. Its row of a renamed memory is therefore deleted before any row of the page
+///   is sent, after a check that the row has no newer text.
+/// - It keeps no tombstones, and its pushes do not identify their source address. A row that is relayed back to it can
+///   undo a deletion that it is still pushing to this store. A relayed row (one that came from another store) is
+///   therefore sent only if the node lacks it, and only after such a deletion has had time to arrive. The same applies
+///   to a Mneme store without a store id.
+/// - It stamps a restored row with the arrival time of the restore. Its row is therefore merged here before an earlier
+///   write is sent, and the state machine then gives that write a later timestamp.
 package struct PeerSender: Sendable {
     /// How long a row from another store waits before it is relayed to a v0.6.3 node.
     static let relayDelayNanoseconds: Int64 = 2_000_000_000
-    /// Pages of the peer that are searched for relayed rows. Those that are not found are simply sent.
+    /// The number of the peer's pages to search for relayed rows. A row that is not found in them is sent.
     private static let relayPagesMax = 2
     private static let restoreTimesMax = 10_000
 
@@ -39,7 +40,7 @@ package struct PeerSender: Sendable {
             })
     }
 
-    /// Nanoseconds until the first postponed row is due; nil if none waits.
+    /// The nanoseconds until the first postponed row is due, or nil if no row is postponed.
     package var postponedWait: Int64? { postponed.map(remainingDelay).min() }
 
     /// Takes over the rows that a previous leader may have postponed.
@@ -48,7 +49,7 @@ package struct PeerSender: Sendable {
     }
 
     /// Sends the items, and the postponed rows that are due.
-    /// - Returns: what the peer refused.
+    /// - Returns: Dead letters for the items that the peer rejected.
     package mutating func send(_ page: [PushItem]) async throws(PeerFailure) -> [ParkedItem] {
         let due = postponed.filter { remainingDelay($0) == 0 }
         let result = try await transmit(PushItem.merging(try await current(due) + page))
@@ -68,7 +69,8 @@ package struct PeerSender: Sendable {
             + repaired.parked
     }
 
-    /// Replaces every row that a v0.6.3 node has under another title. A copy of the store does not say what was renamed.
+    /// Replaces every row that a v0.6.3 node has under a different title. A full copy needs this because it carries no
+    /// rename information.
     func repairAllTitles(asChange number: Int64) async throws(PeerFailure) -> [ParkedItem] {
         var outdated: [PushItem] = []
         try await readPeer(since: nil) { page async throws(PeerFailure) in
@@ -89,48 +91,49 @@ package struct PeerSender: Sendable {
     private func repairTitles(
         since: Int64, among rows: [PushItem]
     ) async throws(PeerFailure) -> (items: [PushItem], parked: [ParkedItem]) {
-        let shown = try await peerRows(of: rows, since: since, pagesMax: .max)
+        let remoteRows = try await peerRows(of: rows, since: since, pagesMax: .max)
         var outdated = rows.filter { item in
-            item.memory.flatMap { own in shown[item.id].map { !own.hasSameTitle(as: $0) } } ?? false
+            item.memory.flatMap { own in remoteRows[item.id].map { !own.hasSameTitle(as: $0) } } ?? false
         }
-        for place in outdated.indices { outdated[place].isOutdatedAtPeer = true }
+        for index in outdated.indices { outdated[index].isOutdatedAtPeer = true }
         return (outdated, try await transmit(outdated).parked)
     }
 
     private func transmit(_ page: [PushItem]) async throws(PeerFailure) -> (parked: [ParkedItem], postponed: [PushItem])
     {
-        let shown = try await inspect(page)
+        let remoteRows = try await inspect(page)
         if let storeID = peer.client.kind.storeID {
             let origin = Change.origin(ofStore: storeID)
             return (try await delivery.deliver(page.filter { !$0.changes.allSatisfy { $0.origin == origin } }), [])
         }
         guard peer.client.kind != .unknown else { return (try await delivery.deliver(page), []) }
-        var items = try await mergeNewerRows(shown, into: page)
-        // An earlier Mneme build renames by itself, and would keep a deletion for good.
-        if peer.client.kind != .legacy { for place in items.indices { items[place].isOutdatedAtPeer = false } }
-        // Their links and standards are sent even if the node has the new row: an earlier attempt may have failed there.
+        var items = try await mergeNewerRows(remoteRows, into: page)
+        // An earlier Mneme release handles renames itself, and would treat the deletion as permanent.
+        if peer.client.kind != .legacy { for index in items.indices { items[index].isOutdatedAtPeer = false } }
+        // Resend the links and standards of replaced rows even if the node already has the new row, because an earlier
+        // attempt may have failed after sending the row.
         var replaced = items.filter { $0.list == .memories && $0.isOutdatedAtPeer }
         items.removeAll { item in
             guard item.list == .memories, item.relayedAt != nil, let own = item.memory else { return false }
-            return shown[item.id].map { !own.isNewer(than: $0) } ?? false
+            return remoteRows[item.id].map { !own.isNewer(than: $0) } ?? false
         }
         let outdated = items.filter { item in
             guard item.isOutdatedAtPeer, let own = item.memory else { return false }
-            return shown[item.id].map { !own.hasSameTitle(as: $0) } ?? true
+            return remoteRows[item.id].map { !own.hasSameTitle(as: $0) } ?? true
         }
         let removal = try await delivery.removeRows(of: outdated)
         var later: [PushItem] = []
         items.removeAll { item in
             guard item.list == .memories || item.list == .restores else { return false }
             if removal.refused.contains(where: { $0.id == item.id }) { return true }
-            // A node that had an older row of the memory is not the one that sent this row.
+            // A node that had an older row of the memory did not send this row, so the relay delay is unnecessary.
             guard remainingDelay(item) > 0, !(item.isOutdatedAtPeer && removal.foundAny) else { return false }
             later.append(item)
             return true
         }
-        for place in items.indices where items[place].list == .restores {
-            let id = items[place].id
-            items[place].precedingRow = replaced.first { $0.id == id }?.json
+        for index in items.indices where items[index].list == .restores {
+            let id = items[index].id
+            items[index].precedingRow = replaced.first { $0.id == id }?.json
         }
         let withheld = Set(later.map(\.id) + removal.refused.map(\.id))
         replaced.removeAll { withheld.contains($0.id) }
@@ -143,7 +146,8 @@ package struct PeerSender: Sendable {
         return (removal.refused + (try await delivery.deliver(PushItem.merging(items + dependents))), later)
     }
 
-    /// Asks the peer for its rows of the memories that are relayed or to be replaced. That also reveals its kind.
+    /// Fetches the peer's rows of the memories that are relayed or to be replaced. The response also reveals the kind
+    /// of peer.
     private func inspect(_ items: [PushItem]) async throws(PeerFailure) -> [String: Memory] {
         let kind = peer.client.kind
         let outdated = items.filter(\.isOutdatedAtPeer)
@@ -179,7 +183,8 @@ package struct PeerSender: Sendable {
         return found
     }
 
-    /// Passes each page of the peer to `body`, while that returns true. A store with an id is only identified.
+    /// Passes each page of the peer's rows to `body` until it returns false. If the peer has a store id, reading stops
+    /// once it is identified.
     /// - Parameter since: the earliest `updated_at` that is included.
     private func readPeer(
         since: Int64?, _ body: (PeerPages.Page) async throws(PeerFailure) -> Bool
@@ -191,18 +196,18 @@ package struct PeerSender: Sendable {
                 !pages.isLikelyAtEnd
             {}
         } catch {
-            // A server that only takes pushes gets them without these precautions.
+            // A server that only implements pushes receives them without these precautions.
             if !pages.isUnsupported { throw error }
         }
     }
 
-    /// Merges the peer's rows that are newer than the items, since they may be about to be deleted there.
-    /// - Returns: the items as they are afterwards.
+    /// Merges the peer's rows that are newer than the items, because those rows may be about to be deleted on the peer.
+    /// - Returns: The items, refreshed from the local store after the merge.
     private func mergeNewerRows(
-        _ shown: [String: Memory], into items: [PushItem]
+        _ remoteRows: [String: Memory], into items: [PushItem]
     ) async throws(PeerFailure) -> [PushItem] {
         let newer = items.compactMap { item in
-            item.memory.flatMap { own in shown[item.id].flatMap { $0.isNewer(than: own) ? $0 : nil } }
+            item.memory.flatMap { own in remoteRows[item.id].flatMap { $0.isNewer(than: own) ? $0 : nil } }
         }
         if !newer.isEmpty { try await PeerCatchUp(peer).merge(PeerPages.Page(rows: newer), acked: .max) }
         guard !newer.isEmpty || items.contains(where: { $0.isOutdatedAtPeer || $0.relayedAt != nil }) else {
@@ -216,7 +221,8 @@ package struct PeerSender: Sendable {
         return try await peer.read { (reader) throws(StoreError) in try reader.current(items) }
     }
 
-    /// Zero for a change that was made here. A clock that jumps cannot lengthen the delay.
+    /// The nanoseconds until a relayed item may be sent, or zero for a local change. After a large clock jump the item
+    /// is due at once.
     private func remainingDelay(_ item: PushItem) -> Int64 {
         guard let relayedAt = item.relayedAt else { return 0 }
         let age = Timestamp.difference(peer.nowNanoseconds(), relayedAt)

@@ -2,32 +2,39 @@ import Logging
 import Service
 import StateMachine
 
-/// Tells one peer every change, in the order of the log, for as long as this node leads. A copy of the whole store goes
-/// on beside that, by turns with what is new, so that new writes do not wait for it.
+/// Pushes every change to one peer in log order, for as long as this node is the leader.
 ///
-/// The teller never gives a peer up or skips a change. It pauses while the peer cannot be reached, but cuts the pause
-/// short when a write waits for that peer.
+/// Each step reads a page of the change stream after the peer's position, converts it to `PushItem`s and passes them to
+/// `PushPlanner`, which sends them through `PushDelivery`. The new position and any dead letters then go to
+/// `PeerProgressMonitor`, which wakes waiting writes, and to `PeerProgressRecorder`, which commits them to the log.
+///
+/// A peer that is new or too far behind also receives a full copy (`FullCopyCursor`). Pages of the copy alternate with
+/// new changes, so that new writes do not wait for it.
+///
+/// The replicator never gives up on a peer or skips a change. It backs off while the peer is unreachable, but ends the
+/// backoff early when a write is waiting for that peer.
 struct PeerTeller: Sendable {
-    /// Changes of one page at most.
+    /// The maximum number of changes in one page.
     private static let pageMax = 500
-    /// v0.6.3 tries a second time after this.
+    /// The delay before the first retry, the same as in v0.6.3.
     private static let retryMilliseconds: Int64 = 250
     private static let pauseMillisecondsMax: Int64 = 10_000
-    /// While nothing happens, how often the peer is looked at again all the same.
+    /// The longest time that an idle replicator sleeps before it checks for work again.
     private static let idleMilliseconds: Int64 = 30_000
-    /// Initial backoff before rejected items are retried. A rejection can be temporary, as when the peer's disk is full.
+    /// Initial backoff before rejected items are retried. A rejection can be temporary, as when the peer's disk is
+    /// full.
     private static let parkedPauseNanoseconds: UInt64 = 5_000_000_000
     private static let parkedPauseDoublingsMax: UInt64 = 13
     private static let parkedMax = 200
-    /// A failure is the second one if the try began so soon after the one before. How long it took does not count: a peer
-    /// that hangs fails late.
+    /// An attempt counts as a retry if it starts within this time of the previous failure. The attempt's duration is
+    /// ignored, because a hung peer fails only at the timeout.
     private static let secondTryNanoseconds: UInt64 = 2_000_000_000
 
     /// A new leader takes over postponed rows only if they are this recent, since the peer may have deleted older ones.
     private static let takeoverNanoseconds: Int64 = 60_000_000_000
 
     let peer: PeerContext
-    /// Every change with a higher number was made while this node led.
+    /// Every change with a higher number was made during this node's term as leader.
     let startChange: Int64
     let options: FederationOptions
     let watch: StandingWatch
@@ -42,12 +49,14 @@ struct PeerTeller: Sendable {
         var sender: PeerSender
         var position: Int64
         var copy: StoreCopy?
-        /// Until then writes wait that the peer has only when the copy is done: what is told beside it counts later.
+        /// During a full copy, pushes that start before this monotonic time do not advance the acknowledged position.
+        /// Until then, writes may be waiting that reach the peer only through the copy.
         var countsFrom: UInt64 = 0
         var isTurnOfCopy = false
         var failures = 0
         var lastFailure: UInt64 = 0
-        /// The log has heard of the peer; when it is unknown again, a person wants it to be told everything.
+        /// Whether the peer has appeared in the replicated state. If it later disappears, an operator has removed it to
+        /// request a full resend.
         var isNoted = false
         var parkedAt: UInt64
         var parkedPauses: UInt64 = 0
@@ -60,7 +69,7 @@ struct PeerTeller: Sendable {
 
     private struct Work: Sendable {
         var items: [PushItem]
-        /// The peer has everything up to here once it has the items.
+        /// The peer's position in the change stream once it has accepted the items.
         var position: Int64
         var copy: StoreCopy?
         var step = Step.news
@@ -69,15 +78,15 @@ struct PeerTeller: Sendable {
             case news
             case copyBegins
             case copy
-            /// What the peer refused before; these are their changes.
+            /// A retry of dead letters, with their change numbers.
             case parked([Int64])
-            /// Only rows that the sender has postponed.
+            /// Only the relayed rows that the planner has postponed.
             case relay
             case idle
         }
     }
 
-    /// Until the task is cancelled.
+    /// Pushes changes until the task is cancelled.
     func run() async {
         var progress: Progress?
         while !Task.isCancelled {
@@ -90,13 +99,13 @@ struct PeerTeller: Sendable {
                 try await step(&current)
                 progress = current
             } catch {
-                logger.notice("peer \(address) is put off: \(error)")
+                logger.notice("replication to peer \(address) is delayed: \(error)")
                 await pause(milliseconds: 1_000)
             }
         }
     }
 
-    /// It is told everything, also what was deleted: nobody knows what it has.
+    /// Restarts with a full copy that includes deletions, because the contents of a removed peer are unknown.
     private func forgotten() -> Progress {
         let last = watch.current.lastChange
         let copy = StoreCopy(through: last, isKnown: true, acked: 0, ackedAt: nil)
@@ -108,15 +117,17 @@ struct PeerTeller: Sendable {
 
     private func begun() async throws(ServiceError) -> Progress {
         let (address, now) = (address, clock.monotonicNanoseconds())
-        // A copy must hold all that earlier leaders did, which a node that was just elected may not have applied.
+        // A copy must include everything that earlier leaders committed, which a newly elected leader may not have
+        // applied yet.
         _ = try await service.readBarrier(.linearizable, timeoutMilliseconds: Int(Self.pauseMillisecondsMax))
         let known = try await service.read { (reader) throws(StoreError) in
             try reader.peers().first { $0.address == address }
         }
         var sender = PeerSender(peer)
         guard let known else {
-            // A new peer gets a copy of what was there. A copy shows no deletions, so the stream takes over where this
-            // node began to lead. Earlier changes are not replayed: they could undo what the peer has done since.
+            // A new peer gets a copy of the existing data. That copy contains no deletions, so the change stream takes
+            // over from the start of this node's term. Earlier changes are not replayed, because they could undo the
+            // peer's own later changes.
             let copy = StoreCopy(through: startChange, isKnown: false, acked: 0, ackedAt: nil)
             notes.add(.init(address: address, copy: copy.text))
             return Progress(sender: sender, position: startChange, copy: copy, countsFrom: afterDeadline, parkedAt: now)
@@ -131,7 +142,7 @@ struct PeerTeller: Sendable {
             countsFrom: hasBegun ? 0 : afterDeadline, parkedAt: now)
     }
 
-    /// The items of the last moments before the peer's position, which the previous leader may have postponed.
+    /// Returns the relayed items just before the peer's position, which the previous leader may have postponed.
     private func recentItems(through acked: Int64) async throws(ServiceError) -> [PushItem] {
         let (address, earliest) = (address, peer.nowNanoseconds() - Self.takeoverNanoseconds)
         return try await service.read { (reader) throws(StoreError) in
@@ -142,22 +153,22 @@ struct PeerTeller: Sendable {
         }
     }
 
-    /// When nobody waits any more for what is written now.
+    /// The monotonic time by which the quorum wait of any write made now has ended.
     private var afterDeadline: UInt64 {
         clock.monotonicNanoseconds() + UInt64(options.quorumTimeoutMilliseconds + 1_000) * 1_000_000
     }
 
     private func step(_ progress: inout Progress) async throws(ServiceError) {
-        let begun = watch.current.lastChange
+        let newestChange = watch.current.lastChange
         let start = clock.monotonicNanoseconds()
         let work = try await work(progress, nowNanoseconds: start)
         if case .idle = work.step {
             let (address, position, isNoted) = (address, progress.position, progress.isNoted)
             let relayWait = progress.sender.postponedWait.map { $0 / 1_000_000 + 1 }
-            let parkedWait = progress.parkedAt > start ? Int64((progress.parkedAt - start) / 1_000_000) + 1 : nil
-            let wait = [relayWait, parkedWait].compactMap(\.self).reduce(Self.idleMilliseconds, min)
-            _ = await watch.wait(milliseconds: wait) { standing in
-                standing.lastChange > position || (isNoted && standing.peers[address] == nil)
+            let retryWait = progress.parkedAt > start ? Int64((progress.parkedAt - start) / 1_000_000) + 1 : nil
+            let wait = [relayWait, retryWait].compactMap(\.self).reduce(Self.idleMilliseconds, min)
+            _ = await watch.wait(milliseconds: wait) { state in
+                state.lastChange > position || (isNoted && state.peers[address] == nil)
             }
             return
         }
@@ -169,7 +180,7 @@ struct PeerTeller: Sendable {
             if !work.items.isEmpty { health.succeeded(address) }
             if case .parked(let changes) = work.step {
                 let unparked = Set(changes).subtracting(parked.map(\.change)).sorted()
-                // Postponed rows go with any step, and may be refused for the first time.
+                // Postponed rows are sent with any step, so they may be rejected here for the first time.
                 let fresh = parked.filter { !changes.contains($0.change) }
                 if !unparked.isEmpty || !fresh.isEmpty {
                     notes.add(.init(address: address, parked: fresh, unparked: unparked))
@@ -177,48 +188,51 @@ struct PeerTeller: Sendable {
                 return progress.parkedWereTold(!unparked.isEmpty, nowNanoseconds: clock.monotonicNanoseconds())
             }
             for item in parked {
-                logger.warning("peer \(address) does not take \(item.kind) \(item.id): \(item.reason)")
+                logger.warning("peer \(address) rejected the change '\(item.kind)' of \(item.id): \(item.reason)")
             }
             if !parked.isEmpty { progress.parkedWereTold(true, nowNanoseconds: clock.monotonicNanoseconds()) }
             advance(&progress, work, parked, start: start)
         } catch {
-            await failed(&progress, error, work, begun: begun, start: start)
+            await failed(&progress, error, work, begun: newestChange, start: start)
         }
     }
 
     private func advance(_ progress: inout Progress, _ work: Work, _ parked: [ParkedItem], start: UInt64) {
-        var isNews = false
+        var isNewChanges = false
         var countsFrom = progress.countsFrom
         switch work.step {
-        case .news: isNews = true
+        case .news: isNewChanges = true
         case .copyBegins: countsFrom = afterDeadline
         case .copy, .parked, .relay, .idle: break
         }
         let isCopying = progress.copy != nil
-        (progress.position, progress.copy, progress.countsFrom) = (work.position, work.copy, countsFrom)
-        progress.isTurnOfCopy = isNews
+        progress.position = work.position
+        progress.copy = work.copy
+        progress.countsFrom = countsFrom
+        progress.isTurnOfCopy = isNewChanges
         progress.failures = 0
         progress.lastFailure = 0
-        let counts = work.copy == nil || start >= countsFrom
+        let acknowledges = work.copy == nil || start >= countsFrom
         let rejected: [Int64] = parked.filter { PushRejection($0)?.isError == true }.map(\.change)
-        if counts { watch.raise(address, acked: work.position, rejected: rejected) }
+        if acknowledges { watch.raise(address, acked: work.position, rejected: rejected) }
         notes.add(
             .init(
-                address: address, acked: counts ? work.position : nil,
+                address: address, acked: acknowledges ? work.position : nil,
                 copy: isCopying || work.copy != nil ? work.copy?.text ?? "" : nil, hasTaken: !work.items.isEmpty,
                 parked: parked))
     }
 
-    /// What to tell next, all of it as of one state of the store.
+    /// Chooses the next items to push. They are all read from one snapshot of the store.
     private func work(_ progress: Progress, nowNanoseconds now: UInt64) async throws(ServiceError) -> Work {
         let (address, position, copy) = (address, progress.position, progress.copy)
         let isTurnOfCopy = progress.isTurnOfCopy
-        let isTurnOfParked = copy == nil && now >= progress.parkedAt
+        let isRetryDue = copy == nil && now >= progress.parkedAt
         let isRelayDue = progress.sender.postponedWait == 0
         return try await service.read { (reader) throws(StoreError) in
             let page = try reader.changes(after: position, limit: Self.pageMax)
             if page.hasGap {
-                // A copy that was not done begins again, and then nobody knows what the peer had.
+                // The stream has dropped changes that the peer needs. An unfinished copy restarts from the beginning,
+                // because the peer's contents are then unknown.
                 let peer = try copy == nil ? reader.peers().first { $0.address == address } : nil
                 return Work(
                     items: [], position: page.last,
@@ -230,7 +244,7 @@ struct PeerTeller: Sendable {
                 let (changes, end) = Self.wholeEntries(page.changes)
                 return Work(items: try reader.pushItems(changes, for: address), position: end, copy: copy)
             }
-            if isTurnOfParked {
+            if isRetryDue {
                 let changes = try reader.parkedChanges(of: address, limit: Self.parkedMax)
                 if !changes.isEmpty {
                     return Work(
@@ -244,7 +258,7 @@ struct PeerTeller: Sendable {
         }
     }
 
-    /// A page that is full may end inside an entry, and who waits for an entry waits for all of it.
+    /// Trims a full page to complete log entries, because a quorum write waits for all changes of its entry.
     private static func wholeEntries(_ changes: [Change]) -> (changes: [Change], end: Int64) {
         guard let last = changes.last else { return ([], 0) }
         let index = Change.index(ofNumber: last.number)
@@ -255,34 +269,35 @@ struct PeerTeller: Sendable {
         return (Array(whole), Change.number(index: Change.index(ofNumber: lastWhole.number) + 1) - 1)
     }
 
+    /// Records a failed push and backs off.
     /// - Parameters:
-    ///   - begun: the newest change when the try began.
-    ///   - start: when that was.
+    ///   - newestChange: The newest change when the attempt started.
+    ///   - start: The monotonic time at which the attempt started.
     private func failed(
         _ progress: inout Progress, _ failure: PeerFailure, _ work: Work, begun: Int64, start: UInt64
     ) async {
         guard !Task.isCancelled else { return }
-        // A page of a copy that fails by itself must not hold up what is new, nor count against it.
-        var isNews = false
-        if case .news = work.step { isNews = true }
-        if !isNews { progress.isTurnOfCopy = false }
+        // A failed page of a copy must neither delay new changes nor fail the writes that wait for them.
+        var isNewChanges = false
+        if case .news = work.step { isNewChanges = true }
+        if !isNewChanges { progress.isTurnOfCopy = false }
         if case .parked = work.step {
             progress.parkedWereTold(false, nowNanoseconds: clock.monotonicNanoseconds())
         }
         if health.failed(address, reason: failure.description) {
-            logger.notice("peer \(address) cannot be told: \(failure)")
+            logger.notice("cannot push to peer \(address): \(failure)")
         }
-        // Like v0.6.3, a write is told "no" only after a second try.
-        let isSecond = progress.failures > 0 && start < progress.lastFailure + Self.secondTryNanoseconds
+        // As in v0.6.3, the peer counts as failed for a waiting write only after the second attempt.
+        let isRetry = progress.failures > 0 && start < progress.lastFailure + Self.secondTryNanoseconds
         progress.failures += 1
         progress.lastFailure = clock.monotonicNanoseconds()
-        if isSecond, isNews, options.quorumWrites > 1 {
+        if isRetry, isNewChanges, options.quorumWrites > 1 {
             watch.raise(address, failed: begun)
             notes.add(.init(address: address, failed: begun))
         }
         await pause(milliseconds: Self.retryMilliseconds)
-        guard isSecond else { return }
-        // A write that waits for the peer ends the pause.
+        guard isRetry else { return }
+        // A new write that waits for the peer ends the backoff early.
         let longest = Self.retryMilliseconds << min(Int64(progress.failures), 6)
         let jitter = Int64.random(in: 0...Self.retryMilliseconds)
         let rest = max(min(longest, Self.pauseMillisecondsMax), (failure.pauseSeconds ?? 0) * 1_000) + jitter

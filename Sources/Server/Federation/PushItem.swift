@@ -1,7 +1,6 @@
-// One thing that a peer is told, as the element of a list of `POST /sync/push`.
+// The elements of a `POST /sync/push` request, and the lists that they belong to.
 //
-// This file defines the lists, their order and the form of their elements. The form must be one that v0.6.3 accepts,
-// because such a peer silently skips a malformed row.
+// Elements must have exactly the format that v0.6.3 accepts, because it silently skips a malformed row.
 
 import APICodec
 import JSON
@@ -9,8 +8,8 @@ import Operations
 import StateMachine
 import TextFormats
 
-/// The lists of a push, in the order in which one page of changes is told. What leaves goes first: its title may belong to
-/// something else by now.
+/// The lists of a push request, in the order in which a page of changes is sent. Removals come first, because another
+/// memory may have taken the removed memory's title.
 enum PushList: String, CaseIterable, Sendable {
     case deletions
     case archives
@@ -21,25 +20,28 @@ enum PushList: String, CaseIterable, Sendable {
     case decisions = "pending_decisions"
     case standards = "namespace_meta"
     case clears = "namespace_meta_clears"
-    // Passed over by v0.6.3, which has no words for them.
+    // v0.6.3 does not know the following lists and ignores them.
     case linkRemovals = "link_removals"
     case linkEnds = "link_ends"
     case aliases = "entity_aliases"
 }
 
+/// One element of a push: a memory, link, deletion or other object, with the changes that it represents.
 package struct PushItem: Hashable, Sendable {
     var list: PushList
-    /// The changes that it stands for. If the peer refuses the item, it lacks all of them.
+    /// The changes that the item represents. If the peer rejects the item, all of them are dead-lettered.
     var changes: [Change]
-    /// What the item is known by: the `Idempotency-Key` of v0.6.3.
+    /// The item's identifier, which is sent as the `Idempotency-Key`, as in v0.6.3.
     var id: String
     /// The element as JSON.
     var json: [UInt8]
-    /// The row as peers get it, for an item of `memories`.
+    /// The memory in the form that peers receive. Set only for items of the `memories` list.
     var memory: Memory?
-    /// A row as JSON that the same push stores first, so that no store can fetch it in between. An archiving has one if
-    /// the peer lacks the memory. A restore at a v0.6.3 node has one and archives it too: that node gives its archived
-    /// copy a new time, so an outdated copy would override every other version.
+    /// A memory as JSON that is stored first in the same push, so that no other store can pull it in between.
+    ///
+    /// An archive item has one if the peer lacks the memory. A restore item for a v0.6.3 node has one, and the push
+    /// archives it before the restore: that node gives its archived copy a new timestamp, so an outdated copy would
+    /// override every other version.
     var precedingRow: [UInt8]?
     /// When the id was deleted, archived or revived.
     var presenceTime: PresenceTime?
@@ -63,20 +65,20 @@ package struct PushItem: Hashable, Sendable {
         }
     }
 
-    /// Each thing once, in the place of its first item and as its last item has it.
+    /// Merges items for the same object. The result has the position of the first item and the content of the last.
     static func merging(_ items: [PushItem]) -> [PushItem] {
         var merged: [PushItem] = []
-        var places: [[UInt8]: Int] = [:]
+        var indexes: [[UInt8]: Int] = [:]
         for var item in items {
             let key = Array("\(item.list.rawValue) ".utf8) + (item.list == .links ? item.json : Array(item.id.utf8))
-            guard let place = places[key] else {
-                places[key] = merged.count
+            guard let index = indexes[key] else {
+                indexes[key] = merged.count
                 merged.append(item)
                 continue
             }
-            item.changes = merged[place].changes + item.changes
-            item.isOutdatedAtPeer = item.isOutdatedAtPeer || merged[place].isOutdatedAtPeer
-            merged[place] = item
+            item.changes = merged[index].changes + item.changes
+            item.isOutdatedAtPeer = item.isOutdatedAtPeer || merged[index].isOutdatedAtPeer
+            merged[index] = item
         }
         return merged
     }

@@ -1,47 +1,50 @@
 import Service
-/// Holds back the answer to a write until enough other stores have it.
-///
-/// Stores are counted as in v0.6.3, this one included, and a missed quorum is reported in the words of v0.6.3. The wait
-/// ends by the deadline. The write is committed here whatever the peers do, so the answer must never say that it did
-/// not happen.
 import StateMachine
 
+/// Delays the response to a write until a quorum of federated stores has it.
+///
+/// As in v0.6.3, this store counts toward the quorum, and a missed quorum is reported with v0.6.3's reasons. The wait
+/// ends at the quorum timeout. The write is committed locally whatever the peers do, so the response must never claim
+/// that it did not happen.
 struct QuorumGate: Sendable {
     let options: FederationOptions
     let watch: StandingWatch
 
-    /// - Parameter index: of an entry that this node has applied.
+    /// Waits until enough peers have acknowledged the changes of a log entry, all peers have responded or failed, or
+    /// the timeout expires.
+    /// - Parameter index: The index of an entry that this node has applied.
     func wait(forIndex index: UInt64) async -> QuorumStanding {
         let needed = options.quorumWrites
-        // v0.6.3 waits for the first peer all the same, and for the whole deadline when it hangs.
+        // v0.6.3 waits for the first peer even with a quorum of 1, and for the full timeout if that peer hangs. Mneme
+        // does not.
         guard needed > 1 else { return QuorumStanding(got: 1, needed: needed) }
         let addresses = options.peers.map(\.text)
-        // A write of a cluster's first moments comes before there is a stream, and reaches a peer with its copy. Zero is
-        // where a peer stands that has taken nothing, so it must not be enough.
+        // A write just after bootstrap precedes the change stream and reaches a peer through the full copy. A peer that
+        // has accepted nothing is at position zero, so zero must not satisfy the wait.
         let newest = max(1, watch.current.lastChange)
-        // Everything the entry did; the newest change if it did nothing.
+        // The range of the entry's changes. If it made none, wait for the newest change.
         let end = min(newest, Change.number(index: index + 1) - 1)
         let begin = min(newest, Change.number(index: index))
-        @Sendable func count(_ standing: PeerStanding) -> (acks: Int, decided: Int) {
-            let positions = addresses.compactMap { standing.peers[$0] }
-            let told = positions.filter { $0.acked >= end }
-            let acks = told.count { position in !position.rejected.contains(where: { $0 >= begin && $0 <= end }) }
-            return (acks, told.count + positions.count { $0.acked < end && $0.failed >= begin })
+        @Sendable func count(_ progress: PeerStanding) -> (acks: Int, decided: Int) {
+            let positions = addresses.compactMap { progress.peers[$0] }
+            let caughtUp = positions.filter { $0.acked >= end }
+            let acks = caughtUp.count { position in !position.rejected.contains(where: { $0 >= begin && $0 <= end }) }
+            return (acks, caughtUp.count + positions.count { $0.acked < end && $0.failed >= begin })
         }
-        let found = await watch.wait(milliseconds: options.quorumTimeoutMilliseconds) { standing in
-            let (acks, decided) = count(standing)
+        let found = await watch.wait(milliseconds: options.quorumTimeoutMilliseconds) { progress in
+            let (acks, decided) = count(progress)
             return 1 + acks >= needed || decided == addresses.count
         }
         let (acks, _) = count(found ?? watch.current)
         guard 1 + acks < needed else { return QuorumStanding(got: 1 + acks, needed: needed) }
-        // The words of v0.6.3, which has them the wrong way round: peers that refuse at once are a time-out.
+        // These are v0.6.3's reasons, which are swapped: peers that refuse immediately are reported as "timeout".
         let reason = found == nil && acks == 0 ? "unreachable" : "timeout"
         return QuorumStanding(got: 1 + acks, needed: needed, missReason: reason)
     }
 }
 
 extension Command {
-    /// Whether v0.6.3 tells its peers before it answers.
+    /// Whether v0.6.3 pushes this kind of write to its peers before it responds.
     var waitsForPeers: Bool {
         switch self {
         case .store, .storeBatch, .update, .delete, .governed, .decide, .link, .setStandard, .clearStandard,
@@ -56,7 +59,7 @@ extension Command {
 }
 
 extension Outcome {
-    /// Whether something happened that peers can be told.
+    /// Whether the command changed something that is pushed to peers.
     var isToldToPeers: Bool {
         switch self {
         case .stored, .storedBatch, .updated, .deleted, .queued, .decided, .promoted, .linked, .standardSet, .counted:

@@ -1,22 +1,22 @@
 import JSON
-/// Whether what was named as a peer is a node of this very cluster.
-///
-/// v0.6.3 names all its nodes as peers, and whoever comes from there does the same here. A member would acknowledge
-/// what no other store has. Nobody can tell by the address; but a push takes an entry of the log, and only nodes of one
-/// cluster have the same digest at its index.
-///
-/// The digests are compared once for each peer and leadership. Another store must never be taken for a sibling.
 import MnemeHTTPClient
 import Service
 import StateMachine
 import Synchronization
 
+/// Detects a configured peer that is really a node of this cluster.
+///
+/// In v0.6.3 every node lists the others as peers, and an operator who migrates may keep that configuration. A cluster
+/// member would then acknowledge writes that no other store has. The address does not reveal this. But a push creates a
+/// log entry on the receiver, and only nodes of the same cluster have the same state digest at that index.
+///
+/// The digests are compared once per peer and leader term. A separate store must never be mistaken for a member.
 final class SiblingCheck: Sendable {
-    static let refusal = ExchangeError.connectFailed("it is a node of this cluster, not another store")
+    static let refusal = ExchangeError.connectFailed("the peer is a node of this cluster, not a separate store")
 
     private let connection: PeerConnection
     private let service: any MemoryService
-    /// nil: not known yet.
+    /// Whether the peer belongs to this cluster, or nil if that is not known yet.
     private let isSibling = Mutex<Bool?>(nil)
 
     init(_ connection: PeerConnection, _ service: any MemoryService) {
@@ -24,22 +24,24 @@ final class SiblingCheck: Sendable {
         self.service = service
     }
 
-    /// - Throws: when it is known that there is nobody to tell.
+    /// - Throws: `refusal` if the peer is already known to belong to this cluster.
     func beforePush() throws(ExchangeError) {
         if isSibling.withLock({ $0 }) == true { throw Self.refusal }
     }
 
-    /// - Parameter answer: to a push. Nodes of v0.6.3 do not say at which index they took it, and are asked nothing.
-    func afterPush(_ answer: HTTPResponse) async throws(ExchangeError) {
-        guard isSibling.withLock({ $0 }) == nil, answer.status == 200,
-            let index = answer.header("x-mneme-applied-index").flatMap({ UInt64($0) })
+    /// Compares digests after the first successful push, and throws `refusal` if the peer belongs to this cluster.
+    /// - Parameter response: The response to a push. A v0.6.3 node reports no applied index, so it is never checked.
+    func afterPush(_ response: HTTPResponse) async throws(ExchangeError) {
+        guard isSibling.withLock({ $0 }) == nil, response.status == 200,
+            let index = response.header("x-mneme-applied-index").flatMap({ UInt64($0) })
         else { return }
         let found = try await hasSameLog(at: index)
         isSibling.withLock { $0 = found }
         if found { throw Self.refusal }
     }
 
-    /// A node of this cluster may have applied the entry a moment before this one does.
+    /// Returns this node's digest at `index`. It waits up to 500 ms, because another member may have applied the entry
+    /// first.
     private func digest(at index: UInt64) async -> RecentDigests.Entry? {
         for _ in 0..<50 {
             let recent = service.recentDigests()
@@ -51,11 +53,11 @@ final class SiblingCheck: Sendable {
 
     private func hasSameLog(at index: UInt64) async throws(ExchangeError) -> Bool {
         guard let own = await digest(at: index) else { return false }
-        let answer = try await connection.send(
+        let response = try await connection.send(
             PeerRequest(method: "GET", target: "/cluster/v1/digests", timeoutMilliseconds: 2_000))
-        guard answer.status == 200 else { return false }
+        guard response.status == 200 else { return false }
         let document: JSONValue
-        do throws(JSONError) { document = try JSONValue.parse(answer.bodyBytes) } catch { return false }
+        do throws(JSONError) { document = try JSONValue.parse(response.bodyBytes) } catch { return false }
         let digest = hexadecimal(own.digest)
         return document["recent"]?.arrayValue?.contains { entry in
             entry.arrayValue?.first?.integerValue == Int(exactly: index)

@@ -2,10 +2,10 @@ import NIOCore
 import StateMachine
 import Synchronization
 
-/// Lets tasks wait for what is known of the peers: that one has something, or that there is something new to tell.
+/// Tracks the replication progress of the peers, and lets tasks wait for an acknowledgement or a new change.
 ///
-/// The watch learns from what is applied and, on the leader, a commit earlier from the sender itself. A waiter that is
-/// cancelled or times out is always removed.
+/// It is updated by the state machine. On the leader the replicators also update it directly, which saves waiting for
+/// one commit. A waiter that is cancelled or times out is always removed.
 final class StandingWatch: Sendable {
     private struct Waiter {
         var isMet: @Sendable (PeerStanding) -> Bool
@@ -23,11 +23,11 @@ final class StandingWatch: Sendable {
 
     var current: PeerStanding { state.withLock { $0.standing } }
 
-    /// What was applied. What the sender said before stays, because the log may be behind it.
-    func update(_ standing: PeerStanding) {
+    /// Merges the applied state. Positions that a replicator reported are kept, because the log may lag behind them.
+    func update(_ applied: PeerStanding) {
         change { known in
-            var merged = standing
-            for (address, position) in standing.peers {
+            var merged = applied
+            for (address, position) in applied.peers {
                 guard let earlier = known.peers[address] else { continue }
                 var rejected = position.rejected
                 for number in earlier.rejected where number > position.acked { rejected.insert(number) }
@@ -39,7 +39,7 @@ final class StandingWatch: Sendable {
         }
     }
 
-    /// What this node's sender just found out.
+    /// Records a result from this node's replicator before it is committed. Positions never move back.
     func raise(_ address: String, acked: Int64 = 0, failed: Int64 = 0, rejected: [Int64] = []) {
         change { known in
             let earlier = known.peers[address] ?? .init(acked: 0, failed: 0)
@@ -60,7 +60,8 @@ final class StandingWatch: Sendable {
         for (promise, standing) in met { promise.succeed(standing) }
     }
 
-    /// - Returns: the standing that met the condition; nil when the time was over or the task was cancelled.
+    /// Waits until the progress satisfies `isMet`.
+    /// - Returns: The progress that satisfied it, or nil on timeout or cancellation.
     func wait(
         milliseconds: Int64, until isMet: @escaping @Sendable (PeerStanding) -> Bool
     ) async -> PeerStanding? {

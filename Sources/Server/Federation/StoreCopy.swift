@@ -1,35 +1,37 @@
 import StateMachine
 
-/// Telling a peer the whole store: one that is new, or was away so long that changes it lacks are no longer kept.
+/// The position of a full copy of the store to a peer. A peer needs one if it is new, or so far behind that the change
+/// stream has dropped changes that it lacks.
 ///
-/// A copy goes in stages, and its position is kept as text so that another leader can go on there. A new peer is told
-/// only what can be merged; a known one is also told what was deleted and archived since. Changes made after the copy
-/// began are left to the stream, which runs beside it.
+/// The copy proceeds in stages, and its position is persisted as text so that a new leader can resume it. A new peer
+/// receives only rows that it can merge. A known peer also receives the deletions and archivings that it missed.
+/// Changes made after the copy started are pushed from the change stream, which runs concurrently.
 struct StoreCopy: Hashable, Sendable {
     enum Stage: String, CaseIterable {
         case tombstones, archived, memories, links, standards, pendings
     }
-    /// A peer writes items one by one, and a new write waits for the page that is under way.
+    /// Pages are small, because a peer commits items one by one and a new write must wait for the page in flight.
     private static let pageMax = 100
 
-    /// Number of the newest change when the copy began: from there on the stream tells the rest.
+    /// The number of the newest change when the copy started. Later changes come from the change stream.
     let through: Int64
     private(set) var stage: Stage
     private var place: [String]
 
     /// - Parameters:
-    ///   - isKnown: the peer had everything at some time.
-    ///   - acked: the change up to which it had; `ackedAt`: when.
+    ///   - isKnown: Whether the peer has been pushed to before, and so may have rows that were since removed here.
+    ///   - acked: The last change that the peer acknowledged.
+    ///   - ackedAt: The time of that acknowledgement.
     init(through: Int64, isKnown: Bool, acked: Int64, ackedAt: String?) {
         self.through = through
         stage = isKnown ? .tombstones : .memories
         place = isKnown ? ["\(acked)", ackedAt ?? ""] : []
     }
 
-    /// Fields are separated by a unit separator, which no id or namespace holds.
+    /// The persisted form. Fields are joined by the ASCII unit separator, which cannot occur in an id or namespace.
     var text: String { (["\(through)", stage.rawValue] + place).joined(separator: "\u{1F}") }
 
-    /// - Returns: nil for a text that this build did not write.
+    /// Parses the persisted form, or returns nil if the format is not recognized.
     init?(text: String) {
         let fields = text.split(separator: "\u{1F}", omittingEmptySubsequences: false).map(String.init)
         guard fields.count >= 2, let through = Int64(fields[0]), let stage = Stage(rawValue: fields[1]) else {
@@ -42,11 +44,11 @@ struct StoreCopy: Hashable, Sendable {
 
     private func field(_ number: Int) -> String { number < place.count ? place[number] : "" }
 
-    /// The next page.
-    /// - Returns: what to tell, and where the copy stands after it; nil: it is done.
+    /// Reads the next page of the copy.
+    /// - Returns: The items to push, and the position after them, which is nil when the copy is complete.
     func page(_ reader: StoreReader) throws(StoreError) -> (items: [PushItem], next: StoreCopy?) {
         let (found, next) = try content(reader)
-        // Each under a number of its own, so that every one that is refused can be named.
+        // Give each item its own change number, so that each rejected item gets its own dead letter.
         let items = found.map { item in
             var item = item
             item.changes[0].number = number(for: item)
@@ -55,8 +57,9 @@ struct StoreCopy: Hashable, Sendable {
         return (items, next)
     }
 
-    /// The same item has the same number when the copy is made again. FNV-1a, cut to what is left for a place.
-    /// The index is that of the write which made the item, so that a repetition of that write sees a refusal.
+    /// Derives a change number that is the same if the copy is repeated. The sequence part is a truncated FNV-1a hash
+    /// of the item. The log index is that of the write that created the item, so that a retry of that write sees a
+    /// rejection.
     private func number(for item: PushItem) -> Int64 {
         var hash: UInt64 = 0xcbf2_9ce4_8422_2325
         for byte in item.json { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }

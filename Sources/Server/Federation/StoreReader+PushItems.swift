@@ -2,10 +2,11 @@ import APICodec
 import JSON
 import StateMachine
 
-/// Turns changes into the items of a push. An item shows its thing as it is now, whatever the change was.
+/// Converts changes to push items. An item carries the current state of its object, not the state at the time of the
+/// change.
 extension StoreReader {
-    /// What a page of changes comes to for one peer: each thing once.
-    /// - Parameter address: of the peer, which does not get what was fetched from it.
+    /// Returns the items for a page of changes, with one item per object.
+    /// - Parameter address: The peer's address. Changes that were pulled from this peer are not sent back to it.
     package func pushItems(_ changes: [Change], for address: String) throws(StoreError) -> [PushItem] {
         let renamed = Set(changes.filter { $0.detail == Change.renamed }.map { Array($0.id.utf8) })
         var items: [PushItem] = []
@@ -15,7 +16,7 @@ extension StoreReader {
         return PushItem.merging(items)
     }
 
-    /// The items for changes that a peer refused earlier. If one of them frees a title, a v0.6.3 node has meanwhile merged
+    /// Returns the items for dead-lettered changes. If such a change frees a title, a v0.6.3 node has meanwhile merged
     /// the title's next memory into its outdated row, so that memory is sent again too.
     package func pushItems(retrying changes: [Change], for address: String) throws(StoreError) -> [PushItem] {
         var items = try pushItems(changes, for: address)
@@ -43,15 +44,15 @@ extension StoreReader {
         return item
     }
 
-    /// The present state of a memory, for a change that freed its title and that a later change has overtaken. Waiting for
-    /// the later one would let a v0.6.3 node merge the title's next memory into its outdated row.
+    /// Returns the current state of a memory for a change that freed its title but was superseded by a later change.
+    /// Waiting for the later change would let a v0.6.3 node merge the title's next memory into its outdated row.
     private func itemFreeingTitle(_ change: Change) throws(StoreError) -> [PushItem] {
         if let live = try memory(id: change.id) { return [try item(live, change, isOutdated: true)] }
         if try isDeleted(change.id) { return [try removalItem(.deletions, change)] }
         return try isArchivedForPeers(change.id) ? [removalItem(.archives, change)] : []
     }
 
-    /// The items with the present rows of their memories, and without those that later changes have made wrong.
+    /// Updates the items to the current rows of their memories, and drops items that later changes have invalidated.
     func current(_ items: [PushItem]) throws(StoreError) -> [PushItem] {
         var found: [PushItem] = []
         for old in items {
@@ -74,11 +75,13 @@ extension StoreReader {
         return found
     }
 
-    /// What a v0.6.3 node removes together with the rows of these memories: their links, and the standards that they are.
+    /// Returns the links and namespace standards of these memories, which a v0.6.3 node removes together with their
+    /// rows.
     func dependents(of memories: [PushItem]) throws(StoreError) -> [PushItem] {
         var found: [PushItem] = []
         for item in memories {
-            // A refusal is parked under the rename, so that a retry brings them all again.
+            // A rejection is dead-lettered under the rename's change number, so that a retry resends all of these
+            // items.
             guard let change = item.changes.first(where: { $0.detail == Change.renamed }) ?? item.changes.first else {
                 continue
             }
@@ -91,7 +94,8 @@ extension StoreReader {
         return found
     }
 
-    /// What a peer lacks that cannot take an item: both memories of a link, the memory of a standard, the archived row.
+    /// Returns the rows that a peer needs before it can accept an item: both memories of a link, the memory of a
+    /// standard, or the row to be archived.
     func prerequisites(of item: PushItem) throws(StoreError) -> [PushItem] {
         guard let change = item.changes.first else { return [] }
         if item.list == .archives {
@@ -111,30 +115,32 @@ extension StoreReader {
         return found
     }
 
-    /// - Parameter isRenamed: the page has a change of the memory's title.
+    /// - Parameter isRenamed: Whether the same page contains a change of the memory's title.
     private func pushItems(_ change: Change, isRenamed: Bool) throws(StoreError) -> [PushItem] {
-        // Memories and deletions are relayed, since their sender may be gone. All else is left to the store that made it.
-        let isOurs = change.origin == nil
+        // Memories and deletions from other stores are relayed, since their source may be down. All other changes are
+        // pushed only by the store that made them.
+        let isLocal = change.origin == nil
         switch change.kind {
         case .stored, .restored:
             guard let memory = try memory(id: change.id) else {
                 return change.detail == Change.renamed ? try itemFreeingTitle(change) : []
             }
-            // A peer may have fetched a restored memory back under a title from before it was archived.
+            // A peer may have pulled a restored memory back under a title that it had before it was archived.
             let item = try item(memory, change, isOutdated: isRenamed || change.kind == .restored)
-            guard change.kind == .restored, isOurs, memory.isUnchanged(since: change) else { return [item] }
+            guard change.kind == .restored, isLocal, memory.isUnchanged(since: change) else { return [item] }
             return [.text(.restores, change, change.id), item]
         case .deleted:
-            // An id that was revived since must not be sent as deleted, also if it is archived by now.
+            // An id that has been revived since must not be sent as deleted, even if it is archived now.
             guard try isDeleted(change.id) else { return try itemFreeingTitle(change) }
             return try memory(id: change.id) == nil ? [removalItem(.deletions, change)] : itemFreeingTitle(change)
         case .archived:
-            guard isOurs else { return [] }
+            guard isLocal else { return [] }
             guard try memory(id: change.id) == nil else { return try itemFreeingTitle(change) }
-            // Under another store's id there is nothing in the archive here.
+            // A change under another store's id for the memory has no row in the local archive, so skip the check for
+            // it.
             if change.detail != Change.otherID, try !isArchived(change.id) { return try itemFreeingTitle(change) }
             return [try removalItem(.archives, change)]
-        default: return isOurs ? try pushItemsOfOurs(change) : []
+        default: return isLocal ? try pushItemsOfOurs(change) : []
         }
     }
 
@@ -152,7 +158,8 @@ extension StoreReader {
         case .queued:
             return try pendingAction(id: change.id).map { [.pending($0, change)] } ?? []
         case .decided:
-            // A peer that receives only the decision runs the action as a new write, which would hide later changes made
+            // A peer that receives only the decision runs the action as a new write, which would hide later changes
+            // made
             // here. So the closed action is sent first, and its result is sent as ordinary changes.
             guard let action = try pendingAction(id: change.id) else { return [] }
             let json: JSONValue = [
@@ -170,14 +177,15 @@ extension StoreReader {
                 "entity_id": .string(change.id),
             ]
             return [PushItem(.aliases, change, id: "\(change.id) \(change.other ?? "")", json: json.encoded())]
-        // Each store collects, purges and counts votes by itself.
+        // Each store does its own garbage collection, purging and vote counting.
         case .expired, .purged, .key, .signer, .voted, .stored, .restored, .deleted, .archived: return []
         }
     }
 }
 
 extension Memory {
-    /// A restore is sent only for such a memory, because the peer's time for it would hide a later write.
+    /// Whether the memory has not been written since the change. A restore is sent only then, because the timestamp
+    /// that the peer assigns to it would hide a later write.
     fileprivate func isUnchanged(since change: Change) -> Bool { version == Change.index(ofNumber: change.number) }
 }
 

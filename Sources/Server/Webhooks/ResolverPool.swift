@@ -2,16 +2,16 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// Looks names up, on threads of its own: the system's resolver blocks for as long as it likes.
+/// Resolves host names on dedicated threads, because the system resolver can block indefinitely.
 ///
-/// One name never takes more than one thread, and there is a bound on waiting lookups. A node that stops does not wait
+/// A name never occupies more than one thread, and the number of queued lookups is bounded. Node shutdown does not wait
 /// for a lookup.
 public final class ResolverPool: Sendable {
-    /// Addresses of a name, 4 or 16 bytes each. Blocks.
+    /// A blocking lookup that returns the addresses of a name, 4 or 16 bytes each.
     typealias Lookup = @Sendable (String) throws -> [[UInt8]]
 
     private struct Job {
-        /// nil while it waits for a thread.
+        /// When the lookup started, or nil while it waits for a thread.
         var startedAt: NIODeadline?
         var waiters: [Int: EventLoopPromise<[[UInt8]]>]
     }
@@ -30,12 +30,12 @@ public final class ResolverPool: Sendable {
     private let lookup: Lookup
     private let state = Mutex(State())
 
-    /// Asks the system's resolver.
+    /// Creates a pool that uses the system resolver.
     public convenience init() { self.init { try SocketAddresses.resolve(host: $0) } }
 
     /// - Parameters:
-    ///   - waitingMax: names that may wait for a thread.
-    ///   - stuckAfter: a lookup that takes longer is not counted on any more.
+    ///   - waitingMax: The maximum number of names that may wait for a thread.
+    ///   - stuckAfter: The time after which a lookup's thread counts as stuck.
     init(
         threads: Int = 4, waitingMax: Int = 16, stuckAfter: TimeAmount = WebhookSender.timeout,
         lookup: @escaping Lookup
@@ -47,8 +47,8 @@ public final class ResolverPool: Sendable {
         pool.start()
     }
 
-    /// Who asks for a name that is being looked up already waits for the same answer.
-    /// - Returns: how to stop waiting, after which the promise has failed.
+    /// Resolves `host` into `promise`. Concurrent requests for the same name share one lookup.
+    /// - Returns: A closure that cancels the wait and fails the promise.
     func look(up host: String, _ promise: EventLoopPromise<[[UInt8]]>) -> @Sendable () -> Void {
         var isNew = false
         var number = 0
@@ -67,7 +67,7 @@ public final class ResolverPool: Sendable {
         if isNew { pool.submit { [self] in run(host, isActive: $0 == .active) } }
         return { [self, number] in
             let promise = state.withLock { $0.jobs[host]?.waiters.removeValue(forKey: number) }
-            promise?.fail(WebhookTarget.Problem(description: "nobody waits for '\(host)' any more"))
+            promise?.fail(WebhookTarget.Problem(description: "the lookup of '\(host)' was cancelled"))
         }
     }
 
@@ -76,14 +76,14 @@ public final class ResolverPool: Sendable {
         guard isNew else { return nil }
         let now = NIODeadline.now()
         let stuck = state.jobs.values.count { job in job.startedAt.map { now - $0 >= stuckAfter } ?? false }
-        if stuck >= pool.numberOfThreads { return "all \(stuck) resolver threads are stuck in other names" }
+        if stuck >= pool.numberOfThreads { return "all \(stuck) resolver threads are stuck resolving other names" }
         let waiting = state.jobs.values.count { $0.startedAt == nil }
-        return waiting >= waitingMax ? "\(waiting) other names wait for a resolver thread" : nil
+        return waiting >= waitingMax ? "\(waiting) other names are waiting for a resolver thread" : nil
     }
 
-    /// On a thread of the pool.
+    /// Performs one lookup on a pool thread.
     private func run(_ host: String, isActive: Bool) {
-        // Whoever asked may have given up while it waited.
+        // All waiters may have cancelled while the job was queued.
         let unwanted: Job? = state.withLock { state in
             guard isActive, state.jobs[host]?.waiters.isEmpty == false else {
                 return state.jobs.removeValue(forKey: host) ?? Job(waiters: [:])
@@ -95,12 +95,13 @@ public final class ResolverPool: Sendable {
             for promise in unwanted.waiters.values { promise.fail(Self.stopping) }
             return
         }
-        let answer = Result { try lookup(host) }
+        let result = Result { try lookup(host) }
         let waiters = state.withLock { $0.jobs.removeValue(forKey: host)?.waiters } ?? [:]
-        for promise in waiters.values { promise.completeWith(answer) }
+        for promise in waiters.values { promise.completeWith(result) }
     }
 
-    /// Before the loops of its promises end. A thread that is stuck in the system's resolver ends when that lets it go.
+    /// Fails all pending lookups. Call it before their event loops shut down. A thread that is blocked in the system
+    /// resolver exits when that call returns.
     public func stop() {
         let waiters = state.withLock { state in
             state.isStopped = true

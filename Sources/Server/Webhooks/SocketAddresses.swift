@@ -1,10 +1,10 @@
 import Glibc
 
-/// The addresses that a name stands for.
+/// Resolves host names with `getaddrinfo`.
 ///
-/// The system's resolver blocks, so it must not be called on an event loop or on a thread that serves anything else.
+/// The call blocks, so it must run on a dedicated thread, never on an event loop.
 enum SocketAddresses {
-    /// - Returns: 4 or 16 bytes each, in the resolver's order.
+    /// - Returns: The addresses, 4 or 16 bytes each, in the resolver's order.
     static func resolve(host: String) throws -> [[UInt8]] {
         var hints = addrinfo()
         hints.ai_family = AF_UNSPEC

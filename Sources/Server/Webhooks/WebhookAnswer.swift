@@ -1,27 +1,27 @@
-/// What a subscriber made of a delivery.
+/// The result of one webhook delivery attempt.
 ///
-/// A refusal is final, so a subscriber's own trouble must never be taken for one.
+/// A refusal is final, so a temporary failure of the subscriber must never be classified as one.
 enum WebhookAnswer: Hashable, Sendable {
     case taken
-    /// It will never take this one.
+    /// The subscriber rejected this event permanently.
     case refused(reason: String)
-    /// Nobody knows; it is tried again.
-    /// - pauseSeconds: what it asked for with `Retry-After`.
+    /// The outcome is unknown or the error is temporary, so the delivery is retried. `pauseSeconds` is the value of
+    /// `Retry-After`.
     case failed(reason: String, pauseSeconds: Int64? = nil)
 
-    /// Statuses of requests that came at a bad moment.
+    /// 4xx statuses that indicate a temporary condition.
     private static let passing: Set<Int> = [408, 425, 429]
 
     init(status: Int, pauseSeconds: Int64? = nil) {
         switch status {
         case 200..<300: self = .taken
-        // Redirects are not followed, so the address is wrong.
+        // Redirects are not followed, so a 3xx means that the subscription's URL is wrong.
         case 300..<500 where !Self.passing.contains(status): self = .refused(reason: "answered \(status)")
         default: self = .failed(reason: "answered \(status)", pauseSeconds: pauseSeconds)
         }
     }
 
-    /// nil: it was taken.
+    /// The reason for the failure, or nil if the event was delivered.
     var problem: String? {
         switch self {
         case .taken: nil

@@ -3,14 +3,14 @@ import NIOCore
 import Service
 import StateMachine
 
-/// Tells subscribers what was stored: the leader sends, and proposes how far each has been told.
+/// Delivers webhook events. The leader sends them and commits each subscriber's cursor to the Raft log.
 ///
-/// Each subscriber's position stands in the log, so a new leader goes on where the old one stopped. What the old one
-/// sent but could not record is sent again, under the same delivery number. A node never begins to send while another
-/// leads, and does not repeat a delivery merely because the log cannot be told. One subscriber must not hold up the
-/// others.
+/// `WebhookScheduler` decides which deliveries are due, and `WebhookSender` performs them. Because the cursors are
+/// replicated, a new leader resumes where the old one stopped. Events that the old leader sent but did not record are
+/// sent again with the same delivery number. A follower never starts a delivery, and a delivery is not repeated just
+/// because its result cannot be committed. One subscriber must not delay the others.
 public final class WebhookDispatcher: Sendable {
-    /// How a message gets to its subscriber. Returns soon after its task was cancelled.
+    /// Sends a message to a URL. It must return promptly when its task is cancelled.
     typealias Send = @Sendable (WebhookMessage, String) async -> WebhookAnswer
 
     private static let newsMax = 512
@@ -21,11 +21,11 @@ public final class WebhookDispatcher: Sendable {
         case told(WebhookQueue.News, failure: ServiceError?)
     }
 
-    /// What one run knows; it ends with it.
+    /// The in-memory state of one call of `run`.
     private struct Progress {
         var queue = WebhookQueue()
         var isTelling = false
-        /// After a failure only the next look tries again.
+        /// False after a failed commit, which is retried only at the next poll.
         var mayTell = true
     }
 
@@ -36,7 +36,7 @@ public final class WebhookDispatcher: Sendable {
     private let pause: Duration
     private let send: Send
 
-    /// - Parameter pause: between two looks at the stream.
+    /// - Parameter pause: The interval between two polls of the change stream.
     init(
         service: any MemoryService, isLeader: @escaping @Sendable () -> Bool, clock: any TimeSource, logger: Logger,
         pause: Duration = .milliseconds(500), send: @escaping Send
@@ -49,7 +49,7 @@ public final class WebhookDispatcher: Sendable {
         self.send = send
     }
 
-    /// Sends over the network.
+    /// Creates a dispatcher that delivers over HTTP.
     public convenience init(
         service: any MemoryService, isLeader: @escaping @Sendable () -> Bool, loops: any EventLoopGroup,
         resolvers: ResolverPool, clock: any TimeSource, logger: Logger
@@ -58,31 +58,31 @@ public final class WebhookDispatcher: Sendable {
         self.init(service: service, isLeader: isLeader, clock: clock, logger: logger) { await sender.send($0, to: $1) }
     }
 
-    /// Runs until the task is cancelled, and what it began has ended.
+    /// Runs until the task is cancelled and all of its child tasks have finished.
     public func run() async {
         await withTaskGroup(of: Event.self) { group in
             var progress = Progress()
             group.addTask { await self.waitForPause() }
             while let event = await group.next() {
-                // The group's tasks are cancelled with this one; they are waited for, and begin nothing new.
+                // Child tasks are cancelled with this one. Drain them without starting new work.
                 if Task.isCancelled { continue }
                 switch event {
                 case .pauseOver:
                     progress.mayTell = true
                     await look(&progress.queue)
                     group.addTask { await self.waitForPause() }
-                case .ended(let due, let answer): ended(due, answer, &progress.queue)
-                case .told(let news, let failure): told(news, failure, &progress)
+                case .ended(let due, let result): ended(due, result, &progress.queue)
+                case .told(let update, let failure): told(update, failure, &progress)
                 }
                 guard isLeader() else { continue }
                 for due in progress.queue.next(nowNanoseconds: clock.monotonicNanoseconds()) {
                     group.addTask { await self.attempt(due) }
                 }
                 guard !progress.isTelling, progress.mayTell else { continue }
-                let news = progress.queue.news(countMax: Self.newsMax)
-                guard !news.isEmpty else { continue }
+                let update = progress.queue.news(countMax: Self.newsMax)
+                guard !update.isEmpty else { continue }
                 progress.isTelling = true
-                group.addTask { await self.tell(news) }
+                group.addTask { await self.tell(update) }
             }
         }
     }
@@ -92,18 +92,19 @@ public final class WebhookDispatcher: Sendable {
         return .pauseOver
     }
 
-    /// Between two events, so that what it sees is not older than what the queue was told.
-    private func look(_ queue: inout WebhookQueue) async {
-        guard isLeader(), service.hasBaseline() else { return queue.leadershipEnded() }
-        let current = queue
+    /// Reads new subscriptions and events. It runs between two events of the run loop, so the state that it reads is
+    /// never older than the progress that the scheduler knows to be committed.
+    private func look(_ scheduler: inout WebhookQueue) async {
+        guard isLeader(), service.hasBaseline() else { return scheduler.leadershipEnded() }
+        let current = scheduler
         do throws(ServiceError) {
-            queue = try await service.read { reader throws(StoreError) in
+            scheduler = try await service.read { reader throws(StoreError) in
                 var next = current
                 try next.look(at: reader)
                 return next
             }
         } catch {
-            logger.notice("webhooks are put off: \(error)")
+            logger.notice("webhook delivery is delayed: \(error)")
         }
     }
 
@@ -113,32 +114,32 @@ public final class WebhookDispatcher: Sendable {
         return .ended(due, await send(message, due.subscription.url))
     }
 
-    private func ended(_ due: WebhookQueue.Due, _ answer: WebhookAnswer, _ queue: inout WebhookQueue) {
+    private func ended(_ due: WebhookQueue.Due, _ result: WebhookAnswer, _ scheduler: inout WebhookQueue) {
         let now = clock.monotonicNanoseconds()
-        guard let count = queue.ended(due, answer, nowNanoseconds: now), let problem = answer.problem,
+        guard let count = scheduler.ended(due, result, nowNanoseconds: now), let problem = result.problem,
             count.nonzeroBitCount == 1
         else { return }
-        // The first of a row, and then ever more rarely.
+        // Log only the 1st, 2nd, 4th, 8th, ... consecutive failure.
         logger.notice("webhook \(due.subscription.id), attempt \(count): \(problem)")
     }
 
-    private func tell(_ news: WebhookQueue.News) async -> Event {
+    private func tell(_ update: WebhookQueue.News) async -> Event {
         let now = clock.wallNanoseconds()
         let at = Timestamp.text(nanoseconds: now)
         var commands: [Command] = []
-        if !news.settled.isEmpty { commands.append(.settle(SettleCommand(results: news.settled, at: at))) }
-        // Before its level there is no stream, and nothing that could be told of it.
-        if !news.subscribers.isEmpty, service.featureLevel() >= FeatureLevel.changes {
-            commands.append(.notePeers(NotePeersCommand(subscribers: news.subscribers, at: at)))
+        if !update.settled.isEmpty { commands.append(.settle(SettleCommand(results: update.settled, at: at))) }
+        // Below `FeatureLevel.changes` there is no change stream, so there are no cursors to commit.
+        if !update.subscribers.isEmpty, service.featureLevel() >= FeatureLevel.changes {
+            commands.append(.notePeers(NotePeersCommand(subscribers: update.subscribers, at: at)))
         }
         do throws(ServiceError) {
             for command in commands {
                 _ = try await service.submit(
                     CommandEnvelope(timeNanoseconds: now, command: command), timeoutMilliseconds: 10_000)
             }
-            return .told(news, failure: nil)
+            return .told(update, failure: nil)
         } catch {
-            return .told(news, failure: error)
+            return .told(update, failure: error)
         }
     }
 
@@ -146,6 +147,6 @@ public final class WebhookDispatcher: Sendable {
         progress.isTelling = false
         guard let failure else { return progress.queue.wasTold(news) }
         progress.mayTell = false
-        logger.notice("how far \(news.count) webhooks are cannot be kept yet: \(failure)")
+        logger.notice("cannot persist the delivery progress of \(news.count) webhooks yet: \(failure)")
     }
 }

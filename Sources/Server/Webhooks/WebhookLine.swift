@@ -1,51 +1,53 @@
 import StateMachine
 
-/// One thing to tell, and from where it comes.
+/// One event to deliver, and its source.
 struct WebhookItem: Hashable, Sendable {
     enum Source: Hashable, Sendable {
-        /// The stream of changes.
+        /// The change stream.
         case stream
-        /// The stream too, but it was refused before and is told once more.
+        /// A dead letter from the change stream that is being redelivered.
         case again
-        /// The outbox of clusters before feature level 3.
+        /// The outbox table, which clusters use below feature level 3.
         case outbox
     }
     var delivery: Delivery
     var source: Source
 }
 
-/// What one subscription is still to be told, in order, and what the log has to hear of it.
+/// The ordered queue of events for one subscription, and the delivery progress that is not yet committed.
 ///
-/// One delivery is under way at a time, and what the subscriber refuses is parked. While the subscriber fails, the
-/// pauses grow, but no event is given up because it is away. An event is itself at fault, and parked too, only if one
-/// behind it is taken and it fails once more after that. This type only decides: time and chance come in as input.
+/// One delivery is in flight at a time, and an event that the subscriber refuses is dead-lettered. While the subscriber
+/// fails, the backoff grows, but no event from the change stream is dropped because of an outage. A failing event is
+/// dead-lettered only if the next event is accepted and the first then fails again. The type does no I/O: time and
+/// randomness are passed in.
 struct WebhookLine: Sendable {
-    /// After so many tries the event behind is tried in between.
+    /// The number of failed attempts after which the next event is sent as a probe.
     static let triesMax = 6
-    /// The outbox is bounded for all together, so nothing may stay in it for ever.
+    /// The attempts for an outbox event. All subscribers share the bounded outbox, so no event may stay in it forever.
     static let triesOfOutboxMax = 3
     static let pauseNanosecondsMin: UInt64 = 250_000_000
     static let pauseSecondsMax: UInt64 = 300
-    /// However long a subscriber asks for.
+    /// The cap on a subscriber's `Retry-After`.
     static let askedSecondsMax: Int64 = 3_600
     static let waitingMax = 64
-    /// Ended, and the log does not know: beyond this nothing is begun.
+    /// No delivery starts while this many finished deliveries are uncommitted.
     static let unnotedMax: Int64 = 4_096
-    /// Of those that the log is told one by one; a note has room for more.
+    /// The same limit for results that are committed individually (dead letters and redeliveries). It is below the
+    /// capacity of one update.
     static let unnotedChangesMax = 500
-    /// Behind what the log knows by this many entries, although there was nothing to tell.
+    /// The cursor is committed, even without deliveries, once the stored cursor lags by this many log entries.
     static let silentIndexesMax: UInt64 = 10_000
 
     private enum Suspicion {
         case none
-        /// The next attempt is the event behind the first.
+        /// The next attempt sends the second event in the queue.
         case probing
-        /// The one behind was taken: the subscriber works.
+        /// The second event was accepted, so the subscriber works. The first is dead-lettered if it fails again.
         case lastChance
     }
 
     var subscription: Subscription
-    /// The stream was looked through up to this change.
+    /// The last change of the stream that has been scanned.
     private(set) var position: Int64
     private(set) var waiting: [WebhookItem] = []
     private(set) var isFailing = false
@@ -53,10 +55,10 @@ struct WebhookLine: Sendable {
     private var nextNanoseconds: UInt64 = 0
     private var suspicion = Suspicion.none
     private var reason = ""
-    /// The log knows that the subscriber was told up to here; nil: it knows nothing yet.
+    /// The committed cursor, or nil if none has been committed yet.
     private var noted: Int64?
     private var note: SubscriberNote
-    /// Of the outbox: how it ended.
+    /// The uncommitted results of outbox deliveries by number: true if delivered.
     private(set) var unsettled: [Int64: Bool] = [:]
 
     init(_ subscription: Subscription, told: Int64?) {
@@ -68,15 +70,15 @@ struct WebhookLine: Sendable {
 
     var hasRoom: Bool { waiting.count < Self.waitingMax / 2 }
 
-    // MARK: what comes in
+    // MARK: Input
 
-    /// - Parameter page: of the stream, after this line's position.
+    /// - Parameter page: The page of the change stream that follows `position`.
     mutating func take(_ page: AnnouncementPage) {
         if let removed = page.removedThrough {
             note.parked.append(
                 ParkedItem(
                     change: removed, kind: ChangeKind.stored.name, id: "",
-                    reason: "what was stored before this is no longer kept, and was not told"))
+                    reason: "earlier events were removed from the change stream before they could be delivered"))
         }
         for change in page.changes {
             position = change.number
@@ -90,18 +92,18 @@ struct WebhookLine: Sendable {
         position = max(position, page.end)
     }
 
-    /// - Parameter outbox: all of this subscription that is in it, oldest first.
+    /// - Parameter outbox: All of this subscription's outbox rows, oldest first.
     mutating func take(outbox: [Delivery]) {
         let numbers = Set(outbox.map(\.number))
         unsettled = unsettled.filter { numbers.contains($0.key) }
         let known = Set(waiting.filter { $0.source == .outbox }.map(\.delivery.number))
         let new = outbox.filter { !known.contains($0.number) && unsettled[$0.number] == nil }
         guard !new.isEmpty else { return }
-        let place = waiting.firstIndex { $0.source != .outbox } ?? waiting.count
-        waiting.insert(contentsOf: new.map { WebhookItem(delivery: $0, source: .outbox) }, at: place)
+        let index = waiting.firstIndex { $0.source != .outbox } ?? waiting.count
+        waiting.insert(contentsOf: new.map { WebhookItem(delivery: $0, source: .outbox) }, at: index)
     }
 
-    /// - Parameter changes: refused before, and to be told once more.
+    /// - Parameter changes: Dead letters that are scheduled for redelivery.
     mutating func take(again changes: [Change]) {
         let known = Set(waiting.filter { $0.source == .again }.map(\.delivery.number))
             .union(note.taken).union(note.parked.map(\.change))
@@ -110,9 +112,9 @@ struct WebhookLine: Sendable {
         }
     }
 
-    // MARK: what goes out
+    // MARK: Delivery
 
-    /// nil: nothing yet.
+    /// Returns the event to send now, or nil if none is due.
     func next(nowNanoseconds now: UInt64) -> WebhookItem? {
         guard now >= nextNanoseconds, note.deliveredCount < Self.unnotedMax, unsettled.count < Self.unnotedMax,
             note.parked.count + note.taken.count < Self.unnotedChangesMax
@@ -120,16 +122,17 @@ struct WebhookLine: Sendable {
         return suspicion == .probing && waiting.count > 1 ? waiting[1] : waiting.first
     }
 
-    /// - Parameter random: a number up to its argument.
-    /// - Returns: how many attempts in a row have failed; nil when it was taken.
+    /// Records the result of an attempt and sets the backoff.
+    /// - Parameter random: Returns a random number from zero through its argument.
+    /// - Returns: The number of consecutive failed attempts, or nil if the event was delivered or is no longer queued.
     mutating func ended(
-        _ item: WebhookItem, _ answer: WebhookAnswer, nowNanoseconds now: UInt64, random: (UInt64) -> UInt64
+        _ item: WebhookItem, _ result: WebhookAnswer, nowNanoseconds now: UInt64, random: (UInt64) -> UInt64
     ) -> Int? {
-        guard let place = waiting.prefix(2).firstIndex(of: item) else { return nil }
-        let isProbe = place == 1
-        switch answer {
+        guard let index = waiting.prefix(2).firstIndex(of: item) else { return nil }
+        let isProbe = index == 1
+        switch result {
         case .taken:
-            remove(at: place, isDelivered: true)
+            remove(at: index, isDelivered: true)
             isFailing = false
             nextNanoseconds = 0
             suspicion = isProbe ? .lastChance : .none
@@ -152,10 +155,10 @@ struct WebhookLine: Sendable {
                 return tries
             }
             suspicion = tries >= Self.triesMax && !isProbe && item.source != .outbox ? .probing : .none
-            var asked: Int64 = 0
-            if case .failed(_, let seconds?) = answer { asked = min(max(0, seconds), Self.askedSecondsMax) }
+            var retryAfter: Int64 = 0
+            if case .failed(_, let seconds?) = result { retryAfter = min(max(0, seconds), Self.askedSecondsMax) }
             let longest = min(1 << UInt64(min(tries, 12)), Self.pauseSecondsMax) * 1_000_000_000
-            nextNanoseconds = now + max(Self.pauseNanosecondsMin, random(longest), UInt64(asked) * 1_000_000_000)
+            nextNanoseconds = now + max(Self.pauseNanosecondsMin, random(longest), UInt64(retryAfter) * 1_000_000_000)
             return tries
         }
     }
@@ -178,21 +181,22 @@ struct WebhookLine: Sendable {
                 change: item.delivery.number, kind: ChangeKind.stored.name, id: item.delivery.memoryID, reason: reason))
     }
 
-    // MARK: what the log is told
+    // MARK: Progress to commit
 
-    /// nil: nothing that matters.
+    /// The progress to commit, or nil if there is none worth a log entry.
     var news: SubscriberNote? {
-        var news = note
-        // One that was taken out of turn is told again after a change of leader, under the same number.
-        let told = waiting.first { $0.source == .stream }.map { $0.delivery.number - 1 } ?? position
-        let hasEnded = news.deliveredCount > 0 || !news.parked.isEmpty || !news.taken.isEmpty
+        var update = note
+        // An event that was delivered out of order as a probe is sent again after a leader change, with the same
+        // number.
+        let cursor = waiting.first { $0.source == .stream }.map { $0.delivery.number - 1 } ?? position
+        let hasEnded = update.deliveredCount > 0 || !update.parked.isEmpty || !update.taken.isEmpty
         let silentFrom = Change.index(ofNumber: noted ?? 0) + Self.silentIndexesMax
-        guard hasEnded || noted == nil || Change.index(ofNumber: told) > silentFrom else { return nil }
-        news.told = told
-        return news
+        guard hasEnded || noted == nil || Change.index(ofNumber: cursor) > silentFrom else { return nil }
+        update.told = cursor
+        return update
     }
 
-    /// The log has it.
+    /// Removes progress that has been committed from the pending update.
     mutating func wasNoted(_ news: SubscriberNote) {
         noted = max(noted ?? 0, news.told ?? 0)
         note.deliveredCount -= news.deliveredCount
@@ -204,7 +208,7 @@ struct WebhookLine: Sendable {
 }
 
 extension Delivery {
-    /// - Parameter change: a memory that was stored.
+    /// - Parameter change: The change that stored the memory.
     init(_ change: Change, for subscriptionID: String) {
         self.init(
             number: change.number, subscriptionID: subscriptionID, event: Subscription.storeEvent, memoryID: change.id,

@@ -1,10 +1,10 @@
 import JSON
 import StateMachine
 
-/// What a subscriber is sent, and how it is signed.
+/// The body and headers of a webhook request, including its signature.
 ///
-/// Body and headers have the bytes of v0.6.3, and the signature is an HMAC (RFC 2104) over SHA-256. The order of the
-/// body's keys must never change, because receivers sign the bytes that they got.
+/// The body and v0.6.3's headers are byte-for-byte those of v0.6.3, and the signature is HMAC-SHA256 (RFC 2104). The
+/// order of the body's keys must never change, because receivers verify the exact bytes.
 struct WebhookMessage: Sendable {
     static let userAgent = "ai-memory/0.6.0.0"
 
@@ -12,8 +12,8 @@ struct WebhookMessage: Sendable {
     var headers: [(name: String, value: String)]
 
     /// - Parameters:
-    ///   - secretHash: SHA-256 of the secret, which is the key; empty: unsigned.
-    ///   - nowNanoseconds: the moment of this attempt.
+    ///   - secretHash: The SHA-256 of the secret, used as the HMAC key. If empty, the message is not signed.
+    ///   - nowNanoseconds: The time of this attempt.
     init(_ delivery: Delivery, secretHash: [UInt8], nowNanoseconds: Int64) {
         var writer = JSONWriter(capacity: 256)
         writer.beginObject()
@@ -33,7 +33,7 @@ struct WebhookMessage: Sendable {
         headers = [
             ("content-type", "application/json"), ("user-agent", Self.userAgent),
             ("x-ai-memory-timestamp", timestamp),
-            // Delivery is at least once; this is the same for every attempt.
+            // Delivery is at least once. Receivers can deduplicate by this number, which is the same for every attempt.
             ("x-mneme-delivery", String(delivery.number)),
         ]
         if !secretHash.isEmpty {

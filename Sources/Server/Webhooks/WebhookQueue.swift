@@ -1,15 +1,16 @@
 import StateMachine
 
-/// Which subscriptions have their turn.
+/// Decides which subscriptions send their next event, using one `SubscriberQueue` per subscription.
 ///
-/// The queue shares out the places so that failing subscribers cannot take them all, and tracks how far the stream of
-/// changes was read for each subscription. It never hands out an event that has ended, even if the log has not been
-/// told yet. It only decides, and leaves acting to its caller.
+/// It limits concurrent deliveries so that failing subscribers cannot occupy all slots, and tracks each subscription's
+/// position in the change stream. It never schedules a finished event again, even if the result is not committed yet.
+/// The caller performs the deliveries and the commits.
 struct WebhookQueue: Sendable {
-    /// Under way at once, and of those to subscribers whose last attempt failed.
+    /// The maximum number of deliveries in flight, in total and to subscribers whose last attempt failed.
     static let runningMax = 32
     static let failingRunningMax = 24
-    /// Reads of the stream for one look, and events of one read. Subscriptions that are told at once share one.
+    /// The maximum number of stream reads per poll, and of events per read. Subscriptions at the same position share
+    /// one read.
     static let scansMax = 32
     static let scanMax = 256
 
@@ -19,7 +20,7 @@ struct WebhookQueue: Sendable {
         fileprivate var leadership: UInt64
     }
 
-    /// What the log is to be told.
+    /// The delivery progress to commit to the log.
     struct News: Sendable {
         var subscribers: [SubscriberNote]
         var settled: [SettleCommand.Result]
@@ -27,17 +28,17 @@ struct WebhookQueue: Sendable {
         var count: Int { subscribers.count + settled.count }
     }
 
-    /// By the subscription's id.
+    /// The queue of each subscription, by subscription id.
     private(set) var lines: [String: WebhookLine] = [:]
     private var running: [String: Int64] = [:]
     private var lastTurns: [String: UInt64] = [:]
     private var turn: UInt64 = 0
-    /// What was begun earlier ends without consequence.
+    /// Incremented whenever leadership is lost. Results of attempts that started under an earlier value are ignored.
     private var leadership: UInt64 = 0
 
     var runningCount: Int { running.count }
 
-    /// Another node leads: what it does is not known here.
+    /// Discards all state except the attempts in flight, because the new leader's deliveries will make it stale.
     mutating func leadershipEnded() {
         let (running, before) = (running, leadership)
         self = WebhookQueue()
@@ -45,13 +46,13 @@ struct WebhookQueue: Sendable {
         leadership = before + 1
     }
 
-    // MARK: what comes in
+    // MARK: Input
 
     mutating func look(at reader: StoreReader) throws(StoreError) {
         let subscriptions = try reader.subscriptions(owner: nil)
         guard !subscriptions.isEmpty || !lines.isEmpty else { return }
         take(subscriptions, cursors: try reader.cursors())
-        // As many as there can be: behind the backlog of one subscriber wait the others.
+        // Read as many rows as possible, because other subscribers' rows may lie behind one subscriber's backlog.
         let outbox = Dictionary(grouping: try reader.deliveries(limit: StoreReader.limitMax)) { $0.subscriptionID }
         for id in lines.keys { lines[id]?.take(outbox: outbox[id] ?? []) }
         for (id, changes) in try reader.announcementsAgain(limit: Self.scanMax) { lines[id]?.take(again: changes) }
@@ -72,7 +73,7 @@ struct WebhookQueue: Sendable {
         lastTurns = lastTurns.filter { kept[$0.key] != nil }
     }
 
-    /// From where the stream is to be read: first for those who have the least to do.
+    /// The stream positions to read from, starting with the subscriptions that have the shortest queues.
     private var scans: [Int64] {
         var needs: [Int64: Int] = [:]
         for line in lines.values where line.hasRoom {
@@ -85,16 +86,16 @@ struct WebhookQueue: Sendable {
         for (id, line) in lines where line.hasRoom && line.position == position { lines[id]?.take(page) }
     }
 
-    // MARK: what goes out
+    // MARK: Delivery
 
-    /// What to begin now; it counts as under way until `ended` is told.
+    /// Returns the deliveries to start now. Each counts as in flight until `recordAttempt` is called for it.
     mutating func next(nowNanoseconds now: UInt64) -> [Due] {
         guard running.count < Self.runningMax else { return [] }
         let candidates = lines.compactMap { id, line -> Due? in
             guard running[id] == nil, let item = line.next(nowNanoseconds: now) else { return nil }
             return Due(item: item, subscription: line.subscription, leadership: leadership)
         }
-        // Whoever has waited longest for its turn.
+        // The subscription that was served least recently goes first.
         let ordered = candidates.sorted { left, right in
             let leftTurn = lastTurns[left.subscription.id] ?? 0
             let rightTurn = lastTurns[right.subscription.id] ?? 0
@@ -118,7 +119,8 @@ struct WebhookQueue: Sendable {
         return due
     }
 
-    /// Puts the agents with the fewest deliveries under way first, so that one with many subscriptions delays no other.
+    /// Puts the agents with the fewest deliveries in flight first, so that an agent with many subscriptions cannot
+    /// delay the others.
     private func alternatingAgents(_ ordered: [Due]) -> [Due] {
         var counts: [String: Int] = [:]
         for id in running.keys { counts[lines[id]?.subscription.createdBy ?? "", default: 0] += 1 }
@@ -129,19 +131,21 @@ struct WebhookQueue: Sendable {
         return ordered.indices.sorted { (ranks[$0], $0) < (ranks[$1], $1) }.map { ordered[$0] }
     }
 
-    /// - Parameter random: a number up to its argument.
-    /// - Returns: how many attempts in a row have failed; nil when none did, or when it is no concern of this leadership.
+    /// Records the result of an attempt and frees its slot.
+    /// - Parameter random: Returns a random number from zero through its argument.
+    /// - Returns: The number of consecutive failed attempts, or nil if the attempt succeeded or started under an
+    ///   earlier leadership.
     mutating func ended(
-        _ due: Due, _ answer: WebhookAnswer, nowNanoseconds now: UInt64,
+        _ due: Due, _ result: WebhookAnswer, nowNanoseconds now: UInt64,
         random: (UInt64) -> UInt64 = { .random(in: 0...$0) }
     ) -> Int? {
         let id = due.subscription.id
         if running[id] == due.item.delivery.number { running[id] = nil }
         guard due.leadership == leadership else { return nil }
-        return lines[id]?.ended(due.item, answer, nowNanoseconds: now, random: random)
+        return lines[id]?.ended(due.item, result, nowNanoseconds: now, random: random)
     }
 
-    // MARK: what the log is told
+    // MARK: Progress to commit
 
     func news(countMax: Int) -> News {
         let subscribers = lines.values.compactMap(\.news).sorted { $0.id < $1.id }
@@ -151,7 +155,7 @@ struct WebhookQueue: Sendable {
             settled: settled.prefix(countMax).map { .init(number: $0.key, isDelivered: $0.value) })
     }
 
-    /// The log was told.
+    /// Records that the update has been committed.
     mutating func wasTold(_ news: News) {
         for note in news.subscribers { lines[note.id]?.wasNoted(note) }
         for id in lines.keys { for result in news.settled { lines[id]?.wasSettled(result.number) } }

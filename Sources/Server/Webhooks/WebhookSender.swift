@@ -3,10 +3,10 @@ import NIOCore
 import Synchronization
 import TLS
 
-/// One attempt to deliver: resolve, connect, send, read the status, close.
+/// Performs one delivery attempt: it resolves the host, connects, sends the request, reads the status and closes.
 ///
-/// One deadline covers all the steps, and cancelling the task ends them too. The sender follows no redirect and reads
-/// only the head of an answer.
+/// One deadline covers all steps, and cancelling the task aborts them. The sender does not follow redirects and reads
+/// only the response head.
 struct WebhookSender: Sendable {
     static let timeout = TimeAmount.seconds(10)
 
@@ -15,7 +15,7 @@ struct WebhookSender: Sendable {
     private let timeout: TimeAmount
     private let trust: SystemTrust
 
-    /// - Parameter trusting: whom subscribers with https may be signed by; nil: whom the system trusts.
+    /// - Parameter trusting: The TLS context that verifies `https` subscribers. If nil, the system's CAs are used.
     init(
         loops: any EventLoopGroup, resolvers: ResolverPool, timeout: TimeAmount = Self.timeout,
         trusting: TLSContext? = nil
@@ -60,24 +60,24 @@ struct WebhookSender: Sendable {
         if let literal = target.literal {
             promise.succeed([literal])
         } else {
-            let forget = resolvers.look(up: target.host, promise)
-            attempt.answer.futureResult.whenComplete { _ in forget() }
+            let cancel = resolvers.look(up: target.host, promise)
+            attempt.answer.futureResult.whenComplete { _ in cancel() }
         }
         return promise.futureResult
     }
 
-    /// Connects to the first of `addresses` on which somebody listens: `localhost` is often `::1` first, while the
-    /// subscriber has only 127.0.0.1.
+    /// Connects to the first of `addresses` that accepts the connection. `localhost` often resolves to `::1` first,
+    /// while the subscriber listens only on 127.0.0.1.
     private func connect(
         to addresses: ArraySlice<SocketAddress>, _ target: WebhookTarget, _ tls: TLSContext?, _ attempt: Attempt,
         write: @escaping @Sendable (HTTPConnection) -> Void
     ) {
         guard let address = addresses.first else { return }
-        // One that swallows every packet leaves the others their part of the time.
+        // Divide the remaining time among the addresses, so that one that drops all packets cannot use it up.
         var limits = HTTPConnection.Limits()
         limits.connectTimeoutMilliseconds = max(1, attempt.remainingNanoseconds / 1_000_000 / Int64(addresses.count))
         limits.readsBody = false
-        // The address that was checked is dialled as a number, so the name is not looked up again.
+        // Connect to the validated IP address, so that the name is not resolved again.
         guard let number = address.ipAddress else { return attempt.answer.fail(SocketAddressError.unsupported) }
         HTTPConnection.connect(
             to: Endpoint(host: number, port: target.port), on: attempt.loop, limits: limits,
@@ -95,8 +95,8 @@ struct WebhookSender: Sendable {
         }
     }
 
-    /// The authorities that the system trusts. Reading them takes some 50 ms, so it is done for the first subscriber with
-    /// https, and by whoever sends, never by an event loop.
+    /// The system's CA certificates. Loading them takes about 50 ms, so it happens at the first `https` delivery, on
+    /// the sending task and never on an event loop.
     private final class SystemTrust: Sendable {
         private let known: Mutex<TLSContext?>
 
@@ -112,12 +112,12 @@ struct WebhookSender: Sendable {
         }
     }
 
-    /// How far an attempt is, for its deadline to say, and that it is over.
+    /// The state of one attempt: its result, its deadline, and the current stage for the timeout message.
     private final class Attempt: Sendable {
         enum Stage: String {
-            case resolving = "its name was not resolved"
+            case resolving = "the host name was not resolved"
             case connecting = "no connection"
-            case answering = "no answer"
+            case answering = "no response"
             case over
         }
         let loop: any EventLoop
@@ -125,7 +125,7 @@ struct WebhookSender: Sendable {
         private let stage = Mutex(Stage.resolving)
         private let end: NIODeadline
 
-        /// At least a millisecond.
+        /// The time until the deadline, but at least one millisecond.
         var remainingNanoseconds: Int64 { max(1_000_000, (end - .now()).nanoseconds) }
 
         init(_ loop: any EventLoop, _ timeout: TimeAmount) {
@@ -143,7 +143,8 @@ struct WebhookSender: Sendable {
             }
         }
 
-        /// - Returns: false when it is over: what comes late is ignored.
+        /// Moves to the next stage.
+        /// - Returns: False if the attempt has already finished, in which case the caller must stop.
         func goes(on next: Stage) -> Bool {
             stage.withLock { stage in
                 guard stage != .over else { return false }
@@ -163,11 +164,12 @@ struct WebhookSender: Sendable {
         connection.exchange(request, timeout: nil).whenComplete { result in
             switch result {
             case .success(let response):
-                // As a date it is rare, and then the pauses of this side will do.
+                // Only the seconds form of `Retry-After` is parsed. The date form is rare, and the normal backoff
+                // applies to it.
                 let pause = response.header("retry-after").flatMap { Int64($0) }
                 answer.succeed(WebhookAnswer(status: response.status, pauseSeconds: pause))
             case .failure(ExchangeError.closed):
-                answer.fail(WebhookTarget.Problem(description: "the connection was closed without an answer"))
+                answer.fail(WebhookTarget.Problem(description: "the connection was closed without a response"))
             case .failure(let error): answer.fail(error)
             }
         }

@@ -3,10 +3,10 @@ import NIOCore
 import NIOPosix
 import Operations
 
-/// Where a webhook goes: the parts of its address, and the machine that its name stands for.
+/// The destination of a webhook: its parsed URL and the validation of its resolved addresses.
 ///
-/// The connection goes to the very address that was checked, so that a name cannot stand for another machine a moment
-/// later. This code looks up no names, and lets nothing through that `WebhookURL` refuses.
+/// The connection goes to exactly the address that was validated, which prevents DNS rebinding. This type does not
+/// resolve names, and it rejects everything that `WebhookURL` rejects.
 struct WebhookTarget: Sendable {
     let url: HTTPURL
     var host: String { url.host }
@@ -14,7 +14,7 @@ struct WebhookTarget: Sendable {
     var isTLS: Bool { url.isTLS }
     /// Path and query.
     var path: String { url.target }
-    /// 4 or 16 bytes when the host is an address and no name.
+    /// The address (4 or 16 bytes) if the host is an IP literal, or nil if it is a name.
     var literal: [UInt8]?
 
     struct Problem: Error, CustomStringConvertible {
@@ -27,19 +27,19 @@ struct WebhookTarget: Sendable {
         if host.hasPrefix("[") { literal = IPAddress.v6(String(host.dropFirst().dropLast())) }
     }
 
-    /// Those to connect to, one after the other until one answers. All addresses of the name have to be allowed, or none is
-    /// used.
+    /// Validates the resolved addresses and returns them in the order in which to try them. If any address is
+    /// forbidden, none is used.
     func addresses(among found: [[UInt8]]) throws -> [SocketAddress] {
-        guard !found.isEmpty else { throw Problem(description: "'\(host)' stands for no address") }
-        // An address that the URL names was checked with it.
+        guard !found.isEmpty else { throw Problem(description: "'\(host)' resolves to no address") }
+        // An IP literal was already validated when the URL was parsed.
         for bytes in literal == nil ? found : [] {
-            if let what = WebhookURL.refusal(of: bytes, allowsLoopback: isLocalName) {
-                throw Problem(description: "'\(host)' stands for a \(what) address")
+            if let kind = WebhookURL.refusal(of: bytes, allowsLoopback: isLocalName) {
+                throw Problem(description: "'\(host)' resolves to a \(kind) address")
             }
         }
         return try found.map { try SocketAddress(packedIPAddress: ByteBuffer(bytes: $0), port: port) }
     }
 
-    /// Only names that say so may stand for this machine.
+    /// Whether the host is a localhost name. No other name may resolve to a loopback address.
     private var isLocalName: Bool { host == "localhost" || host == "localhost.localdomain" }
 }

@@ -1,28 +1,30 @@
 import MnemeCrypto
 import TextFormats
 
-/// Checks a backup while its bytes pass, in pieces of any size, and picks out those of the database.
+/// Verifies a backup as a stream of chunks of any size, and extracts the database from it.
 ///
-/// It holds the manifest and no more, so a backup may come from a socket or a pipe. Nothing that it has handed out may be
-/// trusted before `finish` has returned.
+/// It buffers only the manifest, so a backup can be read from a socket or a pipe. The extracted bytes must not be
+/// trusted until `finish` has returned.
 public struct BackupDecoder {
     private static let manifestBytesMax = 1 << 20
 
-    /// It is known once the first few kilobytes were taken.
+    /// The manifest, which is available after the first few kilobytes have been consumed.
     public private(set) var manifest: BackupManifest?
     public private(set) var takenBytes = 0
+    /// The size of the complete backup, or nil until the manifest has been read.
     public var wholeBytes: Int? { frame?.wholeBytes }
 
     private var frame: BackupFrame?
-    /// What came before the end of the manifest.
+    /// The bytes consumed so far, up to the end of the manifest.
     private var beginning: [UInt8] = []
     private let hash = SHA256Digest()
 
     public init() {}
 
-    /// - Returns: the part of `piece` that belongs to the database.
-    public mutating func take(_ piece: ArraySlice<UInt8>) throws(BackupError) -> ArraySlice<UInt8> {
-        var rest = piece
+    /// Verifies the next chunk of the backup.
+    /// - Returns: The part of `chunk` that belongs to the database.
+    public mutating func take(_ chunk: ArraySlice<UInt8>) throws(BackupError) -> ArraySlice<UInt8> {
+        var rest = chunk
         if frame == nil { try takeManifest(from: &rest) }
         guard let frame else { return [] }
         let stateEnd = frame.wholeBytes - frame.tail.count
@@ -31,13 +33,13 @@ public struct BackupDecoder {
         let state = next(of: &rest, until: stateEnd)
         state.withUnsafeBytes { hash.add($0) }
         let tail = next(of: &rest, until: frame.wholeBytes)
-        try compare(tail, frame.tail, at: stateEnd, "its manifest, or the list of checksums at its end,")
-        guard rest.isEmpty else { throw .damaged("it goes on after its end at byte \(frame.wholeBytes)") }
+        try compare(tail, frame.tail, at: stateEnd, "its manifest or the checksum list at its end")
+        guard rest.isEmpty else { throw .damaged("it has extra data after its end at byte \(frame.wholeBytes)") }
         return state
     }
 
-    /// Says that no more bytes come.
-    /// - Returns: the manifest of a backup in which every byte is as it was written.
+    /// Ends the stream, and checks that the backup is complete and its database has the expected checksum.
+    /// - Returns: The manifest of the verified backup.
     public func finish() throws(BackupError) -> BackupManifest {
         guard let manifest, takenBytes == wholeBytes else {
             if manifest == nil { try requireOwnBeginning() }
@@ -45,12 +47,12 @@ public struct BackupDecoder {
         }
         let found = hexadecimal(hash.finish())
         guard found == manifest.stateSHA256 else {
-            throw .damaged("its database has the SHA-256 \(found), and its manifest says \(manifest.stateSHA256)")
+            throw .damaged("the SHA-256 of its database is \(found), but its manifest lists \(manifest.stateSHA256)")
         }
         return manifest
     }
 
-    /// Takes from `rest` what lies before the offset `end` of the backup.
+    /// Removes and returns the bytes of `rest` that lie before the backup offset `end`.
     private mutating func next(of rest: inout ArraySlice<UInt8>, until end: Int) -> ArraySlice<UInt8> {
         let part = rest.prefix(max(0, end - takenBytes))
         rest = rest.dropFirst(part.count)
@@ -59,13 +61,13 @@ public struct BackupDecoder {
     }
 
     /// - Parameters:
-    ///   - part: the bytes that were taken last.
-    ///   - offset: where `expected` begins in the backup.
+    ///   - part: The bytes that were consumed last.
+    ///   - offset: The offset of `expected` in the backup.
     private func compare(
         _ part: ArraySlice<UInt8>, _ expected: [UInt8], at offset: Int, _ what: String
     ) throws(BackupError) {
         guard part.isEmpty || expected[..<(takenBytes - offset)].suffix(part.count) == part else {
-            throw .damaged("\(what) is not as it was written")
+            throw .damaged("\(what) has been altered")
         }
     }
 
@@ -83,36 +85,41 @@ public struct BackupDecoder {
         let written = Array(beginning[TarHeader.blockBytes...])
         let manifest = try BackupManifest(parsing: written)
         let frame = BackupFrame(manifest, written: written)
-        try compare(beginning[...], frame.head, at: 0, "its manifest, or the header of it,")
+        try compare(beginning[...], frame.head, at: 0, "its manifest or the manifest's header")
         self.manifest = manifest
         self.frame = frame
     }
 
-    /// Names the files that people are likely to hand over in place of a backup.
+    /// Checks that the file starts like a backup. Otherwise the error identifies the file types that are often passed
+    /// by mistake.
     private func requireOwnBeginning() throws(BackupError) {
         let name = Array(BackupFrame.manifestName.utf8) + [0]
         guard !beginning.starts(with: name), !name.starts(with: beginning) else { return }
-        let packers: KeyValuePairs<String, [UInt8]> = [
+        let compressors: KeyValuePairs<String, [UInt8]> = [
             "gzip": [0x1f, 0x8b], "zstd": [0x28, 0xb5, 0x2f, 0xfd], "xz": [0xfd, 0x37, 0x7a, 0x58, 0x5a],
             "bzip2": Array("BZh".utf8), "lz4": [0x04, 0x22, 0x4d, 0x18],
         ]
-        if let packer = packers.first(where: { beginning.starts(with: $0.value) })?.key {
-            throw .foreign("it is compressed. Pipe '\(packer) -dc FILE' into this command, with - in place of the file")
+        if let compressor = compressors.first(where: { beginning.starts(with: $0.value) })?.key {
+            throw .foreign(
+                "it is compressed. Pipe '\(compressor) -dc FILE' into this command, with - in place of the file")
         }
         if beginning.starts(with: "SQLite format 3".utf8) {
-            throw .foreign("it is a SQLite database. One of v0.6.3 comes in by 'mneme import FILE'")
+            throw .foreign("it is a SQLite database. To load a v0.6.3 database, use 'mneme import FILE'")
         }
         if beginning.starts(with: #"{"error""#.utf8) {
-            throw .foreign("it is an error message that a node sent in place of one")
+            throw .foreign("it is an error response from a node")
         }
         if beginning.first == UInt8(ascii: "{") {
-            throw .foreign("it looks like JSON. An export comes in by 'mneme import FILE'")
+            throw .foreign("it looks like JSON. To load an export, use 'mneme import FILE'")
         }
         if TarHeader.isHeader(beginning) {
             throw .foreign(
-                "it is an archive that does not begin with \(BackupFrame.manifestName). If it holds a data directory, "
-                    + "unpack it and give that to 'mneme restore --from'")
+                """
+                it is a tar archive that does not begin with \(BackupFrame.manifestName). If it contains a data \
+                directory, unpack it and pass the directory to 'mneme restore --from'
+                """
+            )
         }
-        throw .foreign("it does not begin like a file of 'mneme backup'")
+        throw .foreign("it does not have the format that 'mneme backup' writes")
     }
 }

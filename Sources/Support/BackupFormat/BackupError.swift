@@ -1,21 +1,21 @@
-/// Why some bytes are not a whole backup. The description continues a sentence that begins with the file's name.
+/// The reason why a file is not a valid backup. The description continues a sentence that begins with the file's name.
 public enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// It is something else; the text says what, and what to do with it.
+    /// The file is of another type. The text names the type and what to do with it.
     case foreign(String)
-    /// - Parameter wholeBytes: nil when it ends before its manifest does.
+    /// The file ends early. `wholeBytes` is the expected size, or nil if the file ends inside its manifest.
     case truncated(bytes: Int, wholeBytes: Int?)
     case damaged(String)
     case laterFormat(Int)
 
     public var description: String {
         switch self {
-        case .foreign(let what): "is not a backup of Mneme: \(what)"
+        case .foreign(let what): "is not a Mneme backup: \(what)"
         case .truncated(0, _): "is empty"
-        case .truncated(let bytes, let wholeBytes?): "is cut short: it has \(bytes) of \(wholeBytes) bytes"
-        case .truncated(let bytes, nil): "is cut short: it ends after \(bytes) bytes, before the end of its manifest"
+        case .truncated(let bytes, let wholeBytes?): "is truncated: it has \(bytes) of \(wholeBytes) bytes"
+        case .truncated(let bytes, nil): "is truncated: it ends after \(bytes) bytes, before the end of its manifest"
         case .damaged(let reason): "is damaged: \(reason)"
         case .laterFormat(let format):
-            "has format \(format), and this build reads format \(BackupManifest.format): use a newer build"
+            "has format \(format), but this build reads only format \(BackupManifest.format): use a newer build"
         }
     }
 }

@@ -2,26 +2,27 @@ import JSON
 import MnemeCrypto
 import TextFormats
 
-/// All bytes of a backup but those of its database.
+/// The bytes of a backup file that surround its database.
 ///
-/// A backup is a tar archive of `manifest.json`, `state.db` and `SHA256SUMS`, so that it can be read and checked without
-/// this program. The manifest decides every byte around the database, which lets a reader compare them all.
+/// A backup is a tar archive of `manifest.json`, `state.db` and `SHA256SUMS`, so that it can be read and verified with
+/// standard tools. The manifest determines every byte around the database, so a reader can verify all of them.
 public struct BackupFrame: Sendable {
     static let manifestName = "manifest.json"
     private static let stateName = "state.db"
 
-    /// What stands before the database.
+    /// The bytes before the database: the manifest and the database's tar header.
     public let head: [UInt8]
-    /// What stands behind it.
+    /// The bytes after the database: padding, the checksum list and the end-of-archive marker.
     public let tail: [UInt8]
     /// The size of the whole backup.
     public let wholeBytes: Int
 
+    /// Builds the frame for a new backup with this manifest.
     public init(_ manifest: BackupManifest) {
         self.init(manifest, written: JSONValue.object(manifest.document).encoded() + [UInt8(ascii: "\n")])
     }
 
-    /// - Parameter written: the manifest as the file has it, which may be with fields of a later build.
+    /// - Parameter written: The manifest's bytes in the file, which may include fields from a newer build.
     init(_ manifest: BackupManifest, written: [UInt8]) {
         func header(_ name: String, _ bytes: Int) -> [UInt8] {
             TarHeader.encode(name: name, bytes: bytes, seconds: manifest.createdSeconds)
@@ -37,7 +38,7 @@ public struct BackupFrame: Sendable {
     }
 }
 
-/// The block in front of a file in a ustar archive (POSIX, `pax`).
+/// The header block that precedes each file in a ustar archive (POSIX, `pax`).
 enum TarHeader {
     static let blockBytes = 512
     static let end = [UInt8](repeating: 0, count: 2 * blockBytes)
@@ -45,7 +46,7 @@ enum TarHeader {
     private static let checksumField = 148..<156
     private static let magicOffset = 257
 
-    /// The file belongs to whoever unpacks it, and only they may read it.
+    /// Encodes a header with mode 0600 and no owner, so that only the user who unpacks the file can read it.
     static func encode(name: String, bytes: Int, seconds: Int64) -> [UInt8] {
         var block = [UInt8](repeating: 0, count: blockBytes)
         func put(_ content: some Collection<UInt8>, at offset: Int) {
@@ -56,7 +57,7 @@ enum TarHeader {
         for offset in [108, 116] { put(field(0, width: 8), at: offset) }
         put(field(Int64(bytes), width: sizeField.count), at: sizeField.lowerBound)
         put(field(max(0, seconds), width: 12), at: 136)
-        // While the checksum is computed its own field counts as blanks.
+        // The checksum is computed with its own field filled with spaces.
         put(repeatElement(UInt8(ascii: " "), count: checksumField.count), at: checksumField.lowerBound)
         put("0".utf8, at: 156)
         put("ustar\u{0}00".utf8, at: magicOffset)
@@ -64,7 +65,7 @@ enum TarHeader {
         return block
     }
 
-    /// Octal digits and a zero byte. From 8 GiB on a size does not fit so, and is written in base 256 as GNU tar does.
+    /// Encodes a number as octal digits and a NUL. Sizes of 8 GiB or more do not fit, and use base 256 as in GNU tar.
     private static func field(_ value: Int64, width: Int) -> [UInt8] {
         let digits = Array(String(value, radix: 8).utf8)
         guard digits.count < width else {
@@ -73,7 +74,7 @@ enum TarHeader {
         return [UInt8](repeating: UInt8(ascii: "0"), count: width - 1 - digits.count) + digits + [0]
     }
 
-    /// The size of a small file; nil when the field holds none.
+    /// Returns the file size if the field is octal (below 8 GiB), otherwise nil.
     static func size(in block: [UInt8]) -> Int? {
         UInt(String(decoding: block[sizeField].dropLast(), as: UTF8.self), radix: 8).map { Int($0) }
     }

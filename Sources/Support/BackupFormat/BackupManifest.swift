@@ -1,13 +1,13 @@
 import JSON
-/// What a backup says of itself: whose state it holds, of which moment, and the digests by which it is checked.
 import TextFormats
 
+/// The metadata of a backup: its cluster, its log position, and the digests that verify it.
 public struct BackupManifest: Hashable, Sendable {
-    /// One table, as the node read it from its live database.
+    /// The row count and digest of one table, as the node read them from its live database.
     public struct Table: Hashable, Sendable {
         public var name: String
         public var rows: Int
-        /// SHA-256 over all rows in the order of their keys, in hexadecimal.
+        /// The SHA-256 of all rows in key order, in hexadecimal.
         public var digest: String
 
         public init(name: String, rows: Int, digest: String) {
@@ -17,19 +17,20 @@ public struct BackupManifest: Hashable, Sendable {
         }
     }
 
-    /// The layout of the file. It rises only when earlier builds must not read it; they ignore fields they do not know.
+    /// The file format version. It increases only when older builds must reject the file, since they ignore unknown
+    /// fields.
     static let format = 1
-    /// Far beyond any database, and low enough that sums with it cannot overflow.
+    /// Far larger than any database, but small enough that size calculations cannot overflow.
     private static let stateBytesMax = 1 << 56
 
     public var clusterName = ""
     public var nodeID: UInt64 = 0
-    /// The cluster's time when the state was fixed, in seconds since 1970.
+    /// The cluster time of the snapshot, in seconds since 1970.
     public var createdSeconds: Int64 = 0
-    /// The state is that after this entry of the log.
+    /// The index of the last log entry that the backup includes.
     public var index: UInt64 = 0
     public var term: UInt64 = 0
-    /// The rolling digest after that entry, in hexadecimal, as the status of a node shows it.
+    /// The rolling digest after that entry, in hexadecimal, as shown in a node's status.
     public var digest = ""
     /// The version of the node that made the backup.
     public var version = ""
@@ -44,9 +45,10 @@ public struct BackupManifest: Hashable, Sendable {
     public init() {}
 
     public var createdAt: String { Timestamp.text(Instant(seconds: createdSeconds)) }
-    /// Expired ones included.
+    /// The number of memories, including expired ones.
     public var memoryCount: Int { tables.first { $0.name == "memories" }?.rows ?? 0 }
 
+    /// The content of `manifest.json`.
     public var document: JSONObject {
         func number(_ value: some BinaryInteger) -> JSONValue { .integer(Int64(clamping: value)) }
         let rows = tables.map { table -> JSONValue in
@@ -105,7 +107,7 @@ public struct BackupManifest: Hashable, Sendable {
         return value
     }
 
-    /// Texts are printed and become names of clusters, so none may hold a control character.
+    /// Reads a string field. Control characters are rejected, because the values are printed and used as cluster names.
     private static func text(_ name: String, in document: JSONValue) throws(BackupError) -> String {
         guard let value = document[name]?.stringValue, value.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7f }) else {
             throw invalid(name)

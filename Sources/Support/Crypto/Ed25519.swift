@@ -9,12 +9,13 @@ public enum Ed25519 {
         "c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac037a",
     ].compactMap { [UInt8](hexadecimal: $0, count: keyBytes) }
 
-    /// libcrypto could not do the work. This is never the answer to a wrong signature, because a replica that took
-    /// its own failure for one would part from the others.
+    /// An internal failure of libcrypto. It is distinct from an invalid signature, because a replica that confused the
+    /// two would diverge from the others.
     public struct Unavailable: Error, CustomStringConvertible {
         public var description: String { "libcrypto could not compute Ed25519" }
     }
 
+    /// Derives the public key from a private key.
     public static func publicKey(of privateKey: [UInt8]) throws(Unavailable) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: keyBytes)
         var count = keyBytes
@@ -23,6 +24,7 @@ public enum Ed25519 {
         }
     }
 
+    /// Returns the 64-byte signature of `message`.
     public static func sign(_ message: [UInt8], with privateKey: [UInt8]) throws(Unavailable) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: signatureBytes)
         var count = signatureBytes
@@ -32,19 +34,21 @@ public enum Ed25519 {
         }
     }
 
-    /// False for a point of small order, such as a placeholder of zeros, under which anybody can sign, and for a
-    /// spelling that RFC 8032 forbids. libcrypto takes both, and replicas must not depend on its going on to do so.
+    /// Returns false for a point of small order, such as an all-zero placeholder, for which signatures can be forged,
+    /// and for a non-canonical encoding that RFC 8032 forbids. libcrypto accepts both, and replicas must not depend on
+    /// every version doing so.
     public static func isSound(publicKey: [UInt8]) -> Bool {
         guard publicKey.count == keyBytes else { return false }
-        // Without the sign of x, the bytes are y, lowest first.
+        // With the sign bit of x cleared, the bytes are y in little-endian order.
         var y = publicKey
         y[31] &= 0x7f
         if y[0] <= 1, y[1...].allSatisfy({ $0 == 0 }) { return false }
-        // From p - 1 upwards, where p is 2^255 - 19.
+        // Reject y >= p - 1, where p is 2^255 - 19.
         if y[0] >= 0xec, y[31] == 0x7f, y[1..<31].allSatisfy({ $0 == 0xff }) { return false }
         return !pointsOfOrderEight.contains(y)
     }
 
+    /// Verifies a signature. A malformed signature or an unacceptable key yields false, not an error.
     public static func isValid(
         _ signature: [UInt8], of message: [UInt8], by publicKey: [UInt8]
     ) throws(Unavailable) -> Bool {
@@ -59,7 +63,7 @@ public enum Ed25519 {
         EVP_PKEY_new_raw_private_key(NID_ED25519, nil, privateKey, privateKey.count)
     }
 
-    /// Lends the key and a fresh context to `body`, and frees both.
+    /// Calls `body` with the key and a new digest context, then frees both.
     private static func using<Value>(
         _ key: OpaquePointer?, _ body: (OpaquePointer, OpaquePointer) -> Value?
     ) throws(Unavailable) -> Value {
@@ -67,7 +71,7 @@ public enum Ed25519 {
         defer {
             EVP_MD_CTX_free(fresh)
             EVP_PKEY_free(key)
-            // TLS on this thread would take what is left in the queue for its own error.
+            // Clear the thread's error queue, or TLS code on this thread would mistake the entries for its own errors.
             ERR_clear_error()
         }
         guard let loaded = key, let context = fresh, let value = body(loaded, context) else { throw Unavailable() }

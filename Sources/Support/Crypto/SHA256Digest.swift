@@ -20,6 +20,7 @@ public final class SHA256Digest {
     /// Starts a new message, reusing the context.
     public func reset() { Self.require(context != nil && EVP_DigestInit_ex2(context, Self.algorithm, nil) == 1) }
 
+    /// Appends bytes to the message being hashed.
     public func add(_ bytes: UnsafeRawBufferPointer) {
         Self.require(EVP_DigestUpdate(context, bytes.baseAddress, bytes.count) == 1)
     }
@@ -29,6 +30,7 @@ public final class SHA256Digest {
     /// Returns the digest. Call `reset` before using the instance again.
     public func finish() -> [UInt8] { Self.output { EVP_DigestFinal_ex(context, $0, nil) == 1 } }
 
+    /// Returns the digest of a complete message.
     public static func of(_ bytes: UnsafeRawBufferPointer) -> [UInt8] {
         output { EVP_Digest(bytes.baseAddress, bytes.count, $0, nil, algorithm, nil) == 1 }
     }

@@ -26,14 +26,15 @@ struct ClientCodec {
         try pipeline.addHandler(ByteToMessageHandler(decoder))
     }
 
-    /// - Parameter context: of a handler that comes after the codec.
-    /// - Throws: `ExchangeError.invalidRequest`. Nothing was written then.
+    /// - Parameter context: The context of a handler that follows the codec in the pipeline.
+    /// - Throws: `ExchangeError.invalidRequest`, in which case nothing was written.
     func write(_ request: HTTPRequest, context: ChannelHandlerContext) throws(ExchangeError) {
         if let head = request.head {
             try Self.validate(head)
             context.write(NIOAny(HTTPClientRequestPart.head(head)), promise: nil)
         } else {
-            // The encoder passes the bytes through as a body, so the decoder must be told to expect a response.
+            // The encoder passes the bytes through as a body, so the decoder needs a dummy request to expect a
+            // response.
             decoder.write(data: .head(HTTPRequestHead(version: .http1_1, method: .POST, uri: "/")))
         }
         if request.body.readableBytes > 0 {

@@ -1,16 +1,17 @@
 import Foundation
 import MnemeTLSInterface
 
-/// Whom a client of an `https` endpoint trusts, and what it shows.
+/// The TLS settings for an `https` endpoint: which CAs to trust, and which client certificate to present.
 public enum ClientTrust: Hashable, Sendable {
-    /// The authorities of the system, and no certificate of the client's own.
+    /// Trusts the system's CAs and presents no client certificate.
     case system
-    /// The directory's `ca.crt` and no other authority; `tls.crt` and `tls.key` if they are there.
+    /// Trusts only `ca.crt` in this directory, and presents `tls.crt` and `tls.key` if they exist.
     case directory(String)
 
+    /// The environment variable that names the certificate directory.
     public static let variable = "MNEME_CERTS"
 
-    /// What `MNEME_CERTS` names, if anything.
+    /// The directory in `MNEME_CERTS`, or nil if the variable is unset or empty.
     public static var ofEnvironment: ClientTrust? {
         ProcessInfo.processInfo.environment[variable].flatMap { $0.isEmpty ? nil : .directory($0) }
     }
@@ -18,7 +19,8 @@ public enum ClientTrust: Hashable, Sendable {
     func security() throws(ExchangeError) -> any ClientSecurity {
         guard let source = LinkedSecurity.source else {
             throw .connectFailed(
-                "this program was built without TLS: add traits: [\"TLS\"] where its Package.swift names mneme")
+                "this program was built without TLS: add traits: [\"TLS\"] to the mneme dependency in its Package.swift"
+            )
         }
         var directory: String?
         if case .directory(let path) = self { directory = path }

@@ -1,39 +1,43 @@
-/// Where a node listens for HTTP.
+/// The HTTP address of a node: a host and port, or a Unix socket.
 ///
-/// Reading an endpoint from text neither resolves names nor connects. If the text is invalid, the error says why.
+/// Parsing an endpoint neither resolves names nor connects.
 public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
-    /// Name, IPv4 address, or IPv6 address without brackets.
+    /// A host name, an IPv4 address, or an IPv6 address without brackets.
     public var host: String
-    /// 1…65535; 0 for a Unix socket, whose path is `host`.
+    /// The TCP port, from 1 to 65535. It is 0 for a Unix socket, whose path is in `host`.
     public var port: Int
-    /// nil: plain HTTP.
+    /// The TLS settings, or nil for plain HTTP.
     public var trust: ClientTrust?
 
+    /// Creates a TCP endpoint, which uses TLS if `trust` is given. The arguments are not validated.
     public init(host: String, port: Int, trust: ClientTrust? = nil) {
         self.trust = trust
         self.host = host
         self.port = port
     }
 
-    /// What a client talks to when nobody says otherwise.
+    /// The endpoint that a client uses if none is configured: `127.0.0.1:9077`.
     public static let `default` = Endpoint(host: "127.0.0.1", port: 9077)
 
-    /// - Parameter socketPath: begins with a slash.
+    /// Creates an endpoint for a Unix socket.
+    /// - Parameter socketPath: An absolute path.
     public init(socketPath: String) { self.init(host: socketPath, port: 0) }
 
+    /// The path of the Unix socket, or nil for a TCP endpoint.
     public var socketPath: String? { port == 0 && host.hasPrefix("/") ? host : nil }
     public var description: String { socketPath.map { "unix:\($0)" } ?? (trust == nil ? authority : url) }
+    /// The base URL, such as `http://127.0.0.1:9077`.
     public var url: String { (trust == nil ? "http://" : "https://") + authority }
 
-    /// What stands in a `Host` header.
+    /// The value of the `Host` header: `host:port`, or `localhost` for a Unix socket.
     public var authority: String {
         socketPath != nil ? "localhost" : host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 
-    /// Reads `host:port`, `[v6]:port`, or either behind `http://` or `https://`, with an optional trailing slash, or
-    /// `unix:/path`.
-    /// - Parameter trust: if given, TLS is spoken unless the text says `http://`.
-    /// - Throws: `EndpointError` naming the text and the reason.
+    /// Parses `host:port`, `[v6]:port` or `unix:/path`. The first two may have an `http://` or `https://` prefix and a
+    /// trailing slash.
+    /// - Parameter trust: If given, the endpoint uses TLS unless the text starts with `http://`.
+    /// - Throws: `EndpointError` with the text and the reason why it is invalid.
     public init(parsing text: String, trust: ClientTrust? = nil) throws(EndpointError) {
         if text.hasPrefix("unix:/") {
             self.init(socketPath: String(text.dropFirst("unix:".count)))
@@ -54,15 +58,15 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
         if rest.hasSuffix("/") { rest = rest.dropLast() }
         guard !rest.isEmpty else { throw EndpointError(text: text, reason: "it is empty") }
         guard !rest.contains("/") && !rest.contains("?") && !rest.contains("#") else {
-            throw EndpointError(text: text, reason: "it must not carry a path")
+            throw EndpointError(text: text, reason: "it must not contain a path")
         }
         guard !rest.contains("@") else {
-            throw EndpointError(text: text, reason: "it must not carry a user name")
+            throw EndpointError(text: text, reason: "it must not contain a user name")
         }
         let (host, portText) = try Endpoint.split(rest, of: text)
         guard !host.isEmpty else { throw EndpointError(text: text, reason: "the host is missing") }
         guard host.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) else {
-            throw EndpointError(text: text, reason: "the host has characters that cannot stand in one")
+            throw EndpointError(text: text, reason: "the host contains invalid characters")
         }
         guard let port = Int(portText), (1...65535).contains(port), portText.utf8.allSatisfy({ $0 != 0x2b }) else {
             throw EndpointError(text: text, reason: "the port must be a number from 1 to 65535 (got '\(portText)')")
@@ -91,8 +95,8 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
         return (host, rest[rest.index(after: colon)...])
     }
 
-    /// Reads a comma list; blanks around the commas are dropped.
-    /// - Throws: `EndpointError` for the first bad one, a repeated one, or an empty list.
+    /// Parses a comma-separated list of endpoints, ignoring spaces around the commas.
+    /// - Throws: `EndpointError` for the first invalid or duplicate endpoint, or if the list is empty.
     public static func list(
         parsing text: String, trust: ClientTrust? = .ofEnvironment
     ) throws(EndpointError) -> [Endpoint] {
@@ -110,9 +114,11 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// A text that is not an endpoint.
+/// The error thrown when text cannot be parsed as an endpoint or a list of endpoints.
 public struct EndpointError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The text that was parsed.
     public var text: String
+    /// Why the text is invalid.
     public var reason: String
     public var description: String { "invalid endpoint '\(text)': \(reason)" }
 }

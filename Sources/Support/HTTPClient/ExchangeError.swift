@@ -1,21 +1,22 @@
-/// Why one request on one connection did not get its answer.
+/// The reason why one request on one connection received no response.
 ///
-/// If a write may have taken effect, the error must show it, because the caller then cannot safely repeat the write.
+/// Check `mayHaveTakenEffect` before retrying a write, because the server may already have processed it.
 public enum ExchangeError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// Nobody listens there, or the name does not resolve.
+    /// The connection could not be opened, for example because it was refused or the name does not resolve.
     case connectFailed(String)
-    /// A certificate does not do, or the other side speaks no TLS. The request was not read.
+    /// A certificate was rejected, or the server does not use TLS. The server did not read the request.
     case tlsRefused(String)
     /// TLS failed in some other way.
     case tlsFailed(String)
-    /// No complete answer within the time given, in milliseconds.
+    /// No complete response arrived within the timeout.
     case timedOut(afterMilliseconds: Int64)
-    /// The connection ended first. `afterSending` is false when the request never left.
+    /// The connection closed before the response arrived. `afterSending` is false if the request was never sent.
     case closed(afterSending: Bool)
     /// The bytes are not an HTTP/1.1 response.
     case malformed(String)
+    /// The response body exceeds `HTTPConnection.Limits.responseBytesMax`.
     case bodyTooLarge(bytesMax: Int)
-    /// More requests wait on this connection than it takes.
+    /// The connection already has the maximum number of queued requests.
     case queueFull(requestsMax: Int)
     /// The request is not valid HTTP and was not sent.
     case invalidRequest(String)
@@ -33,12 +34,12 @@ public enum ExchangeError: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .connectFailed(let reason): "cannot connect: \(reason)"
         case .tlsRefused(let reason), .tlsFailed(let reason): reason
-        case .timedOut(let milliseconds): "no answer within \(milliseconds) ms"
-        case .closed(true): "the connection closed before the answer came"
+        case .timedOut(let milliseconds): "no response within \(milliseconds) ms"
+        case .closed(true): "the connection closed before the response arrived"
         case .closed(false): "the connection closed before the request was sent"
-        case .malformed(let reason): "the answer is not valid HTTP: \(reason)"
-        case .bodyTooLarge(let bytesMax): "the answer is larger than \(bytesMax) bytes"
-        case .queueFull(let requestsMax): "more than \(requestsMax) requests wait on one connection"
+        case .malformed(let reason): "the response is not valid HTTP: \(reason)"
+        case .bodyTooLarge(let bytesMax): "the response is larger than \(bytesMax) bytes"
+        case .queueFull(let requestsMax): "more than \(requestsMax) requests are queued on one connection"
         case .invalidRequest(let reason): "the request cannot be sent: \(reason)"
         }
     }

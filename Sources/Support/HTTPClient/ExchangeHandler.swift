@@ -2,10 +2,10 @@ import MnemeTLSInterface
 import NIOCore
 import NIOHTTP1
 
-/// The client's end of one HTTP/1.1 connection: one request on the wire, the others wait in order.
+/// The client side of one HTTP/1.1 connection. One request is in flight at a time, and the others wait in order.
 ///
-/// Every request gets its answer or a failure: when the connection ends, all that remain fail. The handler may only be
-/// used on its event loop.
+/// Every request completes with a response or an error: when the connection closes, all remaining requests fail. The
+/// handler may only be used on its event loop.
 final class ExchangeHandler: ChannelInboundHandler {
     typealias InboundIn = HTTPClientResponsePart
     typealias Completion = (Result<HTTPResponse, ExchangeError>) -> Void
@@ -37,10 +37,10 @@ final class ExchangeHandler: ChannelInboundHandler {
         self.context = nil
     }
 
-    /// Sends now, or when the requests before this one are answered. On the event loop only.
+    /// Sends the request now, or after the earlier requests have completed. Must be called on the event loop.
     func exchange(_ request: HTTPRequest, timeout: TimeAmount?, completion: @escaping Completion) {
         guard let context, context.channel.isActive, failure == nil else {
-            // The handshake may have failed before anybody asked.
+            // The TLS handshake may have failed before the first request was made.
             if let failure, case .tlsFailed = failure { return completion(.failure(failure)) }
             if let failure, case .tlsRefused = failure { return completion(.failure(failure)) }
             return completion(.failure(.closed(afterSending: false)))
@@ -52,7 +52,7 @@ final class ExchangeHandler: ChannelInboundHandler {
         var exchange = Exchange(request: request, completion: completion, timeout: nil)
         if let timeout {
             exchange.timeout = context.eventLoop.assumeIsolated().scheduleTask(in: timeout) { [weak self] in
-                // The answer may still come; a connection in that state cannot be used again.
+                // The response may still arrive, so the connection cannot be reused.
                 self?.end(.timedOut(afterMilliseconds: timeout.nanoseconds / 1_000_000))
             }
         }
@@ -111,7 +111,7 @@ final class ExchangeHandler: ChannelInboundHandler {
         if !keepsAlive {
             end(.closed(afterSending: false))
         } else if let next = waiting.popFirst() {
-            // The next request leaves before the caller looks at this response.
+            // Send the next request before the caller processes this response.
             send(next, context: context)
         }
         exchange.completion(.success(response))
@@ -124,7 +124,7 @@ final class ExchangeHandler: ChannelInboundHandler {
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         if let failure = ClientCodec.failure(for: error) { return end(failure) }
-        // Many servers hang up without the last word of TLS, which is no more than a connection that closed.
+        // Many servers close without a TLS close_notify alert. Treat that as an ordinary closed connection.
         guard let error = error as? any SecurityFailure, !error.isTruncation else {
             return end(.closed(afterSending: true))
         }
@@ -136,7 +136,7 @@ final class ExchangeHandler: ChannelInboundHandler {
         context.fireUserInboundEventTriggered(event)
     }
 
-    /// Fails everything and closes.
+    /// Fails all requests and closes the connection.
     private func end(_ error: ExchangeError) {
         failAll(error)
         context?.close(promise: nil)
@@ -152,7 +152,7 @@ final class ExchangeHandler: ChannelInboundHandler {
         }
         while let exchange = waiting.popFirst() {
             exchange.timeout?.cancel()
-            // These never left this process, whatever happened to the one in front of them.
+            // Queued requests were never sent, whatever happened to the request in flight.
             exchange.completion(.failure(.closed(afterSending: false)))
         }
     }

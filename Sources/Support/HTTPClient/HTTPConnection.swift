@@ -13,14 +13,15 @@ import Darwin
 ///
 /// Retrying and choosing endpoints are left to `MemoryClient`.
 public final class HTTPConnection: Sendable {
+    /// The size and time limits of one connection.
     public struct Limits: Hashable, Sendable {
-        /// Body bytes of one response.
+        /// The maximum size of a response body.
         public var responseBytesMax: Int
-        /// Requests that may wait behind the one on the wire.
+        /// The maximum number of requests that may wait behind the one in flight.
         public var queuedRequestsMax: Int
-        /// Milliseconds for the TCP handshake.
+        /// The timeout for the TCP handshake.
         public var connectTimeoutMilliseconds: Int64
-        /// With false the head of an answer is all of it, and the connection ends there.
+        /// If false, a response is complete as soon as its head arrives, and the connection is then closed.
         public var readsBody = true
         public init(
             responseBytesMax: Int = 64 * 1024 * 1024, queuedRequestsMax: Int = 1024,
@@ -32,10 +33,12 @@ public final class HTTPConnection: Sendable {
         }
     }
 
-    /// Whom the client trusts, and the name or address for which the server has to show a certificate.
+    /// The TLS configuration, and the host name or address that the server's certificate must match.
     public typealias Security = (tls: any ClientSecurity, host: String)
 
+    /// The endpoint that this connection is connected to.
     public let endpoint: Endpoint
+    /// The event loop on which the connection's callbacks run.
     public let eventLoop: any EventLoop
     let channel: any Channel
     private let handler: NIOLoopBound<ExchangeHandler>
@@ -48,8 +51,8 @@ public final class HTTPConnection: Sendable {
     }
 
     /// Opens a connection whose callbacks run on `eventLoop`.
-    /// - Parameter security: nil leaves it to the endpoint.
-    /// - Returns: fails with `ExchangeError.connectFailed`.
+    /// - Parameter security: The TLS settings. If nil, the endpoint's `trust` decides whether TLS is used.
+    /// - Returns: A future that fails with `ExchangeError.connectFailed` if the connection cannot be opened.
     public static func connect(
         to endpoint: Endpoint, on eventLoop: any EventLoop, limits: Limits = Limits(),
         security: Security? = nil
@@ -82,13 +85,13 @@ public final class HTTPConnection: Sendable {
         }
     }
 
-    /// NIO sets `TCP_NODELAY` by itself, and leaves it out for a Unix socket.
+    /// Connects the socket. NIO sets `TCP_NODELAY` automatically, except on a Unix socket.
     private static func dial(_ endpoint: Endpoint, with bootstrap: ClientBootstrap) -> EventLoopFuture<any Channel> {
         if let path = endpoint.socketPath {
             guard path.utf8.count > 107, let slash = path.lastIndex(of: "/") else {
                 return bootstrap.connect(unixDomainSocketPath: path)
             }
-            // The address of a socket has room for no more, so its directory is named by a descriptor.
+            // A socket address holds at most 107 bytes, so refer to the directory through a file descriptor.
             let directory = open(String(path[..<slash]), O_RDONLY | O_DIRECTORY | O_CLOEXEC)
             return bootstrap.connect(unixDomainSocketPath: "/proc/self/fd/\(directory)\(path[slash...])")
                 .always { _ in release(directory) }
@@ -96,18 +99,19 @@ public final class HTTPConnection: Sendable {
         do {
             return bootstrap.connect(to: try SocketAddress(ipAddress: endpoint.host, port: endpoint.port))
         } catch {
-            // Not a numeric address, so a name: only then is the resolver needed.
+            // The host is not an IP address, so it must be resolved.
             return bootstrap.connect(host: endpoint.host, port: endpoint.port)
         }
     }
 
+    /// Whether the connection is still open.
     public var isActive: Bool { channel.isActive }
 
-    /// The raw fast path: sends bytes that are already a whole request; `completion` runs on `eventLoop`.
-    /// - Precondition: called on `eventLoop`.
+    /// Sends an already encoded request with minimal overhead. `completion` runs on `eventLoop`.
+    /// - Precondition: The caller is running on `eventLoop`.
     /// - Parameters:
-    ///   - requestBytes: head and body of one request.
-    ///   - timeout: the connection is closed when the answer is not there by then; nil costs no timer.
+    ///   - requestBytes: The head and body of one request.
+    ///   - timeout: If no response has arrived by then, the connection is closed. If nil, no timer is scheduled.
     public func exchange(
         _ requestBytes: ByteBuffer, timeout: TimeAmount? = nil,
         completion: @escaping (Result<HTTPResponse, ExchangeError>) -> Void
@@ -115,7 +119,7 @@ public final class HTTPConnection: Sendable {
         handler.value.exchange(HTTPRequest(encoded: requestBytes), timeout: timeout, completion: completion)
     }
 
-    /// The same from anywhere, as a future; fails with `ExchangeError`.
+    /// Sends an already encoded request from any thread. The future fails with `ExchangeError`.
     public func exchange(_ requestBytes: ByteBuffer, timeout: TimeAmount?) -> EventLoopFuture<HTTPResponse> {
         exchange(HTTPRequest(encoded: requestBytes), timeout: timeout)
     }
@@ -132,6 +136,7 @@ public final class HTTPConnection: Sendable {
         return promise.futureResult
     }
 
+    /// Sends a request and waits for its response.
     package func response(to request: HTTPRequest, timeout: TimeAmount) async throws(ExchangeError) -> HTTPResponse {
         do { return try await exchange(request, timeout: timeout).get() } catch {
             throw error as? ExchangeError ?? .malformed("\(error)")
@@ -157,7 +162,7 @@ public final class HTTPConnection: Sendable {
         }
     }
 
-    /// Closes; requests that wait fail with `ExchangeError.closed`.
+    /// Closes the connection. Pending requests fail with `ExchangeError.closed`.
     public func close() {
         channel.close(promise: nil)
     }
@@ -165,7 +170,7 @@ public final class HTTPConnection: Sendable {
 
 private func release(_ descriptor: CInt) { if descriptor >= 0 { close(descriptor) } }
 
-/// Connect errors as people read them.
+/// Converts connection errors to readable messages.
 enum ConnectFailure {
     static func text(for error: any Error) -> String {
         if let error = error as? NIOConnectionError {

@@ -3,11 +3,13 @@ import NIOHTTP1
 
 /// The status, headers and body of a response.
 public struct HTTPResponse: Sendable {
+    /// The HTTP status code.
     public var status: Int
-    /// Without the framing of chunks.
+    /// The body, with any chunked transfer encoding removed.
     public var body: ByteBuffer
     private var headers = HTTPHeaders()
 
+    /// Creates a response. The headers are parsed from `head`, which has the format described for that property.
     public init(status: Int, head: ByteBuffer, body: ByteBuffer) {
         self.status = status
         self.body = body
@@ -33,7 +35,9 @@ public struct HTTPResponse: Sendable {
         }
     }
 
+    /// A copy of the body as an array.
     public var bodyBytes: [UInt8] { Array(body.readableBytesView) }
+    /// The body decoded as UTF-8. Invalid bytes become replacement characters.
     public var bodyText: String { String(decoding: body.readableBytesView, as: UTF8.self) }
 
     /// The value of the first header with this name, ignoring ASCII case.

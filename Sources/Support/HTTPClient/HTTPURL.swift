@@ -1,5 +1,6 @@
 /// An absolute `http` or `https` URL without a user name. Parsing neither resolves names nor decodes escapes.
 package struct HTTPURL: Hashable, Sendable {
+    /// The reason why a URL cannot be parsed.
     package enum Problem: Error, Hashable, Sendable {
         case unsupportedScheme
         case hasUserName
@@ -9,9 +10,9 @@ package struct HTTPURL: Hashable, Sendable {
     package let isTLS: Bool
     /// Host and optional port as they were written, in lower case.
     package let authority: String
-    /// In lower case. An IPv6 address keeps its brackets.
+    /// The host in lower case. An IPv6 address keeps its brackets.
     package private(set) var host: String
-    /// Where to connect. It carries no TLS settings.
+    /// The host and port to connect to, without TLS settings.
     package private(set) var endpoint: Endpoint
     /// Path and query without the fragment; empty if the URL has neither.
     package let pathAndQuery: String

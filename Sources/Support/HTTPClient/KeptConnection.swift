@@ -1,9 +1,9 @@
 import NIOCore
 
-/// Requests to one server over a connection that is opened when it is needed and then kept.
+/// A persistent connection to one server that is opened on first use and reopened when necessary.
 ///
-/// A server may close an idle connection just when it is used again, which says nothing about the server. Then the request
-/// goes out once more, so only requests that may be heard twice belong here. No other failure is tried again.
+/// A server may close an idle connection just as it is reused. The request is then sent once more, so use this type
+/// only for requests that are safe to repeat. No other failure is retried.
 public actor KeptConnection {
     private let endpoint: Endpoint
     private let security: HTTPConnection.Security?
@@ -11,6 +11,8 @@ public actor KeptConnection {
     private let loop: any EventLoop
     private var open: HTTPConnection?
 
+    /// Creates the connection without opening it. If `security` is nil, the endpoint's `trust` decides whether TLS is
+    /// used.
     public init(
         to endpoint: Endpoint, security: HTTPConnection.Security?, responseBytesMax: Int, on loop: any EventLoop
     ) {
@@ -26,7 +28,8 @@ public actor KeptConnection {
         try await exchange(HTTPRequest(encoded: request), timeoutMilliseconds: timeoutMilliseconds)
     }
 
-    /// - Parameter timeoutMilliseconds: covers connecting and both tries.
+    /// Sends a request and waits for its response.
+    /// - Parameter timeoutMilliseconds: The total time for connecting and for both attempts.
     package func exchange(
         _ request: HTTPRequest, timeoutMilliseconds: Int64
     ) async throws(ExchangeError) -> HTTPResponse {
@@ -36,6 +39,7 @@ public actor KeptConnection {
         }
     }
 
+    /// Closes the connection. The next request opens a new one.
     public func close() {
         open?.close()
         open = nil
@@ -47,7 +51,7 @@ public actor KeptConnection {
         func remaining() -> TimeAmount { max(.milliseconds(1), deadline - .now()) }
         do {
             let connection = try await connection(within: remaining())
-            // Whoever stops asking does not wait for a server that hangs.
+            // Close the connection on cancellation, so that the caller does not wait for a hung server.
             return try await withTaskCancellationHandler {
                 try await connection.response(to: request, timeout: remaining())
             } onCancel: {

@@ -1,10 +1,12 @@
 import NIOCore
 import NIOHTTP1
 
-/// One answer that is too large to hold, taken piece by piece. The socket is read only as fast as the pieces are taken.
+/// A response that is too large to buffer and is consumed in chunks. The socket is read only as fast as the chunks are
+/// consumed.
 package struct StreamedResponse: Sendable {
+    /// The part of the response that arrived since the previous call of `next`.
     package struct Piece: Sendable {
-        /// Status and head, with the bytes of the body that came since the last piece; nil before the head has come.
+        /// The status and headers, with the body bytes received since the last chunk. It is nil until the head arrives.
         package var response: HTTPResponse?
         package var isLast = false
     }
@@ -12,7 +14,7 @@ package struct StreamedResponse: Sendable {
     private let handler: NIOLoopBound<StreamHandler>
     private let eventLoop: any EventLoop
 
-    /// Sends a request. The connection must be idle, and serves nothing else afterwards: close it in the end.
+    /// Sends a request. The connection must be idle and cannot be reused afterwards, so the caller must close it.
     package init(_ request: HTTPRequest, on connection: HTTPConnection) async throws {
         let channel = connection.channel
         eventLoop = channel.eventLoop
@@ -27,8 +29,8 @@ package struct StreamedResponse: Sendable {
         }.get()
     }
 
-    /// Returns what has come, which is nothing if nothing comes within `wait`. Calls must not overlap.
-    /// - Throws: `ExchangeError`, also when the connection ends before the answer does.
+    /// Returns the next chunk, which is empty if no data arrives within `wait`. Calls must not overlap.
+    /// - Throws: `ExchangeError`, including when the connection closes before the response is complete.
     package func next(within wait: TimeAmount) async throws -> Piece {
         try await eventLoop.flatSubmit { handler.value.next(within: wait, on: eventLoop) }.get()
     }
@@ -41,11 +43,11 @@ private final class StreamHandler: ChannelDuplexHandler {
 
     private static let heldBytesMax = 1 << 20
 
-    /// What has arrived and was not taken yet.
+    /// The data that has arrived but has not been consumed yet.
     private var held = Piece()
     private var failure: ExchangeError?
     private var waiter: (promise: EventLoopPromise<Piece>, timer: Scheduled<Void>)?
-    /// It is set while a read is held back because nobody has taken what is there.
+    /// Set while a socket read is deferred because the buffer is full.
     private var withheld: ChannelHandlerContext?
 
     private var heldBytes: Int { held.response?.body.readableBytes ?? 0 }
@@ -92,12 +94,12 @@ private final class StreamHandler: ChannelDuplexHandler {
 
     /// Body bytes that arrived before a failure are delivered first.
     private func deliver(evenNothing: Bool = false) {
-        let hasNews = held.isLast || heldBytes > 0
-        guard hasNews || failure != nil || evenNothing, let (promise, timer) = waiter.take() else { return }
+        let hasData = held.isLast || heldBytes > 0
+        guard hasData || failure != nil || evenNothing, let (promise, timer) = waiter.take() else { return }
         timer.cancel()
-        if let failure, !hasNews { return promise.fail(failure) }
-        let piece = held
+        if let failure, !hasData { return promise.fail(failure) }
+        let chunk = held
         held.response?.body = ByteBuffer()
-        promise.succeed(piece)
+        promise.succeed(chunk)
     }
 }

@@ -3,20 +3,21 @@ import TextFormats
 
 /// The base URL of a store that speaks the sync protocol of v0.6.3. Parsing does not resolve its host name.
 public struct PeerURL: Hashable, Sendable, CustomStringConvertible {
+    /// The reason why a peer URL or a list of them is invalid.
     public struct Problem: Error, Hashable, Sendable, CustomStringConvertible {
         public var description: String
     }
 
     /// As given, without trailing slashes. The replicated state identifies a peer by this text.
     public let text: String
-    /// Its path is the prefix of `/api/v1`.
+    /// The parsed URL. Its path is prepended to `/api/v1`.
     package let url: HTTPURL
 
     public var description: String { text }
 
     public init(parsing text: String) throws(Problem) {
         func problem(_ reason: String) -> Problem { Problem(description: "peer URL '\(text)': \(reason)") }
-        let notBase = problem("it must be a base address, without blanks, user name, query or fragment")
+        let notBase = problem("it must be a base URL without whitespace, user name, query or fragment")
         var trimmed = String(WrittenText.trimmed(text))
         while trimmed.hasSuffix("/") { trimmed.removeLast() }
         do { url = try HTTPURL(parsing: trimmed) } catch {

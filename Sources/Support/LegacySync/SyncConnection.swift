@@ -8,7 +8,8 @@ package struct SyncConnection: Sendable {
     private let headers: [(String, String)]
     private let connection: KeptConnection
 
-    /// - Parameter sender: the agent id of this side.
+    /// Creates the connection, which is opened on first use.
+    /// - Parameter sender: The agent id that identifies this side to the peer.
     package init(
         to url: HTTPURL, sender: String, apiKey: String?, tls: any ClientSecurity, responseBytesMax: Int,
         on loop: any EventLoop
@@ -20,10 +21,11 @@ package struct SyncConnection: Sendable {
             on: loop)
     }
 
+    /// Sends one request and returns the response, whatever its status.
     /// - Parameters:
-    ///   - target: path and query after the peer's base URL.
-    ///   - body: JSON.
-    ///   - key: the `Idempotency-Key`. Peers do not depend on it, so one with a control character is omitted.
+    ///   - target: The path and query, relative to the peer's base URL.
+    ///   - body: A JSON document.
+    ///   - key: The `Idempotency-Key`. Peers do not depend on it, so a key with a control character is omitted.
     package func send(
         _ method: String, _ target: String, body: [UInt8]?, key: String? = nil, timeoutMilliseconds: Int64
     ) async throws(ExchangeError) -> HTTPResponse {

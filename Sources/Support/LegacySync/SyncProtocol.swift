@@ -4,7 +4,7 @@ import MnemeHTTPClient
 package enum SyncProtocol {
     /// The largest page that a v0.6.3 node returns from `GET /api/v1/sync/since`.
     package static let pageRowsMax = 10_000
-    /// A v0.6.3 node accepts a push of two megabytes.
+    /// The byte limit of one push, safely below the two megabytes that a v0.6.3 node accepts.
     private static let pushBytesMax = 1_500_000
 
     /// Splits items into pushes, in order. An item that exceeds the size limit gets a push of its own.
@@ -26,8 +26,8 @@ package enum SyncProtocol {
 
     /// Finds the items that a peer rejects, since its response does not name them: each half of a rejected push is
     /// pushed again, in order.
-    /// - Parameter push: sends items, and returns false if the peer rejected any. It must itself record the rejection
-    ///   of a single item.
+    /// - Parameter push: Sends items, and returns false if the peer rejected any. It is responsible for recording the
+    ///   rejection of a single item.
     package static func bisect<Item, Failure>(
         _ items: [Item], push: ([Item]) async throws(Failure) -> Bool
     ) async throws(Failure) {

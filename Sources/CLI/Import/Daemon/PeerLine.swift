@@ -5,7 +5,7 @@ import NIOPosix
 import Posix
 import TLS
 
-/// The connection of `mneme sync-daemon` to one node of v0.6.3.
+/// The connection from `mneme sync-daemon` to one v0.6.3 node.
 struct PeerLine: Sendable {
     /// The same timeout as in v0.6.3.
     private static let timeoutMilliseconds: Int64 = 30_000

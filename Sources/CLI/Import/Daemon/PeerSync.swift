@@ -3,10 +3,10 @@ import ClusterTools
 import JSON
 import Posix
 
-/// Brings the cluster and one node of v0.6.3 to the same rows: first what the peer has, then what the cluster has.
+/// Synchronizes the cluster with one v0.6.3 node. Each cycle first pulls the peer's rows and then pushes the cluster's.
 ///
-/// A row is never sent back to where it came from. A row that one side refuses is reported once and tried again after a
-/// restart.
+/// A row is never sent back to the side that it came from. A row that one side rejects is reported once, and retried
+/// after the daemon restarts.
 struct PeerSync {
     struct Result: Sendable {
         var pulled = 0
@@ -41,12 +41,12 @@ struct PeerSync {
 
     mutating func cycle() async throws(ToolError) -> Result {
         var result = Result()
-        // Asked each time: another cluster may answer at these endpoints by now, and it knows nothing of these rows.
-        let line = try await ledger.line(cluster: clusterID(), peer: peer)
-        try await pull(line, &result)
-        let earliest = await ledger.takeEarliest(line)
-        do throws(ToolError) { try await push(line, earliest: earliest, &result) } catch {
-            await ledger.hasNews(since: earliest, line)
+        // Fetch the id in every cycle, because another cluster that lacks these rows may have taken over the endpoints.
+        let pair = try await ledger.line(cluster: clusterID(), peer: peer)
+        try await pull(pair, &result)
+        let earliest = await ledger.takeEarliest(pair)
+        do throws(ToolError) { try await push(pair, earliest: earliest, &result) } catch {
+            await ledger.hasNews(since: earliest, pair)
             throw error
         }
         return result
@@ -58,12 +58,12 @@ struct PeerSync {
         }
     }
 
-    // MARK: from the peer
+    // MARK: Pull
 
-    private mutating func pull(_ line: SyncLedger.Line, _ result: inout Result) async throws(ToolError) {
-        var reading = pulls.begin()
+    private mutating func pull(_ pair: SyncLedger.Line, _ result: inout Result) async throws(ToolError) {
+        var pass = pulls.begin()
         let connection = connection
-        var pages = RowPages(since: reading.since, rowsWanted: options.batchSize, peer: options.agentID) {
+        var pages = RowPages(since: pass.since, rowsWanted: options.batchSize, peer: options.agentID) {
             target async throws(ToolError) in
             try Self.document(try await connection.send("GET", target), target)
         }
@@ -72,30 +72,30 @@ struct PeerSync {
             body async throws(ToolError) in try await Self.post(body, to: client)
         }
         while let rows = try await pages.next() {
-            reading.saw(rows)
-            let news = try await news(among: rows, of: .peer, line, without: refusedByCluster)
+            pass.saw(rows)
+            let news = try await news(among: rows, of: .peer, pair, without: refusedByCluster)
             if news.isEmpty { continue }
             let refused = try await delivery.deliver(news)
             for refusal in refused {
                 refusedByCluster.insert(refusal.row.version)
-                remark("the cluster does not take \(Self.name(refusal.row)): \(refusal.reason)")
+                remark("the cluster rejected \(Self.name(refusal.row)): \(refusal.reason)")
             }
-            let taken = news.filter { !refusedByCluster.contains($0.version) }
-            try await ledger.wentOver(taken, of: .peer, line)
-            result.pulled += taken.count
+            let accepted = news.filter { !refusedByCluster.contains($0.version) }
+            try await ledger.wentOver(accepted, of: .peer, pair)
+            result.pulled += accepted.count
         }
         if let warning = pages.warning { remark(warning) }
-        pulls.end(reading)
+        pulls.end(pass)
     }
 
-    // MARK: to the peer
+    // MARK: Push
 
     private mutating func push(
-        _ line: SyncLedger.Line, earliest: Int64, _ result: inout Result
+        _ pair: SyncLedger.Line, earliest: Int64, _ result: inout Result
     ) async throws(ToolError) {
-        var reading = pushes.begin(earliest: earliest)
+        var pass = pushes.begin(earliest: earliest)
         let client = client
-        var pages = RowPages(since: reading.since, rowsWanted: options.batchSize, peer: options.agentID) {
+        var pages = RowPages(since: pass.since, rowsWanted: options.batchSize, peer: options.agentID) {
             target async throws(ToolError) in try await Self.ask(target, of: client)
         }
         let connection = connection
@@ -103,36 +103,38 @@ struct PeerSync {
             body async throws(ToolError) in try await connection.send("POST", "/api/v1/sync/push", body: body)
         }
         while let rows = try await pages.next() {
-            reading.saw(rows)
-            let news = try await news(among: rows, of: .cluster, line, without: refusedByPeer)
+            pass.saw(rows)
+            let news = try await news(among: rows, of: .cluster, pair, without: refusedByPeer)
             if news.isEmpty { continue }
             for refusal in try await delivery.deliver(news) {
                 if try await PeerRename(connection: connection, delivery: delivery).carryOut(refusal.row) { continue }
                 refusedByPeer.insert(refusal.row.version)
-                remark("does not take \(Self.name(refusal.row)): \(refusal.reason)")
+                remark("rejected \(Self.name(refusal.row)): \(refusal.reason)")
             }
-            let taken = news.filter { !refusedByPeer.contains($0.version) }
-            try await ledger.wentOver(taken, of: .cluster, line)
-            result.pushed += taken.count
+            let accepted = news.filter { !refusedByPeer.contains($0.version) }
+            try await ledger.wentOver(accepted, of: .cluster, pair)
+            result.pushed += accepted.count
         }
-        pushes.end(reading)
+        pushes.end(pass)
     }
 
-    // MARK: both
+    // MARK: Helpers
 
-    /// What has expired is about to be collected on its side, and would come to the other as something new.
+    /// Returns the rows that the other side needs. Expired rows are skipped, because their own side is about to collect
+    /// them and the other side would treat them as new.
     private func news(
-        among rows: [SharedRow], of side: SyncLedger.Side, _ line: SyncLedger.Line, without refused: Set<Int64>
+        among rows: [SharedRow], of side: SyncLedger.Side, _ pair: SyncLedger.Line, without refused: Set<Int64>
     ) async throws(ToolError) -> [SharedRow] {
         let now = RowTime.now()
-        let living = rows.filter { !$0.isExpired(at: now) && !refused.contains($0.version) }
-        return try await ledger.news(among: living, of: side, line)
+        let live = rows.filter { !$0.isExpired(at: now) && !refused.contains($0.version) }
+        return try await ledger.news(among: live, of: side, pair)
     }
 
     private static func name(_ row: SharedRow) -> String { "'\(row.title)' (\(row.id))" }
 
     private static func post(_ body: [UInt8], to client: MemoryClient) async throws(ToolError) -> HTTPResponse {
-        // The route does without the key, as merging a row twice changes nothing; the client wants one to try again.
+        // The route needs no idempotency key, since merging a row twice changes nothing, but the client requires one to
+        // retry.
         let request = ClientRequest(
             method: "POST", target: "/api/v1/sync/push", body: body, idempotencyKey: IdempotencyKey.random())
         do throws(ClientError) { return try await client.send(request).response } catch {
@@ -155,10 +157,10 @@ struct PeerSync {
     static func document(_ answer: HTTPResponse, _ target: String) throws(ToolError) -> JSONValue {
         let path = target.prefix { $0 != "?" }
         guard answer.status == 200 else {
-            throw ToolError("answered \(answer.status) to GET \(path): \(answer.bodyText.prefix(300))")
+            throw ToolError("returned status \(answer.status) for GET \(path): \(answer.bodyText.prefix(300))")
         }
         do { return try JSONValue.parse(answer.bodyBytes) } catch {
-            throw ToolError("answered what is no JSON to GET \(path): \(error)")
+            throw ToolError("returned invalid JSON for GET \(path): \(error)")
         }
     }
 }

@@ -1,14 +1,14 @@
-/// How far the rows of one side were read, by the times they bear.
+/// The timestamp up to which one side's rows have been read.
 ///
-/// Time stamps only save work, because a row can arrive with an old one: from a slow clock, an import or a third store.
-/// Each pass therefore rereads the newest seconds and distrusts future times, and now and then everything is reread.
-/// This position is not saved; the ledger records what was exchanged.
+/// The cursor is only an optimization, because a row can arrive with an old timestamp from a slow clock, an import or a
+/// third store. Each pass therefore rereads the last few seconds, the cursor never moves into the future, and a
+/// periodic full pass rereads everything. The cursor is not persisted; `SyncLedger` records which rows were exchanged.
 struct ReadCourse: Sendable {
     private static let overlapNanoseconds: Int64 = 10 * 1_000_000_000
-    /// Reading everything takes at most one part in so many of the time.
+    /// The pause after a full pass is at least this multiple of its duration, which bounds the load from full passes.
     private static let wholeShare = 20
 
-    /// Everything is read again no sooner than this.
+    /// The minimum pause between two full passes.
     let wholePause: Duration
     private var through: Int64?
     private var wholeAt: ContinuousClock.Instant?
@@ -27,7 +27,8 @@ struct ReadCourse: Sendable {
         }
     }
 
-    /// - Parameter earliest: the earliest time stamp of rows known to have arrived late, or `max` if there are none.
+    /// Starts a pass.
+    /// - Parameter earliest: The earliest timestamp of rows known to have arrived late, or `max` if there are none.
     func begin(earliest: Int64 = .max) -> Reading {
         let began = ContinuousClock.now
         let isWhole = wholeAt.map { began >= $0 } ?? true
@@ -37,10 +38,10 @@ struct ReadCourse: Sendable {
             since: from.map { RowTime.text(nanoseconds: $0 - Self.overlapNanoseconds) })
     }
 
-    mutating func end(_ reading: Reading) {
-        if let newest = reading.newest { through = min(newest, RowTime.now()) }
-        guard reading.isWhole else { return }
+    mutating func end(_ pass: Reading) {
+        if let newest = pass.newest { through = min(newest, RowTime.now()) }
+        guard pass.isWhole else { return }
         let end = ContinuousClock.now
-        wholeAt = end + max(wholePause, (end - reading.began) * Self.wholeShare)
+        wholeAt = end + max(wholePause, (end - pass.began) * Self.wholeShare)
     }
 }

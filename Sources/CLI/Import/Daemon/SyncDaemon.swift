@@ -3,10 +3,11 @@ import ClusterTools
 import Posix
 import TLS
 
-/// `mneme sync-daemon`: keeps a cluster and nodes of v0.6.3 at the same rows, through the public routes of both.
+/// Implements `mneme sync-daemon`, which keeps a cluster and v0.6.3 nodes in sync through the public HTTP API of both.
 ///
 /// Each peer has its own loop, so a slow or failing peer neither delays the others nor ends the daemon.
 public struct SyncDaemon: Sendable {
+    /// The daemon's settings, from its command line.
     public struct Options: Sendable {
         public var peers: [SyncPeer]
         /// The addresses of the cluster's nodes.
@@ -14,7 +15,7 @@ public struct SyncDaemon: Sendable {
         public var clusterAPIKey: String?
         /// The API key that is sent to the peers.
         public var apiKey: String?
-        /// Names the daemon to both sides; one that stays the same keeps the peers' tables of clocks short.
+        /// The daemon's agent id on both sides. A stable id keeps the peers' sync clock tables small.
         public var agentID = "mneme-sync"
         public var interval: Duration = .seconds(2)
         public var batchSize = 500
@@ -39,7 +40,8 @@ public struct SyncDaemon: Sendable {
     private let tls: TLSContext
     private let client: MemoryClient
 
-    /// - Throws: when the state file or a certificate cannot be used.
+    /// Loads the certificates and opens the state file, creating it if necessary.
+    /// - Throws: `ToolError` if the state file or a certificate cannot be used.
     public init(_ options: Options, log: @escaping @Sendable (String) -> Void) throws(ToolError) {
         guard options.verifiesServers || options.certificateFile != nil else {
             throw ToolError("--insecure-skip-server-verify needs --client-cert and --client-key")
@@ -70,7 +72,7 @@ public struct SyncDaemon: Sendable {
 
     private func run(_ peer: SyncPeer) async {
         let connection = connection(to: peer)
-        // A request that waits for a peer does not hear of the cancellation, but of the end of its connection.
+        // A pending request does not observe task cancellation, so close its connection to end it.
         await withTaskCancellationHandler {
             await run(peer, sync(with: peer, over: connection))
         } onCancel: {
@@ -81,19 +83,19 @@ public struct SyncDaemon: Sendable {
 
     private func run(_ peer: SyncPeer, _ sync: PeerSync) async {
         var sync = sync
-        var trouble: String?
+        var lastError: String?
         while !Task.isCancelled {
             do throws(ToolError) {
                 let result = try await sync.cycle()
-                if trouble != nil { log("\(peer): works again") }
-                trouble = nil
+                if lastError != nil { log("\(peer): sync has recovered") }
+                lastError = nil
                 if result.pulled + result.pushed > 0 {
                     log("\(peer): pulled \(result.pulled), pushed \(result.pushed)")
                 }
             } catch {
-                // The same words every two seconds would hide all others.
-                if !Task.isCancelled, trouble != error.description { log("\(peer): \(error)") }
-                trouble = error.description
+                // Log an error only when it changes, or it would flood the log at every interval.
+                if !Task.isCancelled, lastError != error.description { log("\(peer): \(error)") }
+                lastError = error.description
             }
             do { try await Task.sleep(for: options.interval) } catch { break }
         }

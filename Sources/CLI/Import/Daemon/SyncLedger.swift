@@ -3,11 +3,11 @@ import Posix
 
 /// The state file that records which version of each memory was exchanged, so that a restart sends nothing twice.
 ///
-/// It holds no times: a row is new if its version is not recorded, whatever any clock says. That also keeps a deleted
-/// row from coming back, since the other side's copy is already known. Progress is kept per cluster and peer address. A
-/// row is recorded only after its receiver has answered, or a crash could lose it.
+/// It stores no timestamps: a row is new if its version is not recorded, regardless of clocks. This also keeps a
+/// deleted row from coming back, since the other side's copy is already recorded. Progress is kept per cluster and peer
+/// address. A row is recorded only after its receiver has acknowledged it, so that a crash cannot lose it.
 actor SyncLedger {
-    /// Whose version of a memory is meant.
+    /// The side that a row was read from.
     enum Side {
         case peer
         case cluster
@@ -15,13 +15,13 @@ actor SyncLedger {
         fileprivate var own: String { self == .peer ? "theirs" : "ours" }
         fileprivate var other: String { self == .peer ? "ours" : "theirs" }
     }
-    /// The cluster and one peer.
+    /// Identifies one combination of cluster and peer.
     struct Line: Hashable, Sendable { fileprivate let number: Int64 }
 
-    /// "mnes" as a number: says whose file it is.
+    /// The SQLite `application_id` that marks a state file: "mnes" in ASCII.
     private static let applicationID: Int64 = 0x6D6E_6573
     private let file: SQLiteFile
-    /// The oldest time of what came into the cluster since its rows were last read for a line.
+    /// For each pair, the oldest timestamp of the rows that were pulled into the cluster since its last push.
     private var earliest: [Line: Int64] = [:]
 
     init(path: String) throws(ToolError) {
@@ -29,7 +29,7 @@ actor SyncLedger {
         let isNew = try file.number("SELECT count(*) FROM sqlite_schema") == 0
         let owner = try file.number("PRAGMA application_id")
         guard isNew || owner == Self.applicationID else {
-            throw ToolError("\(path) is no state file of sync-daemon")
+            throw ToolError("\(path) is not a sync-daemon state file")
         }
         try file.execute(
             """
@@ -46,14 +46,15 @@ actor SyncLedger {
         let key: [SQLiteFile.Value] = [.text(cluster), .text(peer.description)]
         try file.run("INSERT OR IGNORE INTO lines (cluster, peer) VALUES (?1, ?2)", key)
         guard let number = try file.number("SELECT number FROM lines WHERE cluster = ?1 AND peer = ?2", key) else {
-            throw ToolError("\(file.path) does not keep what was written")
+            throw ToolError("\(file.path) is missing a row that was just written to it")
         }
         let line = Line(number: number)
         if earliest[line] == nil { earliest[line] = .max }
         return line
     }
 
-    /// Which of one side's rows the other side does not know. What it knows is noted on the way.
+    /// Returns the rows of `side` that the other side lacks. Rows that both sides turn out to have are recorded as
+    /// synced.
     func news(among rows: [SharedRow], of side: Side, _ line: Line) throws(ToolError) -> [SharedRow] {
         var news: [SharedRow] = []
         var known: [SharedRow] = []
@@ -77,8 +78,9 @@ actor SyncLedger {
     func wentOver(_ rows: [SharedRow], of side: Side, _ line: Line) throws(ToolError) {
         guard !rows.isEmpty else { return }
         try file.transaction { () throws(ToolError) in
-            // The cluster may have a later version than the peer shows now, and have told it before: it is told again. Not
-            // the other way as well, or two versions that cannot be merged would be exchanged for ever.
+            // After a pull, clear the cluster's recorded version, so that it is pushed again: it may be newer than the
+            // peer's current row even though it was pushed before. A push does not clear the peer's version, or two
+            // versions that cannot be merged would be exchanged forever.
             for row in rows { try note(row, of: side, line, otherIsOpen: side == .peer) }
         }
         guard side == .peer, let oldest = rows.compactMap(\.changedAt).min() else { return }
@@ -95,11 +97,12 @@ actor SyncLedger {
             """, [.integer(line.number), .integer(row.place), .integer(row.version)])
     }
 
-    // MARK: what came late into the cluster
+    // MARK: Rows that reached the cluster with old timestamps
 
     func hasNews(since time: Int64, _ line: Line) { earliest[line] = min(earliest[line] ?? .max, time) }
 
-    /// - Returns: the time from which the cluster's rows have to be read again for this line; `max`: from none.
+    /// Returns and resets the timestamp from which the cluster's rows must be reread for this pair. It is `max` if none
+    /// must be.
     func takeEarliest(_ line: Line) -> Int64 {
         defer { earliest[line] = .max }
         return earliest[line] ?? .max

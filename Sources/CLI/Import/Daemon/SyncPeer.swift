@@ -2,7 +2,7 @@ import LegacySync
 import MnemeHTTPClient
 import Posix
 
-/// A node of v0.6.3, as `--peers` names it.
+/// A v0.6.3 node given in `--peers`.
 public struct SyncPeer: Hashable, Sendable, CustomStringConvertible {
     let url: HTTPURL
 
@@ -11,6 +11,7 @@ public struct SyncPeer: Hashable, Sendable, CustomStringConvertible {
 
     private init(_ peer: PeerURL) { url = peer.url }
 
+    /// Parses one base URL.
     public init(parsing text: String) throws(ToolError) {
         do { self.init(try PeerURL(parsing: text)) } catch { throw ToolError(error.description) }
     }

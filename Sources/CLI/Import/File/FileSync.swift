@@ -3,11 +3,12 @@ import ClusterTools
 import JSON
 import Posix
 
-/// `mneme sync`: brings a cluster and a database file of v0.6.3 to the same rows, one way or both.
+/// Implements `mneme sync`, which synchronizes a cluster with a v0.6.3 database file in one direction or both.
 ///
-/// Everything that the file needs is fetched before the file is changed. It receives what the cluster had at the start,
-/// so that its own rows are never written back into it.
+/// All of the cluster's rows are fetched before the file is changed. The file receives the cluster's state from before
+/// the pull, so that its own rows are never written back into it.
 public struct FileSync: Sendable {
+    /// `pull` copies from the file to the cluster, `push` from the cluster to the file, and `merge` does both.
     public enum Direction: String, Sendable {
         case pull
         case push
@@ -23,18 +24,20 @@ public struct FileSync: Sendable {
     private static let rowsMax = 200
 
     private let client: MemoryClient
-    /// Answers for the rows that come in; nil leaves their authors as they are.
+    /// The agent that pulled rows are attributed to. If nil, they keep their authors.
     private let agentID: String?
 
-    /// - Parameter agentID: stamped on what comes out of the file; nil trusts the file.
+    /// Creates a sync against the cluster at `endpoints`.
+    /// - Parameter agentID: The agent that rows from the file are attributed to. If nil, they keep their authors.
     public init(endpoints: [Endpoint], options: ClientOptions, agentID: String?) {
         var options = options
-        // An export is one answer.
+        // The whole export arrives in one response.
         options.limits.responseBytesMax = 1 << 30
         client = MemoryClient(endpoints: endpoints, options: options)
         self.agentID = agentID
     }
 
+    /// Synchronizes with the database file at `path`. A dry run only counts the differences.
     public func run(
         path: String, _ direction: Direction, isDryRun: Bool
     ) async throws(ToolError) -> FileSyncReport {
@@ -52,24 +55,24 @@ public struct FileSync: Sendable {
         return FileSyncReport(direction: direction, outcome: .done(pulled: pulled, pushed: rows), refused: refused)
     }
 
-    // MARK: out of the cluster
+    // MARK: From the cluster
 
     private func export(into database: FormerDatabase) async throws(ToolError) -> Int {
         let document = try await ask("/api/v1/export")
         let rows = (document["memories"]?.arrayValue ?? []).compactMap(SharedRow.init)
         try database.add(rows)
         let links = (document["links"]?.arrayValue ?? []).compactMap(\.objectValue)
-        // An export does not say which links have ended; their timeline does.
-        var ends: [[String]: JSONObject] = [:]
+        // An export does not include the validity periods of links, so read them from the timeline.
+        var timeline: [[String]: JSONObject] = [:]
         for source in Set(links.compactMap { $0["source_id"]?.stringValue }) {
             let id = QueryString.percentEncoded(source)
             let events = try await ask("/api/v1/kg/timeline?limit=1000&source_id=\(id)")["events"]?.arrayValue ?? []
-            for event in events.compactMap(\.objectValue) { ends[Self.name(event, source: source)] = event }
+            for event in events.compactMap(\.objectValue) { timeline[Self.name(event, source: source)] = event }
         }
         try database.add(
             links: links.map { link in
                 var link = link
-                let event = ends[Self.name(link, source: link["source_id"]?.stringValue ?? "")]
+                let event = timeline[Self.name(link, source: link["source_id"]?.stringValue ?? "")]
                 for key in ["valid_from", "valid_until", "observed_by"] { link[key] = event?[key] }
                 return link
             })
@@ -84,14 +87,15 @@ public struct FileSync: Sendable {
         try await PeerSync.ask(target, of: client)
     }
 
-    // MARK: into the cluster
+    // MARK: To the cluster
 
-    /// - Returns: how many rows of the file were taken, and which were not.
+    /// - Returns: The number of the file's rows that the cluster accepted, and a description of each rejected row.
     private func pull(
         _ path: String, _ direction: Direction, _ database: FormerDatabase
     ) async throws(ToolError) -> (taken: Int, refused: [String]) {
         let source = try DatabaseImportSource(path: path)
-        // A pull takes the file's rows, whatever is here; a push merges by time and knows what was deleted.
+        // A pull overwrites the cluster's rows. A merge uses the sync route, which compares timestamps and respects
+        // deletions.
         let target = direction == .pull ? "/cluster/v1/import?on_conflict=replace" : "/api/v1/sync/push"
         let delivery = RowDelivery(sender: agentID ?? "mneme-sync", rowsWanted: Self.rowsMax) {
             body async throws(ToolError) in try await post(target, body)
@@ -103,9 +107,9 @@ public struct FileSync: Sendable {
             let page = try source.next(.memories, limit: Self.rowsMax)
             if page.isEmpty { break }
             let rows = page.compactMap(SharedRow.init).filter { !$0.isExpired(at: now) }
-            let left = try await delivery.deliver(rows.map { row in agentID.map { row.restamped(by: $0) } ?? row })
-            count += rows.count - left.count
-            refused += left.map { refusal in
+            let rejected = try await delivery.deliver(rows.map { row in agentID.map { row.restamped(by: $0) } ?? row })
+            count += rows.count - rejected.count
+            refused += rejected.map { refusal in
                 let title = refusal.row.fields["title"]?.stringValue ?? ""
                 return "'\(title)' (\(refusal.row.fields["id"]?.stringValue ?? "no id")): \(refusal.reason)"
             }
@@ -131,13 +135,14 @@ public struct FileSync: Sendable {
             let body = JSONValue.object(JSONObject([("links", .array(links))])).encoded()
             let answer = try await post("/cluster/v1/import", body)
             guard answer.status == 200 else {
-                throw ToolError("the cluster answered \(answer.status) to links: \(answer.bodyText.prefix(300))")
+                throw ToolError(
+                    "the cluster returned status \(answer.status) when importing links: \(answer.bodyText.prefix(300))")
             }
         }
     }
 
     private func post(_ target: String, _ body: [UInt8]) async throws(ToolError) -> HTTPResponse {
-        // A key of its own each time: what was taken once may have to be taken again.
+        // Use a new key each time, because rows that an earlier run imported may have to be imported again.
         let request = ClientRequest(
             method: "POST", target: target, body: body, idempotencyKey: IdempotencyKey.random())
         do throws(ClientError) { return try await client.send(request).response } catch {

@@ -1,16 +1,16 @@
 import JSON
 
-/// What `mneme sync` did or would do, in the words of v0.6.3.
+/// The result of `mneme sync` or of its dry run, formatted as in v0.6.3.
 public struct FileSyncReport: Sendable {
     enum Outcome: Sendable {
-        /// Rows that were looked at, not rows that changed.
+        /// The counts include all rows that were processed, not only those that changed.
         case done(pulled: Int, pushed: Int)
-        /// nil for a way that was not asked for.
+        /// The result of a dry run. The counts are nil for a direction that was not requested.
         case wouldDo(pull: FormerDatabase.Counts?, push: FormerDatabase.Counts?)
     }
     let direction: FileSync.Direction
     let outcome: Outcome
-    /// Rows of the file that the cluster did not take, with their titles and the reason.
+    /// The rows of the file that the cluster rejected, each with its title and the reason.
     public var refused: [String] = []
 
     public var text: String {

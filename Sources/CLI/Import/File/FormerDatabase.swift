@@ -1,14 +1,14 @@
 import ClusterTools
-/// A database file of v0.6.3 (schema 16) that rows of this cluster are compared with or written into.
-///
-/// Rows are merged by the rules of v0.6.3 in one transaction, and the file's own triggers update its text index. A file
-/// that lacks a required trigger or index is never written. The lock is not held while rows are being fetched, because
-/// v0.6.3 may be using the file.
 import JSON
 import Posix
 
+/// A v0.6.3 database file (schema 16) that the cluster's rows are compared with or written to.
+///
+/// Rows are merged by the rules of v0.6.3 in one transaction, and the file's own triggers update its text index. A file
+/// that lacks a required trigger or index is never written. No lock is held while rows are being fetched, because
+/// v0.6.3 may be using the file.
 final class FormerDatabase {
-    /// It is written to, so no other will do.
+    /// The file must have exactly this version, because it may be written.
     private static let schemaVersion: Int64 = 16
     static let columns = [
         "id", "tier", "namespace", "title", "content", "tags", "priority", "confidence", "source", "access_count",
@@ -24,7 +24,7 @@ final class FormerDatabase {
         now = RowTime.text(nanoseconds: RowTime.now())
         let version: Int64?
         do throws(ToolError) { version = try file.number("SELECT max(version) FROM schema_version") } catch {
-            throw ToolError("not a database of v0.6.3: \(error)")
+            throw ToolError("not a v0.6.3 database: \(error)")
         }
         guard version == Self.schemaVersion else {
             throw ToolError(
@@ -51,7 +51,8 @@ final class FormerDatabase {
         var missing = Self.triggers.filter { !found.contains($0) }.map { "the trigger \($0)" }
         let indexes = try file.rows(
             """
-            SELECT (SELECT group_concat(name) FROM pragma_index_info(list.name)) FROM pragma_index_list('memories') AS list
+            SELECT (SELECT group_concat(name) FROM pragma_index_info(list.name)) FROM pragma_index_list('memories') AS \
+            list
             WHERE list."unique" = 1 AND list.partial = 0
             """
         ) { $0.text(0) ?? "" }
@@ -64,14 +65,14 @@ final class FormerDatabase {
         }
     }
 
-    // MARK: rows of the cluster, beside the file
+    // MARK: Staging the cluster's rows
 
-    /// Kept in a temporary table, which takes no lock of the file.
+    /// Stages rows in a temporary table, which does not lock the file.
     func add(_ rows: [SharedRow]) throws(ToolError) {
-        let places = (1...Self.columns.count).map { "?\($0)" }.joined(separator: ", ")
+        let placeholders = (1...Self.columns.count).map { "?\($0)" }.joined(separator: ", ")
         for row in rows {
             let values = Self.columns.map { Self.value(row.fields[$0], column: $0) }
-            try file.run("INSERT OR REPLACE INTO temp.incoming VALUES (\(places))", values)
+            try file.run("INSERT OR REPLACE INTO temp.incoming VALUES (\(placeholders))", values)
         }
     }
 
@@ -94,7 +95,8 @@ final class FormerDatabase {
         }
     }
 
-    /// Under which id the cluster knows a memory of the file, where that is another one.
+    /// Maps ids in the file to ids in the cluster, for memories that have the same title and namespace but different
+    /// ids.
     func clusterIDs() throws(ToolError) -> [[UInt8]: String] {
         let pairs = try file.rows(
             """
@@ -105,7 +107,7 @@ final class FormerDatabase {
         return Dictionary(pairs) { first, _ in first }
     }
 
-    // MARK: comparing
+    // MARK: Comparing
 
     struct Counts: Hashable, Sendable {
         var new = 0
@@ -114,14 +116,14 @@ final class FormerDatabase {
         var links = 0
     }
 
-    /// What would go each way, by id and time of change.
+    /// Counts the rows that each direction would transfer, comparing by id and `updated_at`.
     func compare() throws(ToolError) -> (pull: Counts, push: Counts) {
-        let living = "(SELECT * FROM main.memories WHERE expires_at IS NULL OR \(Self.time("expires_at")) > ?1)"
+        let live = "(SELECT * FROM main.memories WHERE expires_at IS NULL OR \(Self.time("expires_at")) > ?1)"
         let links = """
-            SELECT count(*) FROM main.memory_links AS l WHERE EXISTS (SELECT 1 FROM \(living) WHERE id = l.source_id)
-                AND EXISTS (SELECT 1 FROM \(living) WHERE id = l.target_id)
+            SELECT count(*) FROM main.memory_links AS l WHERE EXISTS (SELECT 1 FROM \(live) WHERE id = l.source_id)
+                AND EXISTS (SELECT 1 FROM \(live) WHERE id = l.target_id)
             """
-        var pull = try counts(from: living, to: "temp.incoming")
+        var pull = try counts(from: live, to: "temp.incoming")
         pull.links = Int(try file.number(links, [.text(now)]) ?? 0)
         var push = try counts(from: "temp.incoming", to: "main.memories")
         push.links = Int(try file.number("SELECT count(*) FROM temp.incoming_links") ?? 0)
@@ -140,13 +142,15 @@ final class FormerDatabase {
         return Counts(new: numbers[0], update: numbers[1], noop: numbers[2] - numbers[0] - numbers[1])
     }
 
-    // MARK: writing
+    // MARK: Writing
 
-    /// - Parameter onlyNewer: false writes whatever the file has, as `push` does.
+    /// Merges the staged rows into the file.
+    /// - Parameter onlyNewer: If false, staged rows overwrite the file's rows regardless of timestamps, as `push`
+    ///   requires.
     func write(onlyNewer: Bool) throws(ToolError) {
         let isNewer = onlyNewer ? Self.isNewer : "1"
         try file.transaction { () throws(ToolError) in
-            // A memory that has another name by now keeps its row, and with it its links.
+            // Rename in place first, so that a renamed memory keeps its row and its links.
             try file.run(
                 """
                 UPDATE main.memories AS m SET title = i.title, namespace = i.namespace FROM temp.incoming AS i
@@ -167,7 +171,8 @@ final class FormerDatabase {
         }
     }
 
-    /// Instants as text that can be compared: v0.6.3 takes rows with a `Z`, which it would sort behind all others.
+    /// Normalizes a timestamp column for text comparison. v0.6.3 also stores timestamps that end in `Z`, which would
+    /// sort incorrectly against `+00:00`.
     private static func time(_ column: String) -> String { "replace(\(column), 'Z', '+00:00')" }
 
     private static let isNewer = """
@@ -175,8 +180,8 @@ final class FormerDatabase {
             OR (\(time("i.updated_at")) = \(time("m.updated_at")) AND i.id > m.id))
         """
 
-    /// The row that is there keeps its id and its author. A vector of another text is worse than none: v0.6.3 makes
-    /// those that are missing.
+    /// Returns the SQL that updates existing rows, which keep their id and author. An embedding is cleared when the
+    /// content changes, because a stale one is worse than none and v0.6.3 recomputes missing ones.
     private static func merge(_ isNewer: String) -> String {
         """
         UPDATE main.memories AS m SET
@@ -198,7 +203,8 @@ final class FormerDatabase {
         """
     }
 
-    /// Their ends may have other ids in the file. One that is there is only ended, if it was ended in the cluster.
+    /// The SQL that inserts links. Their memories are matched by title and namespace, since the file may use other ids.
+    /// An existing link changes only if it was invalidated in the cluster.
     private static let links = """
         INSERT INTO main.memory_links (
             source_id, target_id, relation, created_at, valid_from, valid_until, observed_by)

@@ -3,12 +3,13 @@ import Foundation
 import JSON
 import Posix
 
-/// Writes an export as a database file of schema 16, which v0.6.3 and any tool for SQLite open.
+/// Writes an export as a schema 16 database file, which v0.6.3 and any SQLite tool can open.
 ///
-/// The lists for which that schema has no place are kept as JSON in the table `mneme_rows`. v0.6.3 does not look at it,
-/// and `DatabaseImportSource` reads it.
+/// Lists that have no table in that schema are stored as JSON in the table `mneme_rows`. v0.6.3 ignores that table, and
+/// `DatabaseImportSource` reads it.
 public enum FormerSnapshot {
-    /// - Parameter path: a file that is missing or empty. It is made readable for its owner alone, and is not synced.
+    /// Writes the database file, without fsync.
+    /// - Parameter path: A file that is empty or does not exist. A new file is readable only by its owner.
     public static func write(_ export: JSONValue, to path: String) throws(ToolError) {
         let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw ToolError("create \(path)", errno: errno) }
@@ -27,18 +28,19 @@ public enum FormerSnapshot {
         guard let (table, columns) = DatabaseImportSource.tables[list] else {
             return try file.run("INSERT INTO mneme_rows VALUES (?1, ?2)", [.text(list.rawValue), .text(row.text)])
         }
-        let places = columns.map { _ in "?" }.joined(separator: ", ")
-        // A memory that has expired may be in the archive in an earlier form too.
+        let placeholders = columns.map { _ in "?" }.joined(separator: ", ")
+        // The archive list may contain an expired memory twice, the first time as an earlier version.
         let verb = list == .archived ? "INSERT OR REPLACE" : "INSERT"
         try file.run(
-            "\(verb) INTO \(table) (\(columns.joined(separator: ", "))) VALUES (\(places))",
+            "\(verb) INTO \(table) (\(columns.joined(separator: ", "))) VALUES (\(placeholders))",
             columns.map { FormerDatabase.value(row[$0], column: $0) })
     }
 
     private static let memoryColumns = """
         id TEXT PRIMARY KEY, tier TEXT NOT NULL, namespace TEXT NOT NULL DEFAULT 'global', title TEXT NOT NULL,
         content TEXT NOT NULL, tags TEXT NOT NULL DEFAULT '[]', priority INTEGER NOT NULL DEFAULT 5,
-        confidence REAL NOT NULL DEFAULT 1.0, source TEXT NOT NULL DEFAULT 'api', access_count INTEGER NOT NULL DEFAULT 0,
+        confidence REAL NOT NULL DEFAULT 1.0, source TEXT NOT NULL DEFAULT 'api', access_count INTEGER NOT NULL \
+        DEFAULT 0,
         created_at TEXT NOT NULL, updated_at TEXT NOT NULL, last_accessed_at TEXT, expires_at TEXT
         """
 
@@ -60,17 +62,20 @@ public enum FormerSnapshot {
             \(memoryColumns), archived_at TEXT NOT NULL, archive_reason TEXT NOT NULL DEFAULT 'ttl_expired',
             metadata TEXT NOT NULL DEFAULT '{}');
         CREATE TABLE namespace_meta (
-            namespace TEXT PRIMARY KEY, standard_id TEXT, updated_at TEXT NOT NULL, parent_namespace TEXT, agent_id TEXT);
+            namespace TEXT PRIMARY KEY, standard_id TEXT, updated_at TEXT NOT NULL, parent_namespace TEXT, agent_id \
+        TEXT);
         CREATE TABLE pending_actions (
             id TEXT PRIMARY KEY, action_type TEXT NOT NULL, memory_id TEXT, namespace TEXT NOT NULL,
             payload TEXT NOT NULL DEFAULT '{}', requested_by TEXT NOT NULL, requested_at TEXT NOT NULL,
-            status TEXT NOT NULL DEFAULT 'pending', decided_by TEXT, decided_at TEXT, approvals TEXT NOT NULL DEFAULT '[]');
+            status TEXT NOT NULL DEFAULT 'pending', decided_by TEXT, decided_at TEXT, approvals TEXT NOT NULL DEFAULT \
+        '[]');
         CREATE TABLE sync_state (
             agent_id TEXT NOT NULL, peer_id TEXT NOT NULL, last_seen_at TEXT NOT NULL, last_pulled_at TEXT NOT NULL,
             last_pushed_at TEXT, PRIMARY KEY (agent_id, peer_id));
         CREATE TABLE subscriptions (
             id TEXT PRIMARY KEY, url TEXT NOT NULL, events TEXT NOT NULL DEFAULT '*', secret_hash TEXT,
-            namespace_filter TEXT, agent_filter TEXT, created_by TEXT, created_at TEXT NOT NULL, last_dispatched_at TEXT,
+            namespace_filter TEXT, agent_filter TEXT, created_by TEXT, created_at TEXT NOT NULL, last_dispatched_at \
+        TEXT,
             dispatch_count INTEGER NOT NULL DEFAULT 0, failure_count INTEGER NOT NULL DEFAULT 0);
         CREATE TABLE schema_version (version INTEGER NOT NULL);
         INSERT INTO schema_version VALUES (16);

@@ -39,7 +39,7 @@ final class SQLiteFile {
         guard let opened else { throw ToolError("cannot open \(path): out of memory") }
         handle = opened
         guard code == SQLITE_OK else {
-            // Closing is up to `deinit`, which runs as everything was set.
+            // `deinit` closes the handle. It still runs, because all properties are initialized.
             throw failure("open")
         }
         sqlite3_busy_timeout(opened, Self.patienceMilliseconds)
@@ -50,12 +50,12 @@ final class SQLiteFile {
         sqlite3_close_v2(handle)
     }
 
-    /// Several statements without values.
+    /// Runs one or more statements that have no parameters.
     func execute(_ sql: String) throws(ToolError) {
         guard sqlite3_exec(handle, sql, nil, nil, nil) == SQLITE_OK else { throw failure("change") }
     }
 
-    /// One statement that answers no rows.
+    /// Runs one statement and discards any rows.
     func run(_ sql: String, _ values: [Value] = []) throws(ToolError) { _ = try rows(sql, values) { _ in () } }
 
     func number(_ sql: String, _ values: [Value] = []) throws(ToolError) -> Int64? {
@@ -70,7 +70,7 @@ final class SQLiteFile {
             sqlite3_reset(statement)
             sqlite3_clear_bindings(statement)
         }
-        for (place, value) in values.enumerated() { Self.bind(value, to: statement, Int32(place + 1)) }
+        for (index, value) in values.enumerated() { Self.bind(value, to: statement, Int32(index + 1)) }
         var found: [Result] = []
         while true {
             switch sqlite3_step(statement) {
@@ -81,7 +81,7 @@ final class SQLiteFile {
         }
     }
 
-    /// All of `body` or nothing of it; other processes wait meanwhile.
+    /// Runs `body` in one transaction, which holds the file's write lock and is rolled back on error.
     func transaction<Result>(
         _ body: () throws(ToolError) -> Result
     ) throws(ToolError) -> Result {
@@ -91,7 +91,7 @@ final class SQLiteFile {
             try execute("COMMIT")
             return result
         } catch {
-            // SQLite itself may have ended it already, and closing the file would do so too.
+            // Ignore the result: SQLite may have rolled back already, and closing the file would roll back too.
             sqlite3_exec(handle, "ROLLBACK", nil, nil, nil)
             throw error
         }
@@ -110,13 +110,13 @@ final class SQLiteFile {
         }
     }
 
-    private static func bind(_ value: Value, to statement: OpaquePointer, _ place: Int32) {
+    private static func bind(_ value: Value, to statement: OpaquePointer, _ index: Int32) {
         switch value {
-        case .integer(let number): sqlite3_bind_int64(statement, place, number)
-        case .real(let number): sqlite3_bind_double(statement, place, number)
+        case .integer(let number): sqlite3_bind_int64(statement, index, number)
+        case .real(let number): sqlite3_bind_double(statement, index, number)
         case .text(let text):
-            sqlite3_bind_text(statement, place, text, Int32(text.utf8.count), mneme_sqlite_transient())
-        case .null: sqlite3_bind_null(statement, place)
+            sqlite3_bind_text(statement, index, text, Int32(text.utf8.count), mneme_sqlite_transient())
+        case .null: sqlite3_bind_null(statement, index)
         }
     }
 

@@ -4,24 +4,24 @@ import JSON
 import LegacySync
 import Posix
 
-/// Brings rows to a store that answers like `POST /api/v1/sync/push`, and finds out which ones it will not take.
+/// Sends rows to a route that responds like `POST /api/v1/sync/push`, and identifies the rows that it rejects.
 ///
-/// When a push is refused, the offending row is searched for, so that it does not hold back the others. A failure of
-/// the store itself must not be blamed on a row.
+/// A rejected batch is bisected to find the offending row, so that the row does not block the others. A failure of the
+/// store itself must not be attributed to a row.
 struct RowDelivery {
     typealias Post = (_ body: [UInt8]) async throws(ToolError) -> HTTPResponse
     struct Refusal: Sendable {
         var row: SharedRow
         var reason: String
     }
-    /// v0.6.3 takes a thousand rows.
+    /// The most rows that v0.6.3 accepts in one push.
     static let rowsMax = 1_000
 
     let sender: String
     let rowsWanted: Int
     let post: Post
 
-    /// - Returns: the rows that were not taken.
+    /// - Returns: The rows that were rejected.
     func deliver(_ rows: [SharedRow]) async throws(ToolError) -> [Refusal] {
         var refused: [Refusal] = []
         let items = rows.map { (row: $0, json: JSONValue.object($0.fields).encoded()) }
@@ -35,7 +35,8 @@ struct RowDelivery {
         return refused
     }
 
-    /// - Returns: why something of it was not taken; nil when all of it was.
+    /// Sends one request.
+    /// - Returns: The reason why at least one row was rejected, or nil if all were accepted.
     private func told(_ rows: [[UInt8]]) async throws(ToolError) -> String? {
         var writer = JSONWriter(capacity: 256 + rows.reduce(0) { $0 + $1.count + 1 })
         writer.beginObject()
@@ -53,13 +54,13 @@ struct RowDelivery {
         switch answer.status {
         case 200..<300: return Self.skippedSome(answer) ? "it skipped the row" : nil
         case 400 where answer.rejectsSender:
-            throw ToolError("answered 400: \(text)")
-        case 400, 413, 422: return "it answered \(answer.status): \(text)"
-        default: throw ToolError("answered \(answer.status)\(text.isEmpty ? "" : ": \(text)")")
+            throw ToolError("returned status 400: \(text)")
+        case 400, 413, 422: return "it returned status \(answer.status): \(text)"
+        default: throw ToolError("returned status \(answer.status)\(text.isEmpty ? "" : ": \(text)")")
         }
     }
 
-    /// An answer that does not say so skipped nothing.
+    /// Whether the response reports skipped rows. A response without that count is treated as none skipped.
     private static func skippedSome(_ answer: HTTPResponse) -> Bool {
         do throws(JSONError) {
             return try JSONValue.parse(answer.bodyBytes)["skipped"]?.integerValue ?? 0 > 0

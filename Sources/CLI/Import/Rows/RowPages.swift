@@ -4,11 +4,11 @@ import JSON
 import LegacySync
 import Posix
 
-/// All rows of a store that changed after a time, page by page, through `GET /api/v1/sync/since`.
+/// Reads all rows of a store that changed after a given time, page by page, from `GET /api/v1/sync/since`.
 ///
-/// v0.6.3 may end a page among rows with the same time stamp and never show the rest. The last time of a full page is
-/// therefore requested again, with a larger page if all its rows share that time. Paging must always advance, and must
-/// report any rows it has to skip.
+/// v0.6.3 can end a page in the middle of rows with the same timestamp, and a request for later rows would skip the
+/// rest. The last timestamp of a full page is therefore requested again, with a larger page if all its rows share that
+/// timestamp. Paging must always advance, and must report any rows that it has to skip.
 struct RowPages {
     typealias Ask = (_ target: String) async throws(ToolError) -> JSONValue
     static let rowsMax = SyncProtocol.pageRowsMax
@@ -19,12 +19,12 @@ struct RowPages {
     private var since: String?
     private var limit: Int
     private var isOver = false
-    /// What could not be had, in words.
+    /// A message that is set if some rows could not be read.
     private(set) var warning: String?
 
     /// - Parameters:
-    ///   - since: nil: from the beginning.
-    ///   - peer: how the asking side is called in the other's table of clocks.
+    ///   - since: The timestamp to read after, or nil to read from the beginning.
+    ///   - peer: The reader's name in the store's sync clock table.
     init(since: String?, rowsWanted: Int, peer: String, ask: @escaping Ask) {
         self.since = since
         self.rowsWanted = min(max(1, rowsWanted), Self.rowsMax)
@@ -33,7 +33,7 @@ struct RowPages {
         limit = self.rowsWanted
     }
 
-    /// - Returns: the rows that can be read, some of them again; nil at the end.
+    /// Returns the parsable rows of the next page, or nil at the end. Consecutive pages may overlap.
     mutating func next() async throws(ToolError) -> [SharedRow]? {
         guard !isOver else { return nil }
         var query = QueryString()
@@ -42,7 +42,7 @@ struct RowPages {
         query.add("since", since)
         let answer = try await ask("/api/v1/sync/since" + query.text)
         guard let elements = answer["memories"]?.arrayValue else {
-            throw ToolError("answered a page without `memories`")
+            throw ToolError("returned a page without `memories`")
         }
         let times = elements.compactMap { $0["updated_at"]?.stringValue }
         var rows = elements.compactMap(SharedRow.init)
@@ -51,7 +51,8 @@ struct RowPages {
             return rows
         }
         if elements.count < limit {
-            // Not the end yet: a node of this cluster also ends a page that grows too large, but never among equal times.
+            // A short page may not be the last: Mneme also ends a page at a size limit, though never between equal
+            // timestamps.
             if isLater(last) { since = last } else { isOver = true }
         } else if let earlier = times.last(where: { $0 != last }), isLater(earlier) {
             since = earlier
@@ -59,8 +60,8 @@ struct RowPages {
         } else if limit < Self.rowsMax {
             limit = Self.rowsMax
         } else {
-            guard isLater(last) else { throw ToolError("answers the same page again and again") }
-            // One that gives more than was asked for ends its pages between times.
+            guard isLater(last) else { throw ToolError("keeps returning the same page") }
+            // A store that returns more rows than requested never splits a timestamp, so no rows are missing.
             if elements.count == limit { rows += try await rest(of: last) }
             since = last
             limit = rowsWanted
@@ -71,13 +72,17 @@ struct RowPages {
     /// Compares times as text, because v0.6.3 does.
     private func isLater(_ time: String) -> Bool { since.map { $0.utf8.lexicographicallyPrecedes(time.utf8) } ?? true }
 
-    /// More rows have this time than a page holds: only an export shows them all.
+    /// Fetches all rows with this timestamp from an export, because there are more of them than fit in one page.
     private mutating func rest(of time: String) async throws(ToolError) -> [SharedRow] {
         do throws(ToolError) {
             let all = try await ask("/api/v1/export")["memories"]?.arrayValue ?? []
             return all.filter { $0["updated_at"]?.stringValue == time }.compactMap(SharedRow.init)
         } catch {
-            warning = "more than \(Self.rowsMax) rows changed at \(time), and it gives no export: \(error)"
+            warning =
+                """
+                more than \(Self.rowsMax) rows changed at \(time), and the export needed to read them all failed: \
+                \(error)
+                """
             return []
         }
     }

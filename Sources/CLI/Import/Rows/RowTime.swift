@@ -1,17 +1,17 @@
 import Glibc
 import TextFormats
 
-/// The times of rows, as v0.6.3 writes them: RFC 3339, compared as text there and as instants here.
+/// Converts the RFC 3339 timestamps of rows. v0.6.3 compares them as text, and this code compares them as instants.
 ///
 /// Every digit of the fraction is kept, because two versions of a row may differ only there.
 enum RowTime {
-    /// - Returns: nanoseconds since 1970; nil for a text that is no such time, or far from all that clocks show.
+    /// Returns the nanoseconds since 1970, or nil if the text is invalid or the time is out of range.
     static func nanoseconds(_ text: String) -> Int64? {
         guard let nanoseconds = Timestamp.parse(text), nanoseconds >= 0, nanoseconds < .max else { return nil }
         return nanoseconds
     }
 
-    /// Whole seconds, rounded down, in the form that v0.6.3 compares.
+    /// Formats a time, rounded down to whole seconds, in the format that v0.6.3 compares.
     static func text(nanoseconds: Int64) -> String {
         Timestamp.text(Instant(seconds: max(0, nanoseconds) / Timestamp.nanosecondsPerSecond))
     }

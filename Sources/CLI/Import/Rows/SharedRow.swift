@@ -1,6 +1,6 @@
 import JSON
 
-/// A memory on its way between this cluster and a store of v0.6.3, in the form that both read.
+/// A memory that is being synced between the cluster and a v0.6.3 store, in a format that both accept.
 ///
 /// This type defines when two rows are the same memory and the same version. Validation is left to the receiver.
 struct SharedRow: Sendable {
@@ -8,7 +8,8 @@ struct SharedRow: Sendable {
         "id", "tier", "namespace", "title", "content", "tags", "priority", "confidence", "source", "access_count",
         "created_at", "updated_at", "last_accessed_at", "expires_at", "metadata",
     ]
-    /// Others v0.6.3 skips without a word, although its own tools write them.
+    /// The sources that v0.6.3 accepts in a push. It silently skips rows with any other, even those that its own tools
+    /// write.
     private static let sources: Set<String> = [
         "user", "claude", "hook", "api", "cli", "import", "consolidation", "system", "chaos", "notify",
     ]
@@ -16,16 +17,17 @@ struct SharedRow: Sendable {
     let id: String
     let title: String
     let namespace: String
-    /// When the row last changed; nil when it does not say so in a form that can be read.
+    /// The row's `updated_at` in nanoseconds, or nil if it cannot be parsed.
     let changedAt: Int64?
-    /// Names the memory as both stores know it: ids differ where it was made in both.
+    /// A hash of namespace and title, which identifies the memory in both stores. Its ids differ if it was created in
+    /// both.
     let place: Int64
-    /// Names this version of it. Counters, priority and expiry do not count: each store moves them by itself, without
-    /// another `updated_at`, and rows would travel for ever.
+    /// A hash that identifies this version. It excludes counters, priority and expiry, because each store changes those
+    /// without changing `updated_at`, and rows would be exchanged forever.
     let version: Int64
     private(set) var fields: JSONObject
 
-    /// - Returns: nil for what has no id, title, namespace or time at all.
+    /// Returns nil if the value lacks `id`, `title`, `namespace` or `updated_at`.
     init?(_ value: JSONValue) {
         guard let object = value.objectValue, let id = object["id"]?.stringValue,
             let title = object["title"]?.stringValue, let namespace = object["namespace"]?.stringValue,
@@ -62,7 +64,7 @@ struct SharedRow: Sendable {
         return end <= now
     }
 
-    /// The caller answers for the row; who wrote it there is kept beside.
+    /// Attributes the row to `agentID`, and keeps the original author in `imported_from_agent_id`.
     func restamped(by agentID: String) -> SharedRow {
         var metadata = fields["metadata"]?.objectValue ?? JSONObject()
         let author = metadata["agent_id"]
@@ -75,14 +77,13 @@ struct SharedRow: Sendable {
     }
 }
 
-/// 64 bits that are the same for the same texts in every process (Fowler–Noll–Vo, and a last stir so that all bits
-/// count).
+/// A 64-bit hash of strings that is stable across processes: FNV-1a, with a final mixing step to spread the bits.
 struct Fingerprint {
     private var state: UInt64 = 0xCBF2_9CE4_8422_2325
 
     mutating func add(_ text: String) {
         for byte in text.utf8 { add(byte) }
-        // No text holds this byte, so ("a", "bc") and ("ab", "c") differ.
+        // 0xFF never occurs in UTF-8, so ("a", "bc") and ("ab", "c") hash differently.
         add(0xFF)
     }
 
