@@ -34,9 +34,9 @@ enum Attempt: Sendable {
 
     init(_ error: ExchangeError, at endpoint: Endpoint) {
         let failure = EndpointFailure(error, at: endpoint)
-        var isLasting = failure.isConnectFailure
-        if case .tlsRefused = error { isLasting = true }
-        self = .failed(failure, mayHaveTakenEffect: error.mayHaveTakenEffect, isLasting: isLasting)
+        var isPersistent = failure.isConnectFailure
+        if case .tlsRefused = error { isPersistent = true }
+        self = .failed(failure, mayHaveTakenEffect: error.mayHaveTakenEffect, isLasting: isPersistent)
     }
 }
 

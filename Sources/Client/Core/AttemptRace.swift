@@ -68,7 +68,7 @@ struct AttemptRace: Sendable {
                     isConnectFailure: false)
                 lasting[index] = true
                 if index == awaited || lastResort != nil { return lastResort }
-            case .ended(let index, .failed(let failure, let effect, let isLasting, let isUnavailable)):
+            case .ended(let index, .failed(let failure, let effect, let isPersistent, let isUnavailable)):
                 asked.remove(index)
                 failures[index] = failure
                 // The call's deadline can cut the last attempt short. Keep the earlier 503, which explains the real
@@ -78,7 +78,7 @@ struct AttemptRace: Sendable {
                 } else if let earlier = refusals[index] {
                     failures[index].reason += "; before that: \(earlier)"
                 }
-                lasting[index] = isLasting
+                lasting[index] = isPersistent
                 mayHaveTakenEffect = mayHaveTakenEffect || effect
                 if index == awaited || lastResort != nil { return lastResort }
             }

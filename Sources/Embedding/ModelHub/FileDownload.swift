@@ -53,51 +53,51 @@ struct FileDownload {
 
     /// Requests the rest of the file and appends the response body.
     /// - Returns: The redirect target, or nil when the file is complete.
-    private func ask(_ place: HubAddress) async throws -> HubAddress? {
+    private func ask(_ source: HubAddress) async throws -> HubAddress? {
         let connection = try await HTTPConnection.connect(
-            to: place.endpoint, on: MultiThreadedEventLoopGroup.singleton.next(),
+            to: source.endpoint, on: MultiThreadedEventLoopGroup.singleton.next(),
             limits: HTTPConnection.Limits(connectTimeoutMilliseconds: 15_000)
         ).get()
         defer { connection.close() }
         let offset = try file.seekToEnd()
         var headers = [("User-Agent", "mneme"), ("Accept-Encoding", "identity")]
         if offset > 0 { headers.append(("Range", "bytes=\(offset)-")) }
-        let request = HTTPRequest(method: "GET", target: place.target, host: place.host, headers: headers)
+        let request = HTTPRequest(method: "GET", target: source.target, host: source.host, headers: headers)
         let stream = try await StreamedResponse(request, on: connection)
         var (response, isLast) = try await next(of: stream)
         switch response.status {
         case 301, 302, 303, 307, 308:
-            return try place.following(response.header("location"))
+            return try source.following(response.header("location"))
         case 404:
-            throw HubError("\(place.host) returned status 404", isMissing: true)
+            throw HubError("\(source.host) returned status 404", isMissing: true)
         case 200:
             // The server ignored the range and sends the whole file.
             try file.truncate(atOffset: 0)
         case 206 where response.header("content-range")?.hasPrefix("bytes \(offset)-") == true:
             break
         default:
-            let isPassing = response.status >= 500 || response.status == 408 || response.status == 429
-            throw HubError("\(place.host) returned status \(response.status)", isPassing: isPassing)
+            let isTransient = response.status >= 500 || response.status == 408 || response.status == 429
+            throw HubError("\(source.host) returned status \(response.status)", isPassing: isTransient)
         }
         var written = Int(try file.seekToEnd())
         while true {
             written += response.body.readableBytes
-            guard written <= byteCount else { throw try wrongSize(from: place) }
+            guard written <= byteCount else { throw try wrongSize(from: source) }
             try file.write(contentsOf: response.bodyBytes)
             progress(written)
             if isLast { break }
             (response, isLast) = try await next(of: stream)
         }
         if written == byteCount { return nil }
-        if response.status == 200, response.header("content-length") != nil { throw try wrongSize(from: place) }
-        throw HubError("\(place.host) sent only \(written) of \(byteCount) bytes", isPassing: true)
+        if response.status == 200, response.header("content-length") != nil { throw try wrongSize(from: source) }
+        throw HubError("\(source.host) sent only \(written) of \(byteCount) bytes", isPassing: true)
     }
 
     /// Discards the partial file and returns an error. The response was some other content, such as a captive portal's
     /// login page.
-    private func wrongSize(from place: HubAddress) throws -> HubError {
+    private func wrongSize(from source: HubAddress) throws -> HubError {
         try file.truncate(atOffset: 0)
-        return HubError("\(place.host) sent a response that does not match the file's size of \(byteCount) bytes")
+        return HubError("\(source.host) sent a response that does not match the file's size of \(byteCount) bytes")
     }
 
     private func next(of stream: StreamedResponse) async throws -> (response: HTTPResponse, isLast: Bool) {

@@ -93,24 +93,25 @@ public final class Federation: Sendable {
         do { try await Task.sleep(for: .milliseconds(50)) } catch { return }
     }
 
-    private func makeTeller(_ peer: PeerURL, _ notes: PeerNotes, since index: UInt64) -> PeerTeller {
+    private func makeTeller(_ peer: PeerURL, _ recorder: PeerNotes, since index: UInt64) -> PeerTeller {
         let connection = PeerConnection(peer, options: options, tls: tls, loops: loops)
-        let sibling = SiblingCheck(connection, service)
+        let check = SiblingCheck(connection, service)
         let context = context(of: peer) { request async throws(ExchangeError) in
-            try sibling.beforePush()
+            try check.beforePush()
             let response = try await connection.send(request)
-            if request.method == "POST" { try await sibling.afterPush(response) }
+            if request.method == "POST" { try await check.afterPush(response) }
             return response
         }
         return PeerTeller(
-            peer: context, startChange: Change.number(index: index) - 1, options: options, watch: watch, notes: notes,
+            peer: context, startChange: Change.number(index: index) - 1, options: options, watch: watch,
+            notes: recorder,
             health: health, clock: clock, logger: logger)
     }
 
-    private func catchUp(with peer: PeerURL, _ notes: PeerNotes) async {
+    private func catchUp(with peer: PeerURL, _ recorder: PeerNotes) async {
         let connection = PeerConnection(peer, options: options, tls: tls, loops: loops)
         let context = context(of: peer) { request async throws(ExchangeError) in try await connection.send(request) }
-        await PeerCatchUp(context).run(options, notes: notes, health: health, logger: logger)
+        await PeerCatchUp(context).run(options, notes: recorder, health: health, logger: logger)
     }
 
     private func context(of peer: PeerURL, transport: @escaping PeerClient.Transport) -> PeerContext {

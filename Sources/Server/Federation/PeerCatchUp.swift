@@ -98,13 +98,13 @@ package struct PeerCatchUp: Sendable {
     func merge(_ page: PeerPages.Page, acked: Int64) async throws(PeerFailure) -> Int {
         let now = peer.nowNanoseconds()
         let at = Timestamp.text(nanoseconds: now)
-        let news = try await peer.read { (reader) throws(StoreError) -> [Memory] in
-            let news = try reader.news(among: page.rows, now: at)
-            guard !news.isEmpty else { return [] }
+        let rows = try await peer.read { (reader) throws(StoreError) -> [Memory] in
+            let rows = try reader.news(among: page.rows, now: at)
+            guard !rows.isEmpty else { return [] }
             let archived = try reader.archivedIDs(afterChange: acked)
-            return news.filter { !archived.contains($0.id) }
+            return rows.filter { !archived.contains($0.id) }
         }
-        var rest = news[...]
+        var rest = rows[...]
         while !rest.isEmpty {
             var bytes = 0
             let part = rest.prefix(Self.proposalRowsMax).prefix { memory in
@@ -129,6 +129,6 @@ package struct PeerCatchUp: Sendable {
             }
             rest = rest.dropFirst(part.count)
         }
-        return news.count
+        return rows.count
     }
 }

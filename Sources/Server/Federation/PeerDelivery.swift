@@ -135,20 +135,20 @@ struct PeerDelivery: Sendable {
     /// Classifies an error response.
     /// - Returns: The rejection, if the error concerns the items.
     /// - Throws: `PeerFailure` if the error concerns the peer or this store.
-    private func rejection(_ answer: HTTPResponse) async throws(PeerFailure) -> PushRejection {
-        let text = answer.excerpt
-        switch answer.status {
-        case 400 where answer.rejectsSender:
+    private func rejection(_ response: HTTPResponse) async throws(PeerFailure) -> PushRejection {
+        let text = response.excerpt
+        switch response.status {
+        case 400 where response.rejectsSender:
             throw PeerFailure(description: "responded with status 400: \(text)")
-        case 400, 409, 413, 422: return .error("\(answer.status): \(text)")
+        case 400, 409, 413, 422: return .error("\(response.status): \(text)")
         default:
             // A proxy or firewall may block one item's content. If an empty push is rejected too, the peer rejects this
             // store as a whole.
-            let mayConcernItem = (401..<500).contains(answer.status) && !Self.passing.contains(answer.status)
-            if mayConcernItem, try await takesAnything() { return .error("\(answer.status): \(text)") }
+            let mayConcernItem = (401..<500).contains(response.status) && !Self.passing.contains(response.status)
+            if mayConcernItem, try await takesAnything() { return .error("\(response.status): \(text)") }
             throw PeerFailure(
-                description: "responded with status \(answer.status)\(text.isEmpty ? "" : ": \(text)")",
-                pauseSeconds: answer.header("retry-after").flatMap { Int64($0) }.map {
+                description: "responded with status \(response.status)\(text.isEmpty ? "" : ": \(text)")",
+                pauseSeconds: response.header("retry-after").flatMap { Int64($0) }.map {
                     min(max(0, $0), Self.pauseSecondsMax)
                 })
         }
@@ -166,8 +166,8 @@ struct PeerDelivery: Sendable {
     }
 
     /// Returns the push report in the response, or nil if the response is not a valid sync response.
-    private static func report(_ answer: HTTPResponse) -> JSONValue? {
-        guard (200..<300).contains(answer.status), let report = answer.json else { return nil }
+    private static func report(_ response: HTTPResponse) -> JSONValue? {
+        guard (200..<300).contains(response.status), let report = response.json else { return nil }
         return report["applied"]?.integerValue == nil ? nil : report
     }
 

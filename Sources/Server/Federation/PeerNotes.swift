@@ -47,14 +47,14 @@ final class PeerNotes: Sendable {
     /// Proposes pending updates until the task is cancelled.
     func run() async {
         while !Task.isCancelled {
-            let notes = await next()
-            guard !notes.isEmpty else { continue }
+            let updates = await next()
+            guard !updates.isEmpty else { continue }
             let now = clock.wallNanoseconds()
             do throws(ServiceError) {
                 _ = try await service.submit(
                     CommandEnvelope(
                         timeNanoseconds: now,
-                        command: .notePeers(NotePeersCommand(notes: notes, at: Timestamp.text(nanoseconds: now)))),
+                        command: .notePeers(NotePeersCommand(notes: updates, at: Timestamp.text(nanoseconds: now)))),
                     timeoutMilliseconds: 10_000)
             } catch {
                 // Losing an update is safe: at worst, the changes that it acknowledged are pushed again.

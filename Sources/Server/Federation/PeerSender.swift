@@ -56,17 +56,18 @@ package struct PeerSender: Sendable {
         if restoreTimes.count > Self.restoreTimesMax { restoreTimes = [:] }
         for item in page where item.list == .restores { restoreTimes[item.id] = peer.nowNanoseconds() }
         postponed = PushItem.merging(postponed.filter { !due.contains($0) } + result.postponed)
-        guard case let skipped = result.parked.filter({ PushRejection($0) == .skippedByLegacyNode }), !skipped.isEmpty
-        else { return result.parked }
+        guard case let skipped = result.deadLetters.filter({ PushRejection($0) == .skippedByLegacyNode }),
+            !skipped.isEmpty
+        else { return result.deadLetters }
         // v0.6.3 skips a row whose id it has under another title.
         let rows = (due + page).filter { item in item.list == .memories && skipped.contains { $0.id == item.id } }
         guard let since = rows.compactMap({ $0.memory.flatMap { Timestamp.parse($0.createdAt) } }).min() else {
-            return result.parked
+            return result.deadLetters
         }
         let repaired = try await repairTitles(since: since, among: rows)
         let ids = Set(repaired.items.map(\.id))
-        return result.parked.filter { PushRejection($0) != .skippedByLegacyNode || !ids.contains($0.id) }
-            + repaired.parked
+        return result.deadLetters.filter { PushRejection($0) != .skippedByLegacyNode || !ids.contains($0.id) }
+            + repaired.deadLetters
     }
 
     /// Replaces every row that a v0.6.3 node has under a different title. A full copy needs this because it carries no
@@ -85,22 +86,23 @@ package struct PeerSender: Sendable {
             }
             return true
         }
-        return try await transmit(PushItem.merging(outdated)).parked
+        return try await transmit(PushItem.merging(outdated)).deadLetters
     }
 
     private func repairTitles(
         since: Int64, among rows: [PushItem]
-    ) async throws(PeerFailure) -> (items: [PushItem], parked: [ParkedItem]) {
+    ) async throws(PeerFailure) -> (items: [PushItem], deadLetters: [ParkedItem]) {
         let remoteRows = try await peerRows(of: rows, since: since, pagesMax: .max)
         var outdated = rows.filter { item in
             item.memory.flatMap { own in remoteRows[item.id].map { !own.hasSameTitle(as: $0) } } ?? false
         }
         for index in outdated.indices { outdated[index].isOutdatedAtPeer = true }
-        return (outdated, try await transmit(outdated).parked)
+        return (outdated, try await transmit(outdated).deadLetters)
     }
 
-    private func transmit(_ page: [PushItem]) async throws(PeerFailure) -> (parked: [ParkedItem], postponed: [PushItem])
-    {
+    private func transmit(
+        _ page: [PushItem]
+    ) async throws(PeerFailure) -> (deadLetters: [ParkedItem], postponed: [PushItem]) {
         let remoteRows = try await inspect(page)
         if let storeID = peer.client.kind.storeID {
             let origin = Change.origin(ofStore: storeID)

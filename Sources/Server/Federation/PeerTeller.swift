@@ -173,31 +173,31 @@ struct PeerTeller: Sendable {
             return
         }
         do throws(PeerFailure) {
-            var parked = try await progress.sender.send(work.items)
+            var deadLetters = try await progress.sender.send(work.items)
             if let copy = progress.copy, copy.stage == .archived, work.copy?.stage == .memories {
-                parked += try await progress.sender.repairAllTitles(asChange: copy.through)
+                deadLetters += try await progress.sender.repairAllTitles(asChange: copy.through)
             }
             if !work.items.isEmpty { health.succeeded(address) }
             if case .parked(let changes) = work.step {
-                let unparked = Set(changes).subtracting(parked.map(\.change)).sorted()
+                let resolved = Set(changes).subtracting(deadLetters.map(\.change)).sorted()
                 // Postponed rows are sent with any step, so they may be rejected here for the first time.
-                let fresh = parked.filter { !changes.contains($0.change) }
-                if !unparked.isEmpty || !fresh.isEmpty {
-                    notes.add(.init(address: address, parked: fresh, unparked: unparked))
+                let fresh = deadLetters.filter { !changes.contains($0.change) }
+                if !resolved.isEmpty || !fresh.isEmpty {
+                    notes.add(.init(address: address, parked: fresh, unparked: resolved))
                 }
-                return progress.parkedWereTold(!unparked.isEmpty, nowNanoseconds: clock.monotonicNanoseconds())
+                return progress.parkedWereTold(!resolved.isEmpty, nowNanoseconds: clock.monotonicNanoseconds())
             }
-            for item in parked {
+            for item in deadLetters {
                 logger.warning("peer \(address) rejected the change '\(item.kind)' of \(item.id): \(item.reason)")
             }
-            if !parked.isEmpty { progress.parkedWereTold(true, nowNanoseconds: clock.monotonicNanoseconds()) }
-            advance(&progress, work, parked, start: start)
+            if !deadLetters.isEmpty { progress.parkedWereTold(true, nowNanoseconds: clock.monotonicNanoseconds()) }
+            advance(&progress, work, deadLetters, start: start)
         } catch {
             await failed(&progress, error, work, begun: newestChange, start: start)
         }
     }
 
-    private func advance(_ progress: inout Progress, _ work: Work, _ parked: [ParkedItem], start: UInt64) {
+    private func advance(_ progress: inout Progress, _ work: Work, _ deadLetters: [ParkedItem], start: UInt64) {
         var isNewChanges = false
         var countsFrom = progress.countsFrom
         switch work.step {
@@ -213,13 +213,13 @@ struct PeerTeller: Sendable {
         progress.failures = 0
         progress.lastFailure = 0
         let acknowledges = work.copy == nil || start >= countsFrom
-        let rejected: [Int64] = parked.filter { PushRejection($0)?.isError == true }.map(\.change)
+        let rejected: [Int64] = deadLetters.filter { PushRejection($0)?.isError == true }.map(\.change)
         if acknowledges { watch.raise(address, acked: work.position, rejected: rejected) }
         notes.add(
             .init(
                 address: address, acked: acknowledges ? work.position : nil,
                 copy: isCopying || work.copy != nil ? work.copy?.text ?? "" : nil, hasTaken: !work.items.isEmpty,
-                parked: parked))
+                parked: deadLetters))
     }
 
     /// Chooses the next items to push. They are all read from one snapshot of the store.

@@ -52,12 +52,12 @@ final class StandingWatch: Sendable {
     private func change(_ body: (inout PeerStanding) -> Void) {
         let met = state.withLock { state -> [(EventLoopPromise<PeerStanding?>, PeerStanding)] in
             body(&state.standing)
-            let standing = state.standing
-            let ready = state.waiters.filter { $0.value.isMet(standing) }
+            let progress = state.standing
+            let ready = state.waiters.filter { $0.value.isMet(progress) }
             for key in ready.keys { state.waiters[key] = nil }
-            return ready.values.map { ($0.promise, standing) }
+            return ready.values.map { ($0.promise, progress) }
         }
-        for (promise, standing) in met { promise.succeed(standing) }
+        for (promise, progress) in met { promise.succeed(progress) }
     }
 
     /// Waits until the progress satisfies `isMet`.

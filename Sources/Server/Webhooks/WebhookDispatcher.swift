@@ -143,10 +143,10 @@ public final class WebhookDispatcher: Sendable {
         }
     }
 
-    private func told(_ news: WebhookQueue.News, _ failure: ServiceError?, _ progress: inout Progress) {
+    private func told(_ update: WebhookQueue.News, _ failure: ServiceError?, _ progress: inout Progress) {
         progress.isTelling = false
-        guard let failure else { return progress.queue.wasTold(news) }
+        guard let failure else { return progress.queue.wasTold(update) }
         progress.mayTell = false
-        logger.notice("cannot persist the delivery progress of \(news.count) webhooks yet: \(failure)")
+        logger.notice("cannot persist the delivery progress of \(update.count) webhooks yet: \(failure)")
     }
 }

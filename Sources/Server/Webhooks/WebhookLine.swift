@@ -163,8 +163,8 @@ struct WebhookLine: Sendable {
         }
     }
 
-    private mutating func remove(at place: Int, isDelivered: Bool) {
-        let item = waiting.remove(at: place)
+    private mutating func remove(at index: Int, isDelivered: Bool) {
+        let item = waiting.remove(at: index)
         switch item.source {
         case .stream: note.deliveredCount += 1
         case .again: note.taken.append(item.delivery.number)
@@ -172,10 +172,10 @@ struct WebhookLine: Sendable {
         }
     }
 
-    private mutating func remove(at place: Int, refusedFor reason: String) {
-        let item = waiting[place]
-        guard item.source != .outbox else { return remove(at: place, isDelivered: false) }
-        waiting.remove(at: place)
+    private mutating func remove(at index: Int, refusedFor reason: String) {
+        let item = waiting[index]
+        guard item.source != .outbox else { return remove(at: index, isDelivered: false) }
+        waiting.remove(at: index)
         note.parked.append(
             ParkedItem(
                 change: item.delivery.number, kind: ChangeKind.stored.name, id: item.delivery.memoryID, reason: reason))
@@ -197,11 +197,11 @@ struct WebhookLine: Sendable {
     }
 
     /// Removes progress that has been committed from the pending update.
-    mutating func wasNoted(_ news: SubscriberNote) {
-        noted = max(noted ?? 0, news.told ?? 0)
-        note.deliveredCount -= news.deliveredCount
-        note.parked.removeFirst(min(news.parked.count, note.parked.count))
-        note.taken.removeFirst(min(news.taken.count, note.taken.count))
+    mutating func wasNoted(_ update: SubscriberNote) {
+        noted = max(noted ?? 0, update.told ?? 0)
+        note.deliveredCount -= update.deliveredCount
+        note.parked.removeFirst(min(update.parked.count, note.parked.count))
+        note.taken.removeFirst(min(update.taken.count, note.taken.count))
     }
 
     mutating func wasSettled(_ number: Int64) { unsettled[number] = nil }

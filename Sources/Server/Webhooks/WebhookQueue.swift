@@ -65,9 +65,9 @@ struct WebhookQueue: Sendable {
     mutating func take(_ subscriptions: [Subscription], cursors: [String: Int64]) {
         var kept: [String: WebhookLine] = [:]
         for subscription in subscriptions where !subscription.url.hasPrefix(Subscription.unaddressed) {
-            var line = lines[subscription.id] ?? WebhookLine(subscription, told: cursors[subscription.id])
-            line.subscription = subscription
-            kept[subscription.id] = line
+            var queue = lines[subscription.id] ?? WebhookLine(subscription, told: cursors[subscription.id])
+            queue.subscription = subscription
+            kept[subscription.id] = queue
         }
         lines = kept
         lastTurns = lastTurns.filter { kept[$0.key] != nil }
@@ -76,14 +76,14 @@ struct WebhookQueue: Sendable {
     /// The stream positions to read from, starting with the subscriptions that have the shortest queues.
     private var scans: [Int64] {
         var needs: [Int64: Int] = [:]
-        for line in lines.values where line.hasRoom {
-            needs[line.position] = min(needs[line.position] ?? .max, line.waiting.count)
+        for queue in lines.values where queue.hasRoom {
+            needs[queue.position] = min(needs[queue.position] ?? .max, queue.waiting.count)
         }
         return needs.sorted { ($0.value, $0.key) < ($1.value, $1.key) }.prefix(Self.scansMax).map(\.key)
     }
 
     mutating func fill(_ position: Int64, _ page: AnnouncementPage) {
-        for (id, line) in lines where line.hasRoom && line.position == position { lines[id]?.take(page) }
+        for (id, queue) in lines where queue.hasRoom && queue.position == position { lines[id]?.take(page) }
     }
 
     // MARK: Delivery
@@ -91,9 +91,9 @@ struct WebhookQueue: Sendable {
     /// Returns the deliveries to start now. Each counts as in flight until `recordAttempt` is called for it.
     mutating func next(nowNanoseconds now: UInt64) -> [Due] {
         guard running.count < Self.runningMax else { return [] }
-        let candidates = lines.compactMap { id, line -> Due? in
-            guard running[id] == nil, let item = line.next(nowNanoseconds: now) else { return nil }
-            return Due(item: item, subscription: line.subscription, leadership: leadership)
+        let candidates = lines.compactMap { id, queue -> Due? in
+            guard running[id] == nil, let item = queue.next(nowNanoseconds: now) else { return nil }
+            return Due(item: item, subscription: queue.subscription, leadership: leadership)
         }
         // The subscription that was served least recently goes first.
         let ordered = candidates.sorted { left, right in
@@ -156,8 +156,8 @@ struct WebhookQueue: Sendable {
     }
 
     /// Records that the update has been committed.
-    mutating func wasTold(_ news: News) {
-        for note in news.subscribers { lines[note.id]?.wasNoted(note) }
-        for id in lines.keys { for result in news.settled { lines[id]?.wasSettled(result.number) } }
+    mutating func wasTold(_ update: News) {
+        for subscriber in update.subscribers { lines[subscriber.id]?.wasNoted(subscriber) }
+        for id in lines.keys { for result in update.settled { lines[id]?.wasSettled(result.number) } }
     }
 }

@@ -14,9 +14,9 @@ struct PeerRename {
     /// Replaces the peer's row.
     /// - Returns: False if the peer did not skip the row because of a rename, or rejects the new row.
     func carryOut(_ row: SharedRow) async throws(ToolError) -> Bool {
-        let answer = try await connection.send("GET", "/api/v1/memories/" + QueryString.percentEncoded(row.id))
-        guard answer.status == 200 else { return false }
-        let document = try PeerSync.document(answer, "/api/v1/memories")
+        let response = try await connection.send("GET", "/api/v1/memories/" + QueryString.percentEncoded(row.id))
+        guard response.status == 200 else { return false }
+        let document = try PeerSync.document(response, "/api/v1/memories")
         guard let existing = SharedRow(document["memory"] ?? document), existing.id == row.id,
             existing.place != row.place, let then = existing.changedAt, let now = row.changedAt, then < now
         else { return false }
@@ -37,9 +37,10 @@ struct PeerRename {
             JSONObject([
                 ("sender_agent_id", .string(delivery.sender)), ("memories", .array([])), (list, .array(items)),
             ]))
-        let answer = try await connection.send("POST", "/api/v1/sync/push", body: body.encoded())
-        guard answer.status == 200 else {
-            throw ToolError("returned status \(answer.status) for a push of \(list): \(answer.bodyText.prefix(300))")
+        let response = try await connection.send("POST", "/api/v1/sync/push", body: body.encoded())
+        guard response.status == 200 else {
+            throw ToolError(
+                "returned status \(response.status) for a push of \(list): \(response.bodyText.prefix(300))")
         }
     }
 }

@@ -143,23 +143,23 @@ struct PeerSync {
     }
 
     static func ask(_ target: String, of client: MemoryClient) async throws(ToolError) -> JSONValue {
-        let answer: HTTPResponse
+        let response: HTTPResponse
         do throws(ClientError) {
-            answer = try await client.send(ClientRequest(method: "GET", target: target)).response
+            response = try await client.send(ClientRequest(method: "GET", target: target)).response
         } catch {
             throw ToolError("the cluster: \(error)")
         }
-        do throws(ToolError) { return try document(answer, target) } catch {
+        do throws(ToolError) { return try document(response, target) } catch {
             throw ToolError("the cluster \(error)")
         }
     }
 
-    static func document(_ answer: HTTPResponse, _ target: String) throws(ToolError) -> JSONValue {
+    static func document(_ response: HTTPResponse, _ target: String) throws(ToolError) -> JSONValue {
         let path = target.prefix { $0 != "?" }
-        guard answer.status == 200 else {
-            throw ToolError("returned status \(answer.status) for GET \(path): \(answer.bodyText.prefix(300))")
+        guard response.status == 200 else {
+            throw ToolError("returned status \(response.status) for GET \(path): \(response.bodyText.prefix(300))")
         }
-        do { return try JSONValue.parse(answer.bodyBytes) } catch {
+        do { return try JSONValue.parse(response.bodyBytes) } catch {
             throw ToolError("returned invalid JSON for GET \(path): \(error)")
         }
     }

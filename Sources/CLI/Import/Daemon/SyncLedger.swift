@@ -48,18 +48,18 @@ actor SyncLedger {
         guard let number = try file.number("SELECT number FROM lines WHERE cluster = ?1 AND peer = ?2", key) else {
             throw ToolError("\(file.path) is missing a row that was just written to it")
         }
-        let line = Line(number: number)
-        if earliest[line] == nil { earliest[line] = .max }
-        return line
+        let pair = Line(number: number)
+        if earliest[pair] == nil { earliest[pair] = .max }
+        return pair
     }
 
     /// Returns the rows of `side` that the other side lacks. Rows that both sides turn out to have are recorded as
     /// synced.
-    func news(among rows: [SharedRow], of side: Side, _ line: Line) throws(ToolError) -> [SharedRow] {
+    func news(among rows: [SharedRow], of side: Side, _ pair: Line) throws(ToolError) -> [SharedRow] {
         var news: [SharedRow] = []
         var known: [SharedRow] = []
         for row in rows {
-            let key: [SQLiteFile.Value] = [.integer(line.number), .integer(row.place)]
+            let key: [SQLiteFile.Value] = [.integer(pair.number), .integer(row.place)]
             let versions = try file.rows(
                 "SELECT \(side.own), \(side.other) FROM exchanged WHERE line = ?1 AND place = ?2", key
             ) { ($0.integer(0), $0.integer(1)) }.first
@@ -68,43 +68,43 @@ actor SyncLedger {
         }
         if !known.isEmpty {
             try file.transaction { () throws(ToolError) in
-                for row in known { try note(row, of: side, line, otherIsOpen: false) }
+                for row in known { try note(row, of: side, pair, otherIsOpen: false) }
             }
         }
         return news
     }
 
     /// Records that the other side accepted these rows.
-    func wentOver(_ rows: [SharedRow], of side: Side, _ line: Line) throws(ToolError) {
+    func wentOver(_ rows: [SharedRow], of side: Side, _ pair: Line) throws(ToolError) {
         guard !rows.isEmpty else { return }
         try file.transaction { () throws(ToolError) in
             // After a pull, clear the cluster's recorded version, so that it is pushed again: it may be newer than the
             // peer's current row even though it was pushed before. A push does not clear the peer's version, or two
             // versions that cannot be merged would be exchanged forever.
-            for row in rows { try note(row, of: side, line, otherIsOpen: side == .peer) }
+            for row in rows { try note(row, of: side, pair, otherIsOpen: side == .peer) }
         }
         guard side == .peer, let oldest = rows.compactMap(\.changedAt).min() else { return }
-        for line in earliest.keys { hasNews(since: oldest, line) }
+        for pair in earliest.keys { hasNews(since: oldest, pair) }
     }
 
     private func note(
-        _ row: SharedRow, of side: Side, _ line: Line, otherIsOpen: Bool
+        _ row: SharedRow, of side: Side, _ pair: Line, otherIsOpen: Bool
     ) throws(ToolError) {
         try file.run(
             """
             INSERT INTO exchanged (line, place, \(side.own)) VALUES (?1, ?2, ?3)
             ON CONFLICT DO UPDATE SET \(side.own) = ?3\(otherIsOpen ? ", \(side.other) = NULL" : "")
-            """, [.integer(line.number), .integer(row.place), .integer(row.version)])
+            """, [.integer(pair.number), .integer(row.place), .integer(row.version)])
     }
 
     // MARK: Rows that reached the cluster with old timestamps
 
-    func hasNews(since time: Int64, _ line: Line) { earliest[line] = min(earliest[line] ?? .max, time) }
+    func hasNews(since time: Int64, _ pair: Line) { earliest[pair] = min(earliest[pair] ?? .max, time) }
 
     /// Returns and resets the timestamp from which the cluster's rows must be reread for this pair. It is `max` if none
     /// must be.
-    func takeEarliest(_ line: Line) -> Int64 {
-        defer { earliest[line] = .max }
-        return earliest[line] ?? .max
+    func takeEarliest(_ pair: Line) -> Int64 {
+        defer { earliest[pair] = .max }
+        return earliest[pair] ?? .max
     }
 }

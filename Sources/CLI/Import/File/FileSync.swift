@@ -133,10 +133,14 @@ public struct FileSync: Sendable {
                 return .object(link)
             }
             let body = JSONValue.object(JSONObject([("links", .array(links))])).encoded()
-            let answer = try await post("/cluster/v1/import", body)
-            guard answer.status == 200 else {
+            let response = try await post("/cluster/v1/import", body)
+            guard response.status == 200 else {
                 throw ToolError(
-                    "the cluster returned status \(answer.status) when importing links: \(answer.bodyText.prefix(300))")
+                    """
+                    the cluster returned status \(response.status) when importing links: \
+                    \(response.bodyText.prefix(300))
+                    """
+                )
             }
         }
     }

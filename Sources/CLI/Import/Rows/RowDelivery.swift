@@ -49,21 +49,21 @@ struct RowDelivery {
         writer.key("sender_agent_id")
         writer.string(sender)
         writer.endObject()
-        let answer = try await post(writer.bytes)
-        let text = answer.excerpt
-        switch answer.status {
-        case 200..<300: return Self.skippedSome(answer) ? "it skipped the row" : nil
-        case 400 where answer.rejectsSender:
+        let response = try await post(writer.bytes)
+        let text = response.excerpt
+        switch response.status {
+        case 200..<300: return Self.skippedSome(response) ? "it skipped the row" : nil
+        case 400 where response.rejectsSender:
             throw ToolError("returned status 400: \(text)")
-        case 400, 413, 422: return "it returned status \(answer.status): \(text)"
-        default: throw ToolError("returned status \(answer.status)\(text.isEmpty ? "" : ": \(text)")")
+        case 400, 413, 422: return "it returned status \(response.status): \(text)"
+        default: throw ToolError("returned status \(response.status)\(text.isEmpty ? "" : ": \(text)")")
         }
     }
 
     /// Whether the response reports skipped rows. A response without that count is treated as none skipped.
-    private static func skippedSome(_ answer: HTTPResponse) -> Bool {
+    private static func skippedSome(_ response: HTTPResponse) -> Bool {
         do throws(JSONError) {
-            return try JSONValue.parse(answer.bodyBytes)["skipped"]?.integerValue ?? 0 > 0
+            return try JSONValue.parse(response.bodyBytes)["skipped"]?.integerValue ?? 0 > 0
         } catch {
             return false
         }

@@ -40,8 +40,8 @@ struct RowPages {
         query.add("limit", limit)
         query.add("peer", peer)
         query.add("since", since)
-        let answer = try await ask("/api/v1/sync/since" + query.text)
-        guard let elements = answer["memories"]?.arrayValue else {
+        let page = try await ask("/api/v1/sync/since" + query.text)
+        guard let elements = page["memories"]?.arrayValue else {
             throw ToolError("returned a page without `memories`")
         }
         let times = elements.compactMap { $0["updated_at"]?.stringValue }
