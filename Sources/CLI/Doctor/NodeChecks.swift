@@ -46,6 +46,8 @@ enum NodeChecks {
             return .problem(
                 .port, "no node responds, and a node could not listen here: \(obstacle)",
                 "give mneme serve another --host or --port; \(MachineChecks.whoListens(on: endpoint.port))")
+        case .unexpectedAnswer(_, let reason) where error.requiresTLS:
+            return .problem(.port, reason, "mneme doctor --certs DIR")
         case .unexpectedAnswer(_, let reason):
             let advice =
                 """
@@ -53,8 +55,6 @@ enum NodeChecks {
                 \(MachineChecks.whoListens(on: endpoint.port))
                 """
             return .problem(.port, reason, advice)
-        case .tlsRequired:
-            return .problem(.port, ClientError.tlsAdvice, "mneme doctor --certs DIR")
         default:
             return .problem(.node, "\(error)", "read the node's standard error")
         }

@@ -38,9 +38,9 @@ struct MeasureRecallCommand: ParsableCommand {
             let filling = try measurement.fill { console.progress($0) }
             Console.write(
                 """
-                filled: \(memories) memories applied in \(Self.text(filling.applySeconds)) s, all vectors linked after 
-                """
-                    + "\(Self.text(filling.linkedSeconds)) s\n")
+                filled: \(memories) memories applied in \(Self.text(filling.applySeconds)) s, all vectors linked after \
+                \(Self.text(filling.linkedSeconds)) s\n
+                """)
             return
         }
         let (store, opening) = try measurement.open()

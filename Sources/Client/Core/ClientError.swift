@@ -36,10 +36,14 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
     case invalidRequest(String)
     /// The calling task was cancelled.
     case cancelled
-    /// A plain HTTP request went to a port that requires TLS.
-    case tlsRequired(endpoint: Endpoint)
 
-    package static let tlsAdvice = "the server requires TLS: use https://, and pass its CA with --certs or MNEME_CERTS"
+    static let tlsAdvice = "the server requires TLS: use https://, and pass its CA with --certs or MNEME_CERTS"
+
+    /// Whether a plain HTTP request went to a TLS port. This is not a case of its own, because a new case would break
+    /// exhaustive switches in users' programs.
+    package var requiresTLS: Bool {
+        if case .unexpectedAnswer(_, Self.tlsAdvice) = self { true } else { false }
+    }
 
     public var description: String {
         switch self {
@@ -53,7 +57,6 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
         case .refused(_, _, let message): message.escapedLine
         case .unexpectedAnswer(let endpoint, let reason): "unexpected response from \(endpoint): \(reason.escapedLine)"
         case .invalidRequest(let reason): reason
-        case .tlsRequired(let endpoint): "unexpected response from \(endpoint): \(Self.tlsAdvice)"
         case .cancelled: "cancelled"
         }
     }

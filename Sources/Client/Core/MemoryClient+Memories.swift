@@ -230,7 +230,6 @@ extension MemoryClient {
     nonisolated func object(_ answer: Answer) throws(ClientError) -> JSONObject {
         let response = answer.response
         guard (200..<300).contains(response.status) else {
-            if response.asksForTLS { throw .tlsRequired(endpoint: answer.endpoint) }
             guard response.isFromMneme else { throw outOfContract(answer, response.foreignText) }
             throw .refused(
                 endpoint: answer.endpoint, status: response.status, message: ErrorText.message(of: response))

@@ -18,13 +18,15 @@ public enum ExchangeError: Error, Hashable, Sendable, CustomStringConvertible {
     case bodyTooLarge(bytesMax: Int)
     /// The connection already has the maximum number of queued requests.
     case queueFull(requestsMax: Int)
-    /// The request is not valid HTTP and was not sent.
-    case invalidRequest(String)
+
+    /// A request that is not valid HTTP and was not sent. It is reported as `connectFailed`, because a new case would
+    /// break exhaustive switches in users' programs.
+    static func invalidRequest(_ reason: String) -> ExchangeError { .connectFailed("invalid request: \(reason)") }
 
     /// Whether the node may have acted on the request.
     public var mayHaveTakenEffect: Bool {
         switch self {
-        case .connectFailed, .tlsRefused, .queueFull, .invalidRequest: false
+        case .connectFailed, .tlsRefused, .queueFull: false
         case .closed(let afterSending): afterSending
         case .timedOut, .malformed, .bodyTooLarge, .tlsFailed: true
         }
@@ -40,7 +42,6 @@ public enum ExchangeError: Error, Hashable, Sendable, CustomStringConvertible {
         case .malformed(let reason): "the response is not valid HTTP: \(reason)"
         case .bodyTooLarge(let bytesMax): "the response is larger than \(bytesMax) bytes"
         case .queueFull(let requestsMax): "more than \(requestsMax) requests are queued on one connection"
-        case .invalidRequest(let reason): "the request cannot be sent: \(reason)"
         }
     }
 }

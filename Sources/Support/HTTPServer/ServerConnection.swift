@@ -321,8 +321,9 @@ final class ServerConnection: ChannelDuplexHandler {
     }
 }
 
+/// Responses that are sent before a request reaches the API. Released clients recognize a node by how they begin.
 extension APIResponse {
-    fileprivate static let malformed = text(
+    static let malformed = text(
         400,
         """
         the request is not valid HTTP/1.1, or its headers are too large; in a URL, spaces and non-ASCII characters \
@@ -330,8 +331,8 @@ extension APIResponse {
         """
     )
 
-    fileprivate static var outOfRoom: APIResponse {
-        var response = json(503, Array(#"{"error":"too many large requests and responses are in progress"}"#.utf8))
+    static var outOfRoom: APIResponse {
+        var response = json(503, Array(#"{"error":"too many large requests and answers are in progress"}"#.utf8))
         response.headers["retry-after"] = "1"
         return response
     }

@@ -130,9 +130,8 @@ final class MutantCampaign: Sendable {
             print(
                 """
                 | \(mutant.description) | \(mutant.fault) | \(describeCatches(caught)) | \(describeStrategy(testCase)) \
-                | \(median) 
-                """
-                    + "| \(most) | \(caught.count)/\(all.count) | \(isKilled ? "killed" : "**survived**") |")
+                | \(median) | \(most) | \(caught.count)/\(all.count) | \(isKilled ? "killed" : "**survived**") |
+                """)
         }
         let count = cases.count - survivors.count
         print("\n\(count) of \(cases.count) killed" + (survivors.isEmpty ? "" : "; survived: \(survivors)"))

@@ -166,7 +166,6 @@ public final class BackupDownload: Sendable {
             switch error {
             case .refused(_, let status, let message): throw Self.failure(status, Array(message.utf8))
             case .allEndpointsFailed(let failures, _): throw NodeFailure(reason: failures.map(\.reason).joined())
-            case .tlsRequired: throw NodeFailure(reason: ClientError.tlsAdvice)
             case .unexpectedAnswer(_, let reason): throw NodeFailure(reason: reason)
             default: throw ToolError("\(error)")
             }

@@ -20,9 +20,8 @@ enum AgentCommands {
             return
                 """
                 \(row.string("agent_id"))  type=\(row.string("agent_type"))  \
-                registered=\(row.string("registered_at"))  
-                """
-                    + "last_seen=\(row.string("last_seen_at"))" + (capabilities.isEmpty ? "" : " [\(capabilities)]")
+                registered=\(row.string("registered_at"))  last_seen=\(row.string("last_seen_at"))
+                """ + (capabilities.isEmpty ? "" : " [\(capabilities)]")
         }
     }
 

@@ -122,9 +122,8 @@ struct CuratorLog {
             throw ToolError(
                 """
                 rollback aborted: the title '\(other.string("title"))' now belongs to \(other.string("id")); rename \
-                that 
-                """
-                    + "with `update -T`, and run this again")
+                that with `update -T`, and run this again
+                """)
         }
         let report = try await store.importRows(["memories": .array(missing)])
         guard report.memories == missing.count else {

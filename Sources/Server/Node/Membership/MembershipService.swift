@@ -155,7 +155,7 @@ struct MembershipService: ClusterService {
                 return TransferOutcome(leaderID: leader, term: facts.term, milliseconds: now - begun)
             }
             guard now < deadline, !Task.isCancelled else {
-                let leader = facts.leaderID.map { "node \($0) leads" } ?? "node \($0) is the leader"
+                let leader = facts.leaderID.map { "node \($0) is the leader" } ?? "no leader is known"
                 throw .timedOut(
                     """
                     leadership did not move\(target.map { " to node \($0)" } ?? "") within \(waitMilliseconds) ms; \
