@@ -1,6 +1,6 @@
-// Histories of transactions on lists whose verdict is known: valid ones, and each way of spoiling one.
+// Generates list-append histories with known results: valid ones, and ones with an injected anomaly.
 //
-// A spoiled history contains a false answer that no order can explain.
+// An injected anomaly is a wrong response that no order of the transactions can explain.
 
 import HistoryCheckers
 import JSON
@@ -29,24 +29,24 @@ struct ListAppendRun {
             return SyntheticRun.Request(function: "txn", key: nil, value: .array(operations))
         } apply: { request in
             var isChange = false
-            let answer = (request.value.arrayValue ?? []).map { operation -> JSONValue in
+            let output = (request.value.arrayValue ?? []).map { operation -> JSONValue in
                 guard let parts = operation.arrayValue, let key = parts[1].integerValue else { return .null }
                 if parts[0] == "r" { return ["r", parts[1], .array(lists[key] ?? [])] }
                 isChange = true
                 lists[key, default: []].append(parts[2])
                 return operation
             }
-            return SyntheticRun.Answer(value: .array(answer), isChange: isChange)
+            return SyntheticRun.Answer(value: .array(output), isChange: isChange)
         }
     }
 }
 
-/// Ways to spoil a valid history of transactions. Each finds a place where the lie is certain to be one, and returns
-/// nil when the history has none.
+/// Anomalies to inject into a valid list-append history. Each is injected where it is certain to be a violation, and
+/// `applied` returns nil if the history has no such point.
 enum ListAppendLie: CaseIterable {
     case phantomValue, staleRead, lostAppend, reorderedElements, duplicateElement, splitBrain, abortedRead, writeSkew
 
-    /// What the judge has to call it.
+    /// The names that the checker may report for this anomaly.
     var names: [String] {
         switch self {
         case .phantomValue: ["phantom"]
@@ -62,34 +62,34 @@ enum ListAppendLie: CaseIterable {
 
     func applied(to events: [Event], _ random: inout HistoryRandom) throws -> [Event]? {
         let calls = try Call.pair(events)
-        // One read alone in its transaction, with all that the lies need to know.
+        // Use transactions that consist of a single read, which are simple to modify.
         let reads = calls.filter { call in
             call.outcome == .ok && call.output.arrayValue?.count == 1 && call.input.arrayValue?[0].arrayValue?[0] == "r"
         }
         func list(_ call: Call) -> [JSONValue] { call.output.arrayValue?[0].arrayValue?[2].arrayValue ?? [] }
         func key(_ call: Call) -> JSONValue { call.input.arrayValue?[0].arrayValue?[1] ?? .null }
         let end = events.last?.nanoseconds ?? 0
-        func adding(_ transactions: [(asked: JSONValue, answered: JSONValue)]) -> [Event] {
-            // All begin before any ends.
+        func adding(_ transactions: [(input: JSONValue, output: JSONValue)]) -> [Event] {
+            // All added transactions are invoked before any of them completes.
             let begun = transactions.enumerated().map { number, transaction in
                 Event(
-                    process: 1_000 + number, nanoseconds: end, kind: .invoke, function: "txn", value: transaction.asked)
+                    process: 1_000 + number, nanoseconds: end, kind: .invoke, function: "txn", value: transaction.input)
             }
             let ended = transactions.enumerated().map { number, transaction in
                 Event(
-                    process: 1_000 + number, nanoseconds: end, kind: .ok, function: "txn", value: transaction.answered)
+                    process: 1_000 + number, nanoseconds: end, kind: .ok, function: "txn", value: transaction.output)
             }
             return events + begun + ended
         }
         var events = events
         guard let read = reads.filter({ list($0).count >= 2 }).randomElement(using: &random) else { return nil }
-        var spoiled = list(read)
+        var corrupted = list(read)
         switch self {
-        case .phantomValue: spoiled.append(9_999)
-        case .reorderedElements: spoiled.swapAt(spoiled.count - 1, spoiled.count - 2)
-        case .duplicateElement: spoiled.append(spoiled[0])
+        case .phantomValue: corrupted.append(9_999)
+        case .reorderedElements: corrupted.swapAt(corrupted.count - 1, corrupted.count - 2)
+        case .duplicateElement: corrupted.append(corrupted[0])
         case .staleRead:
-            // Shorter than what another read had seen before this one began.
+            // Return an empty list although an earlier, completed read returned elements.
             guard
                 let late = reads.first(where: { late in
                     reads.contains { key($0) == key(late) && $0.completed < late.invoked && !list($0).isEmpty }
@@ -100,15 +100,15 @@ enum ListAppendLie: CaseIterable {
         case .lostAppend:
             let append: JSONValue = [["append", key(read), 7_777]]
             let last = reads.last { key($0) == key(read) } ?? read
-            let (question, answer): (JSONValue, JSONValue) = ([["r", key(read), .null]], last.output)
+            let (input, output): (JSONValue, JSONValue) = ([["r", key(read), .null]], last.output)
             return adding([(append, append)])
-                + [(Event.Kind.invoke, question), (.ok, answer)].map { kind, value in
+                + [(Event.Kind.invoke, input), (.ok, output)].map { kind, value in
                     Event(process: 2_000, nanoseconds: end, kind: kind, function: "txn", value: value)
                 }
         case .splitBrain:
-            // The other half of the cluster went on by itself.
+            // The other side of a partition continued with a different list.
             let append: JSONValue = ["append", key(read), 7_777]
-            let other = Array(spoiled.dropLast()) + [7_777]
+            let other = Array(corrupted.dropLast()) + [7_777]
             return adding([([append, ["r", key(read), .null]], [append, ["r", key(read), .array(other)]])])
         case .abortedRead:
             let refused = calls.filter { $0.outcome == .fail }.flatMap { $0.input.arrayValue ?? [] }
@@ -118,14 +118,14 @@ enum ListAppendLie: CaseIterable {
             events[read.completed].value = [["r", append[1], .array(list(read) + [append[2]])]]
             return events
         case .writeSkew:
-            // Each missed what the other did.
+            // Neither transaction observes the other's append.
             let (left, right): (JSONValue, JSONValue) = (["append", 101, 1], ["append", 102, 1])
             return adding([
                 ([left, ["r", 102, .null]], [left, ["r", 102, []]]),
                 ([right, ["r", 101, .null]], [right, ["r", 101, []]]),
             ])
         }
-        events[read.completed].value = [["r", key(read), .array(spoiled)]]
+        events[read.completed].value = [["r", key(read), .array(corrupted)]]
         return events
     }
 }

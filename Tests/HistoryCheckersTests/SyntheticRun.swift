@@ -1,11 +1,11 @@
-// Clients at work on a correct object: histories that are valid by construction.
+// Simulates concurrent clients of a correct object, to generate histories that are valid by construction.
 //
-// Every answer is one that the object gave at some moment between the request and the reply.
+// Every response is one that the object returned at some point between the invocation and the completion.
 
 import HistoryCheckers
 import JSON
 
-/// Numbers that look random and are the same in every run.
+/// A seeded random number generator, so that every test run generates the same histories.
 struct HistoryRandom: RandomNumberGenerator {
     private var state: UInt64
     init(seed: UInt64) { state = seed &* 0x9e37_79b9_7f4a_7c15 &+ 0x1234_5678 }
@@ -28,9 +28,9 @@ struct SyntheticRun {
         var value: JSONValue
     }
     struct Answer {
-        /// nil: refused, nothing happened.
+        /// Nil if the request was refused and had no effect.
         var value: JSONValue?
-        /// Has a place of its own in the log.
+        /// Whether the request is a write, which gets its own log index if it succeeds.
         var isChange: Bool
     }
     private enum Phase {
@@ -42,12 +42,13 @@ struct SyntheticRun {
     var random: HistoryRandom
     var workerCount = 4
     var operationCount = 40
-    /// Of the operations, before they take effect as often as after.
+    /// The rate of indeterminate operations. Half are abandoned before they take effect, and half after.
     var unknownPerThousand = 0
-    /// Refused before anything happened.
+    /// The rate of operations that fail without any effect.
     var failPerThousand = 0
 
-    /// - Parameter apply: the object; called once for each request that takes effect, in the order in which they do.
+    /// - Parameter apply: executes a request on the object. It is called once for each request that takes effect, in
+    ///   linearization order.
     mutating func events(
         next: (inout HistoryRandom) -> Request, apply: (Request) -> Answer
     ) -> [Event] {
@@ -57,19 +58,19 @@ struct SyntheticRun {
         var late: [Request] = []
         var begun = 0
         var index: UInt64 = 0
-        func note(_ kind: Event.Kind, _ worker: Int, _ request: Request, _ value: JSONValue, index: UInt64? = nil) {
+        func record(_ kind: Event.Kind, _ worker: Int, _ request: Request, _ value: JSONValue, index: UInt64? = nil) {
             events.append(
                 Event(
                     process: processes[worker], nanoseconds: Int64(events.count) * 1_000, kind: kind,
                     function: request.function, key: request.key, value: value, index: index))
         }
         func effect(_ request: Request) -> Answer {
-            let answer = apply(request)
-            if answer.isChange, answer.value != nil { index += 1 }
-            return answer
+            let response = apply(request)
+            if response.isChange, response.value != nil { index += 1 }
+            return response
         }
         while true {
-            // What was given up on may still arrive.
+            // An abandoned request may still take effect later.
             if !late.isEmpty, random.happens(perThousand: 100) { _ = effect(late.removeFirst()) }
             let worker = random.below(workerCount)
             switch phases[worker] {
@@ -80,29 +81,29 @@ struct SyntheticRun {
                 }
                 begun += 1
                 let request = next(&random)
-                note(.invoke, worker, request, request.value)
+                record(.invoke, worker, request, request.value)
                 phases[worker] = .begun(request)
             case .begun(let request):
                 if random.happens(perThousand: failPerThousand) {
-                    note(.fail, worker, request, request.value)
+                    record(.fail, worker, request, request.value)
                     phases[worker] = .idle
                 } else if random.happens(perThousand: unknownPerThousand / 2) {
                     late.append(request)
-                    note(.info, worker, request, request.value)
+                    record(.info, worker, request, request.value)
                     phases[worker] = .idle
                     processes[worker] += workerCount
                 } else {
                     phases[worker] = .done(request, effect(request), index: index)
                 }
-            case .done(let request, let answer, let index):
+            case .done(let request, let response, let index):
                 phases[worker] = .idle
                 if random.happens(perThousand: unknownPerThousand / 2) {
-                    note(.info, worker, request, request.value)
+                    record(.info, worker, request, request.value)
                     processes[worker] += workerCount
-                } else if let value = answer.value {
-                    note(.ok, worker, request, value, index: index)
+                } else if let value = response.value {
+                    record(.ok, worker, request, value, index: index)
                 } else {
-                    note(.fail, worker, request, request.value)
+                    record(.fail, worker, request, request.value)
                 }
             }
         }

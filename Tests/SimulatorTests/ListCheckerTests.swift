@@ -2,9 +2,9 @@ import RaftCore
 import SimulationCheckers
 import Testing
 
-/// The list checker against histories whose truth is known.
+/// Tests the simulator's list checker against histories with known results.
 @Suite struct ListCheckerTests {
-    @Test("histories that are linearizable by construction pass, with open appends among them")
+    @Test("linearizable histories with indeterminate appends are valid")
     func validHistories() {
         for seed in 0..<200 as Range<UInt64> {
             var synthetic = SyntheticHistory(seed: seed)
@@ -16,7 +16,7 @@ import Testing
         }
     }
 
-    @Test("the linear check agrees with the definition on ten thousand small histories")
+    @Test("the linear-time check agrees with brute force on ten thousand small histories")
     func bruteForce() {
         var (right, wrong) = (0, 0)
         for seed in 0..<10_000 as Range<UInt64> {
@@ -33,16 +33,17 @@ import Testing
 
     private enum Spoil: CaseIterable { case lostElement, swapped, phantom, doubled, shortened }
 
-    @Test("a lost, exchanged, invented, doubled or outdated element is found", arguments: 0..<5)
-    func spoiled(kind: Int) throws {
-        var spoiledCount = 0
+    @Test("lost, swapped, phantom, duplicate and stale elements are detected", arguments: 0..<5)
+    func anomalies(kind: Int) throws {
+        var injectedCount = 0
         for seed in 0..<60 as Range<UInt64> {
             var synthetic = SyntheticHistory(seed: seed)
             synthetic.content = .lists
             synthetic.operations = 60
             synthetic.openPerThousand = 0
             let history = synthetic.valid()
-            // The last read with enough in it: everything before has ended, so nothing excuses it.
+            // Corrupt the last read with at least four elements. No operation is indeterminate, so none can explain the
+            // change.
             guard
                 let read = history.operations.indices.last(where: {
                     history.operations[$0].action == .read && history.operations[$0].list.count >= 4
@@ -56,14 +57,14 @@ import Testing
             case .doubled: changed.list.append(changed.list[0])
             case .shortened: changed.list.removeLast(4)
             }
-            spoiledCount += 1
+            injectedCount += 1
             let verdict = ListChecker.check(history.replacing([read: changed]))
             #expect(!verdict.violations.isEmpty, "seed \(seed) \(Spoil.allCases[kind])")
         }
-        #expect(spoiledCount >= 40)
+        #expect(injectedCount >= 40)
     }
 
-    @Test("a failed append that is seen is found, an open one is not")
+    @Test("reading a failed append is a violation, but reading an indeterminate one is not")
     func failedAppend() {
         func history(failing: Bool) -> History {
             var history = History()
@@ -77,22 +78,22 @@ import Testing
         #expect(ListChecker.check(history(failing: false)).isValid)
     }
 
-    @Test("stale reads may be short, but no other order and nothing from the future")
+    @Test("a stale read may return a prefix, but not another order or a future element")
     func staleReads() {
         func history(stale: [UInt32], appendLater: Bool) -> Verdict {
             var history = History()
-            func append(_ value: UInt32, place: UInt32) {
+            func append(_ value: UInt32, position: UInt32) {
                 let number = history.invoke(
                     Operation(client: 0, action: .append, key: 0, value: value), atNanoseconds: 1)
-                history.succeed(number, atNanoseconds: 2, result: place)
+                history.succeed(number, atNanoseconds: 2, result: position)
             }
-            append(1, place: 1)
-            append(2, place: 2)
-            if !appendLater { append(3, place: 3) }
+            append(1, position: 1)
+            append(2, position: 2)
+            if !appendLater { append(3, position: 3) }
             let read = history.invoke(
                 Operation(client: 1, action: .read, key: 0, consistency: .stale), atNanoseconds: 3)
             history.succeed(read, atNanoseconds: 4, list: stale)
-            if appendLater { append(3, place: 3) }
+            if appendLater { append(3, position: 3) }
             return ListChecker.check(history)
         }
         #expect(history(stale: [1], appendLater: false).isValid)

@@ -2,10 +2,10 @@ import Raft
 import SimulationCheckers
 import Simulator
 
-/// A cluster without consensus: one log in one place, three machines that follow it at their own pace, and a switch for
-/// each way of breaking the promises, so that it can be seen whether the workload and its judges notice.
+/// A fake cluster without consensus: one shared log, and three state machines that apply it at their own pace. It can
+/// inject one bug at a time, to test that the workload and its checkers detect it.
 final class PretendCluster: WorkloadCluster, @unchecked Sendable {
-    // Sendable: used by one test on one thread.
+    // Sendable because only one test uses it, on one thread.
     enum Lie: CaseIterable {
         case none, losesAcknowledged, readsWithoutWaiting, appliesRefused, appendsTwice, reordersOnOneNode
         case answersAnother, forgetsOnRestart
@@ -19,7 +19,7 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
     let workloadNodes = [NodeID(1), NodeID(2), NodeID(3)]
     private(set) var nowNanoseconds: UInt64 = 1
     let canonical = CanonicalLog()
-    private let lie: Lie
+    private let bug: Lie
     private var random: SplitMix64
     private var events: [Event] = []
     private var eventCount = 0
@@ -28,12 +28,12 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
     private var storages: [NodeID: RegisterMachine.Storage] = [:]
     private var waiting: [NodeID: [(index: UInt64, done: @Sendable (RegisterMachine, [UInt8]) -> Void)]] = [:]
     private let limits: RegisterLimits
-    private(set) var lies = 0
-    /// Nodes that follow the log after this event.
+    private(set) var injectedCount = 0
+    /// The nodes that apply log entries after the current event.
     private var due: [NodeID] = []
 
-    init(seed: UInt64, limits: RegisterLimits, lie: Lie) {
-        self.lie = lie
+    init(seed: UInt64, limits: RegisterLimits, bug: Lie) {
+        self.bug = bug
         self.limits = limits
         random = SplitMix64(seed: seed)
         for node in workloadNodes {
@@ -45,7 +45,7 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
 
     func featureLevel(on node: NodeID) -> UInt16 { 1 }
 
-    /// Runs until the workload has finished; false when it does not within an hour of virtual time.
+    /// Runs until the workload finishes. Returns false if it does not finish within an hour of virtual time.
     func run(_ workload: Workload) throws -> Bool {
         workload.start()
         while !workload.isFinished, nowNanoseconds < 3_600_000_000_000, !events.isEmpty {
@@ -67,7 +67,7 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
     func schedule(afterNanoseconds delay: UInt64, _ work: @escaping @Sendable () -> Void) {
         eventCount += 1
         let event = Event(at: nowNanoseconds + delay, order: eventCount, work: work)
-        // Latest first, so that the next one is the last.
+        // Events are sorted latest first, so that the next one can be removed from the end.
         var (low, high) = (0, events.count)
         while low < high {
             let middle = (low + high) / 2
@@ -84,39 +84,39 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
         done: @escaping @Sendable (ProposalResult) -> Void
     ) {
         let fate = random.next(below: 20)
-        let isLie = random.next(below: 20) == 0
+        let isTriggered = random.next(below: 20) == 0
         if fate == 0 {
-            if isLie || random.next(below: 2) == 0, lie == .appliesRefused {
-                lies += 1
+            if isTriggered || random.next(below: 2) == 0, bug == .appliesRefused {
+                injectedCount += 1
                 append(command)
             }
             return done(.refused(.notLeader))
         }
-        // Lost on the way.
+        // The request is lost in transit.
         if fate == 1 { return schedule(afterNanoseconds: timeoutNanoseconds) { done(.unknown) } }
-        // Now and then it arrives when nobody waits for it any more.
+        // Occasionally the request arrives after the client has timed out.
         let delay = random.between(1, fate == 4 ? 3 * timeoutNanoseconds : 3_000_000)
         schedule(afterNanoseconds: delay) { [self] in
-            if lie == .losesAcknowledged, isLie {
-                lies += 1
+            if bug == .losesAcknowledged, isTriggered {
+                injectedCount += 1
                 let next = UInt64(log.count) + 1
                 return done(
                     .applied(
                         index: LogIndex(next), outcome: RegisterCommand.encode(Outcome(status: .done, index: next))))
             }
             append(command)
-            if lie == .appendsTwice, isLie {
-                lies += 1
+            if bug == .appendsTwice, isTriggered {
+                injectedCount += 1
                 append(command)
             }
             let index = UInt64(log.count)
-            // Appended, and nobody is told.
+            // The command is appended, but the client never learns the outcome.
             if fate == 2 { return done(.unknown) }
             if fate == 3 { return }
             wait(node, index) { [self] _, outcome in
                 var outcome = outcome
-                if lie == .answersAnother, isLie, let first = RegisterCommand.decodeOutcome(outcome) {
-                    lies += 1
+                if bug == .answersAnother, isTriggered, let first = RegisterCommand.decodeOutcome(outcome) {
+                    injectedCount += 1
                     outcome = RegisterCommand.encode(
                         Outcome(status: first.status, index: first.index, value: first.value &+ 1))
                 }
@@ -134,7 +134,7 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
     private func scheduleFollow(_ node: NodeID) {
         schedule(afterNanoseconds: random.between(1, 8_000_000)) { [self] in
             due.append(node)
-            // More often than entries come, or a restart would never be made up for.
+            // Apply faster than entries arrive, or a restarted node would never catch up.
             if let machine = machines[node], machine.position.index.rawValue < UInt64(log.count) {
                 scheduleFollow(node)
             }
@@ -153,9 +153,9 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
     ) {
         if random.next(below: 20) == 0 { return done(random.next(below: 2) == 0 ? .refused : .timedOut) }
         guard let machine = machines[node] else { return done(.refused) }
-        let isAtOnce = consistency == .stale || lie == .readsWithoutWaiting
+        let isAtOnce = consistency == .stale || bug == .readsWithoutWaiting
         if isAtOnce || machine.position.index.rawValue >= UInt64(log.count) {
-            if consistency != .stale, machine.position.index.rawValue < UInt64(log.count) { lies += 1 }
+            if consistency != .stale, machine.position.index.rawValue < UInt64(log.count) { injectedCount += 1 }
             return done(.ready(machine.read(key: key), ageNanoseconds: 60_000_000_000))
         }
         wait(node, UInt64(log.count)) { machine, _ in
@@ -163,15 +163,15 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
         }
     }
 
-    /// Applies the next entry on `node`; false when there is none.
+    /// Applies the next entry on `node`. Returns false if there is none.
     @discardableResult
     private func follow(_ node: NodeID) throws -> Bool {
         guard let machine = machines[node] else { return false }
         let next = Int(machine.position.index.rawValue)
         guard next < log.count else { return false }
         var command = log[next]
-        if lie == .reordersOnOneNode, node == workloadNodes[2], next + 1 < log.count, random.next(below: 30) == 0 {
-            lies += 1
+        if bug == .reordersOnOneNode, node == workloadNodes[2], next + 1 < log.count, random.next(below: 30) == 0 {
+            injectedCount += 1
             command.command = log[next + 1].command
         }
         let outcomes = try machine.apply([command])
@@ -182,18 +182,18 @@ final class PretendCluster: WorkloadCluster, @unchecked Sendable {
         return true
     }
 
-    /// Back to the last checkpoint; what was applied since is applied again.
+    /// Restarts a node from its last checkpoint, so that later entries are applied again.
     private func restart(_ node: NodeID) throws {
         guard let machine = machines[node], let storage = storages[node] else { return }
         if random.next(below: 4) > 0 { _ = try machine.checkpoint() }
-        if lie == .forgetsOnRestart, !log.isEmpty {
-            lies += 1
+        if bug == .forgetsOnRestart, !log.isEmpty {
+            injectedCount += 1
             let empty = RegisterMachine(storage: RegisterMachine.Storage(), limits: limits, node: node, log: nil)
-            // The right position, and nothing of what led there.
-            let blanks = log.prefix(Int(machine.position.index.rawValue)).map {
+            // Build a state machine with the correct log position but none of the data.
+            let noops = log.prefix(Int(machine.position.index.rawValue)).map {
                 CommittedCommand(position: $0.position, kind: .noop, command: [])
             }
-            _ = try empty.apply(blanks)
+            _ = try empty.apply(noops)
             empty.surviveKill()
             let image = try Self.image(of: empty)
             let target = RegisterMachine(storage: storage, limits: limits, node: node, log: canonical)

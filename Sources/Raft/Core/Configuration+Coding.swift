@@ -1,5 +1,5 @@
-// The bytes of a configuration, as carried by entries of kind `configuration` and by state machines, and of a change,
-// as carried by proposals.
+// Binary encoding of configurations (stored in `configuration` entries and in state machines) and of membership changes
+// (sent in proposals).
 //
 // Layout, little-endian. Configuration: version (1 byte, 2) · feature level (UInt16) · used through (UInt64) · member
 // count (UInt16) · members ascending · voter count (UInt16) · voters (UInt64 each, ascending) · outgoing count
@@ -8,20 +8,22 @@
 // A configuration with an identity has version 3, and the identity (UInt64, not 0) at its end.
 // One with skipped ids has version 4, and ends with the identity (0 for none) · range count (UInt16, not 0) · first and
 // last id of each range (UInt64 each).
-// The decoder must never accept bytes it would not itself have written.
+// The decoder must reject any bytes that the encoder would not produce.
 
+/// The bytes are not a valid configuration or membership change.
 public struct ConfigurationDecodingError: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String
     public init(_ description: String) { self.description = description }
 }
 
 extension Configuration {
-    /// More members than any cluster can use; a bound for decoding (invariant 13).
+    /// The maximum number of members. It exceeds any practical cluster size and bounds decoding (invariant 13).
     public static let membersMax = 64
     private static let version: UInt8 = 2
     private static let identityVersion: UInt8 = 3
     private static let skippedVersion: UInt8 = 4
 
+    /// Encodes the configuration in the lowest format version that can represent it.
     public func encode() -> [UInt8] {
         var writer = ConfigurationWriter()
         let version = !skipped.isEmpty ? Self.skippedVersion : identity != 0 ? Self.identityVersion : Self.version
@@ -36,29 +38,30 @@ extension Configuration {
         return writer.bytes
     }
 
+    /// Decodes and validates the output of `encode()`.
     public static func decode(_ bytes: [UInt8]) throws(ConfigurationDecodingError) -> Configuration {
         var reader = ConfigurationReader(bytes, "configuration")
         let found = try reader.uint8("version")
         guard (version...skippedVersion).contains(found) else { throw reader.problem("unknown version \(found)") }
         let featureLevel = try reader.uint16("feature level")
-        let usedThrough = try reader.node("used through")
+        let usedThrough = try reader.node("highest used id")
         let members = try reader.members("members")
         let voters = try reader.nodes("voters", isAscending: true)
         let outgoing = try reader.nodes("outgoing voters", isAscending: true)
         let identity = found >= identityVersion ? try reader.uint64("identity") : 0
         let skipped = found >= skippedVersion ? try reader.ranges("skipped ids") : []
         try reader.finish()
-        guard found != identityVersion || identity != 0 else { throw reader.problem("an identity of zero") }
+        guard found != identityVersion || identity != 0 else { throw reader.problem("the cluster identity is zero") }
         guard !voters.isEmpty else { throw reader.problem("no voters") }
         for voter in voters + outgoing where !members.contains(where: { $0.id == voter }) {
-            throw reader.problem("voter \(voter) is no member")
+            throw reader.problem("voter \(voter) is not a member")
         }
         guard let last = members.last, last.id <= usedThrough else {
-            throw reader.problem("a member beyond \(usedThrough), the last id used")
+            throw reader.problem("a member id exceeds the highest used id, \(usedThrough)")
         }
         for range in skipped where range.upperBound >= usedThrough || members.contains(where: { range.contains($0.id) })
         {
-            throw reader.problem("skipped ids from \(range.lowerBound) include a used one")
+            throw reader.problem("the skipped ids starting at \(range.lowerBound) include a used id")
         }
         return Configuration(
             members: members, voters: voters, outgoing: outgoing, usedThrough: usedThrough, skipped: skipped,
@@ -67,12 +70,12 @@ extension Configuration {
 }
 
 extension MembershipChange {
-    /// 2 has members at another address at its end. A change without any is written as 1, which earlier builds read.
+    /// Version 2 appends address changes. A change without any is written as version 1, which earlier builds can read.
     private static let versions: ClosedRange<UInt8> = 1...2
 
-    /// Version (1 byte) · new members · promoted · removed (each a count and its items, in the order given) ·
-    /// priority count (UInt16) · id (UInt64) and priority (UInt8) each · from version 2 on members that moved, of which
-    /// only id and address count.
+    /// Encodes the change as: version (1 byte) · new members · promoted · removed (each a count and its items, in the
+    /// order given) · priority count (UInt16) · id (UInt64) and priority (UInt8) each · in version 2, the relocated
+    /// members, of which only the id and address are used.
     public func encode() -> [UInt8] {
         var writer = ConfigurationWriter()
         writer.uint8(relocate.isEmpty ? 1 : 2)
@@ -88,6 +91,7 @@ extension MembershipChange {
         return writer.bytes
     }
 
+    /// Decodes the output of `encode()`.
     public static func decode(_ bytes: [UInt8]) throws(ConfigurationDecodingError) -> MembershipChange {
         var reader = ConfigurationReader(bytes, "membership change")
         let found = try reader.uint8("version")
@@ -101,7 +105,7 @@ extension MembershipChange {
             change.prioritise.append(Priority(id: id, priority: try reader.uint8("priority")))
         }
         if found >= 2 {
-            change.relocate = try reader.members("members that moved").map { Location(id: $0.id, address: $0.address) }
+            change.relocate = try reader.members("relocated members").map { Location(id: $0.id, address: $0.address) }
         }
         try reader.finish()
         return change

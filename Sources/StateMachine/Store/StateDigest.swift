@@ -1,5 +1,5 @@
-/// The rolling digest of the replicated state: after eni it is SHA-256 over the digest after i-1, i, the state
-/// machine's time, and every row that eni wrote.
+/// The rolling digest of the replicated state: after entry i it is SHA-256 over the digest after i-1, i, the state
+/// machine's time, and every row that entry i wrote.
 ///
 /// Batch and transaction boundaries differ between nodes, so they must never affect the digest.
 struct StateDigest {
@@ -19,12 +19,13 @@ struct StateDigest {
         case migrated = 10
     }
 
-    /// Bytes gathered before they are hashed: one enmay change any number of rows.
+    /// The number of bytes buffered before they are hashed. The buffer is bounded because one entry may change any
+    /// number of rows.
     private static let gatheredBytesMax = 64 << 10
 
     private let hash = SHA256Digest()
     private var effects = ByteWriter(capacity: 4096)
-    /// How much was hashed for all entries together.
+    /// The total number of bytes hashed for all entries.
     private(set) var takenBytes = 0
 
     init() {}
@@ -64,7 +65,7 @@ struct StateDigest {
         hashIfLarge()
     }
 
-    /// Only what a touch can change; the rest of the row went in when it was written.
+    /// Hashes only the columns that a touch can change. The rest of the row was hashed when it was written.
     mutating func memoryTouched(row: Int64, _ touched: TouchedColumns) {
         effects.byte(Mark.memoryTouched.rawValue)
         effects.signed(row)
@@ -110,7 +111,7 @@ struct StateDigest {
         hashIfLarge()
     }
 
-    /// A row of one of the tables of feature level 2.
+    /// Hashes a change to a row of a table described by `Table` (feature level 2 and later).
     mutating func add(_ mark: Mark, _ table: Table, _ values: [Value]) {
         effects.byte(mark.rawValue)
         effects.byte(table.number)

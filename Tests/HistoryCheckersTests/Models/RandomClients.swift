@@ -1,11 +1,11 @@
 import HistoryCheckers
-/// Clients of a pretend system, to make histories with known verdicts.
-///
-/// Each operation takes effect at one moment between its start and its end. Some are refused. The outcome of others is
-/// never known: they take effect at any later time, or never, and their worker goes on under a new number. The clients
-/// do not know what the operations mean.
 import JSON
 
+/// Simulates concurrent clients of a model system, to generate histories with known results.
+///
+/// Each operation takes effect at one point between its invocation and its completion. Some fail. Others are
+/// indeterminate: they take effect at any later time or never, and their worker continues under a new process number.
+/// The clients do not interpret the operations.
 struct RandomClients {
     struct Dice: RandomNumberGenerator {
         var state: UInt64
@@ -27,17 +27,17 @@ struct RandomClients {
     struct Answer {
         var value: JSONValue = .null
         var index: UInt64?
-        /// Why it was refused; nil when it was not.
+        /// The error for a refused request; nil on success.
         var refusal: String?
     }
     private struct Pending {
         var process: Int
         var request: Request
-        var answer: Answer?
+        var response: Answer?
         var hasHappened = false
     }
 
-    var dice: Dice
+    var random: Dice
     var clients = 5
     var operations = 80
     var unknownPercent = 8
@@ -46,31 +46,32 @@ struct RandomClients {
     private var now: Int64 = 0
     private var nextProcess = 0
 
-    init(seed: Int) { dice = Dice(state: UInt64(seed) &* 7_919 &+ 17) }
+    init(seed: Int) { random = Dice(state: UInt64(seed) &* 7_919 &+ 17) }
 
     private mutating func note(
         _ kind: Event.Kind, _ process: Int, _ request: Request, _ value: JSONValue = .null, index: UInt64? = nil,
         error: String? = nil
     ) {
-        now += Int64(100_000 + dice.below(5_000_000))
+        now += Int64(100_000 + random.below(5_000_000))
         events.append(
             Event(
                 process: process, nanoseconds: now, kind: kind, function: request.function, key: request.key,
-                value: value, node: "n\(1 + dice.below(3))", error: error, index: index))
+                value: value, node: "n\(1 + random.below(3))", error: error, index: index))
     }
 
-    private mutating func noteEnd(_ process: Int, _ request: Request, _ answer: Answer?) {
-        if let answer, answer.refusal == nil {
-            note(.ok, process, request, answer.value, index: answer.index)
+    private mutating func noteEnd(_ process: Int, _ request: Request, _ response: Answer?) {
+        if let response, response.refusal == nil {
+            note(.ok, process, request, response.value, index: response.index)
         } else {
-            note(.fail, process, request, error: answer?.refusal)
+            note(.fail, process, request, error: response?.refusal)
         }
     }
 
     /// - Parameters:
-    ///   - last: asked one after the other when everybody else is done.
-    ///   - ask: the next request of a process.
-    ///   - apply: what the system does; nil when it refuses without a word. Not every answer arrives.
+    ///   - last: requests that are sent sequentially after all clients have finished.
+    ///   - next: generates the next request of a process.
+    ///   - apply: executes a request on the model, or returns nil to refuse it without an error text. Some responses
+    ///     are lost.
     mutating func calls(
         last: [Request] = [], ask: (inout Dice, _ process: Int) -> Request,
         apply: (Request, _ process: Int) -> Answer?
@@ -81,15 +82,15 @@ struct RandomClients {
         var processes = Array(0..<clients)
         nextProcess = clients
         while begun < operations || pending.contains(where: { $0 != nil }) {
-            if !late.isEmpty, dice.happens(percent: 5) {
-                let lost = late.remove(at: dice.below(late.count))
-                if dice.happens(percent: 60) { _ = apply(lost.request, lost.process) }
+            if !late.isEmpty, random.happens(percent: 5) {
+                let lost = late.remove(at: random.below(late.count))
+                if random.happens(percent: 60) { _ = apply(lost.request, lost.process) }
             }
-            let client = dice.below(clients)
+            let client = random.below(clients)
             guard let current = pending[client] else {
                 if begun == operations { continue }
                 begun += 1
-                let request = ask(&dice, processes[client])
+                let request = ask(&random, processes[client])
                 pending[client] = Pending(process: processes[client], request: request)
                 note(.invoke, processes[client], request, request.value)
                 continue
@@ -107,25 +108,25 @@ struct RandomClients {
         return try Call.pair(events)
     }
 
-    /// Lets one operation happen, or tells its client.
-    /// - Returns: the operation when its client will never know.
+    /// Advances one operation: applies it, or reports its outcome to the client.
+    /// - Returns: the operation if it became indeterminate.
     private mutating func advance(
         _ current: Pending, _ slot: inout Pending?, _ apply: (Request, Int) -> Answer?
     ) -> Pending? {
-        if dice.happens(percent: unknownPercent / 2) {
+        if random.happens(percent: unknownPercent / 2) {
             note(.info, current.process, current.request)
             slot = nil
             return current
         }
         if current.hasHappened {
-            noteEnd(current.process, current.request, current.answer)
+            noteEnd(current.process, current.request, current.response)
             slot = nil
-        } else if dice.happens(percent: refusedPercent) {
+        } else if random.happens(percent: refusedPercent) {
             note(.fail, current.process, current.request)
             slot = nil
         } else {
             slot = current
-            slot?.answer = apply(current.request, current.process)
+            slot?.response = apply(current.request, current.process)
             slot?.hasHappened = true
         }
         return nil

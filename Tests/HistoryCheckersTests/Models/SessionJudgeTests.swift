@@ -1,26 +1,26 @@
 import HistoryCheckers
-/// What the judge of sessions accepts and what it finds.
 import JSON
 import Testing
 
+/// Tests that the session checker accepts lagging nodes and detects each broken session guarantee.
 struct SessionJudgeTests {
-    /// Nodes that lag behind, and clients that tell them how much they have to know.
+    /// Registers on lagging nodes, where a read is never older than the index that its client has observed.
     private struct Registers {
         var latest: UInt64 = 0
         var written: [String: [(index: UInt64, value: JSONValue)]] = [:]
-        /// By process: what it has seen or made.
+        /// For each process, the highest index that it has read or written.
         var known: [Int: UInt64] = [:]
 
         mutating func apply(_ request: RandomClients.Request, _ process: Int) -> RandomClients.Answer {
             let key = request.key ?? ""
-            var dice = RandomClients.Dice(state: latest &* 31 &+ UInt64(process))
+            var random = RandomClients.Dice(state: latest &* 31 &+ UInt64(process))
             defer { known[process] = max(known[process] ?? 0, latest) }
             guard request.function == "read" else {
                 latest += 1
                 written[key, default: []].append((latest, request.value))
                 return .init(index: latest)
             }
-            let index = UInt64.random(in: (known[process] ?? 0)...latest, using: &dice)
+            let index = UInt64.random(in: (known[process] ?? 0)...latest, using: &random)
             known[process] = index
             return .init(value: written[key]?.last { $0.index <= index }?.value ?? .null, index: index)
         }
@@ -32,9 +32,9 @@ struct SessionJudgeTests {
         clients.unknownPercent = 4
         var registers = Registers()
         var next: Int64 = 0
-        return try clients.calls { dice, _ in
-            let key = "k\(dice.below(3))"
-            if dice.happens(percent: 50) { return .init(function: "read", key: key) }
+        return try clients.calls { random, _ in
+            let key = "k\(random.below(3))"
+            if random.happens(percent: 50) { return .init(function: "read", key: key) }
             next += 1
             return .init(function: "write", key: key, value: .integer(next))
         } apply: {
@@ -43,54 +43,57 @@ struct SessionJudgeTests {
     }
 
     @Test(arguments: 0..<15)
-    func acceptsNodesThatLagWithinTheirPromise(seed: Int) throws {
-        let judgement = SessionJudge.judge(try history(seed: seed))
-        #expect(judgement.result == .valid, "\(judgement.json.text)")
+    func `lagging nodes that keep the session guarantees are valid`(seed: Int) throws {
+        let result = SessionJudge.judge(try history(seed: seed))
+        #expect(result.result == .valid, "\(result.json.text)")
     }
 
     private func call(
-        _ place: Int, _ function: String, _ value: JSONValue, _ index: UInt64?, process: Int = 1,
+        _ position: Int, _ function: String, _ value: JSONValue, _ index: UInt64?, process: Int = 1,
         _ outcome: Call.Outcome = .ok
     ) -> Call {
         let isRead = function == "read"
         return Call(
             process: process, function: function, key: "k", input: isRead ? .null : value,
             output: isRead ? value : .null,
-            outcome: outcome, invoked: 2 * place, completed: 2 * place + 1, index: index)
+            outcome: outcome, invoked: 2 * position, completed: 2 * position + 1, index: index)
     }
 
-    @Test func namesEachGuaranteeByIndex() {
-        // The values are those of another register each time, so only the indexes speak.
-        func judged(_ first: (String, UInt64), _ second: (String, UInt64)) -> Judgement {
+    @Test func `each broken guarantee is detected by index and named`() {
+        // The two calls use different registers, so only the check by index applies.
+        func check(_ first: (String, UInt64), _ second: (String, UInt64)) -> Judgement {
             var calls = [call(0, first.0, 1, first.1), call(1, second.0, 2, second.1)]
             calls[1].key = "other"
             return SessionJudge.judge(calls)
         }
-        #expect(judged(("read", 7), ("read", 6)).says("monotonic reads"))
-        #expect(judged(("write", 7), ("read", 6)).says("read your writes"))
-        #expect(judged(("write", 7), ("write", 7)).says("monotonic writes"))
-        #expect(judged(("read", 7), ("write", 7)).says("writes follow reads"))
+        #expect(check(("read", 7), ("read", 6)).says("monotonic reads"))
+        #expect(check(("write", 7), ("read", 6)).says("read your writes"))
+        #expect(check(("write", 7), ("write", 7)).says("monotonic writes"))
+        #expect(check(("read", 7), ("write", 7)).says("writes follow reads"))
         for (first, second) in [("read", "read"), ("write", "read")] {
-            #expect(judged((first, 7), (second, 7)).violationCount == 0)
+            #expect(check((first, 7), (second, 7)).violationCount == 0)
         }
         for (first, second) in [("write", "write"), ("read", "write")] {
-            #expect(judged((first, 7), (second, 8)).violationCount == 0)
+            #expect(check((first, 7), (second, 8)).violationCount == 0)
         }
     }
 
-    /// The node says that it has applied everything, and answers with what was there before.
-    @Test func findsOldValuesBehindNewIndexes() {
+    /// The node reports the latest index but returns an older value.
+    @Test func `a stale value with a current index is detected`() {
         let writes = [call(0, "write", "old", 3, process: 2), call(1, "write", "new", 4, process: 1)]
         #expect(SessionJudge.judge(writes + [call(2, "read", "new", 9)]).violationCount == 0)
-        #expect(SessionJudge.judge(writes + [call(2, "read", "old", 9)]).says("read your writes: by the values"))
-        #expect(SessionJudge.judge(writes + [call(2, "read", .null, 9)]).says("read your writes: by the values"))
+        #expect(
+            SessionJudge.judge(writes + [call(2, "read", "old", 9)]).says("read your writes: the values of register"))
+        #expect(
+            SessionJudge.judge(writes + [call(2, "read", .null, 9)]).says("read your writes: the values of register"))
         let reads = writes + [call(2, "read", "new", 9, process: 3)]
         #expect(
-            SessionJudge.judge(reads + [call(3, "read", "old", 9, process: 3)]).says("monotonic reads: by the values"))
+            SessionJudge.judge(reads + [call(3, "read", "old", 9, process: 3)]).says(
+                "monotonic reads: the values of register"))
         #expect(SessionJudge.judge(reads + [call(3, "read", "old", 9, process: 4)]).violationCount == 0)
     }
 
-    @Test func doesNotJudgeByValueWhatWasWrittenTwice() {
+    @Test func `a register with a duplicate written value is not checked by value`() {
         let writes = [
             call(0, "write", "old", 3, process: 2), call(1, "write", "new", 4),
             call(2, "write", "old", nil, process: 5, .unknown),
@@ -99,9 +102,9 @@ struct SessionJudgeTests {
     }
 
     @Test(arguments: 0..<10)
-    func findsANodeThatForgets(seed: Int) throws {
+    func `a read that misses the client's own write is detected`(seed: Int) throws {
         var calls = try history(seed: seed)
-        // The last read of a client that had written before it.
+        // Find the last read by a client that had written earlier.
         let number = try #require(
             calls.lastIndex { read in
                 read.function == "read" && read.outcome == .ok
@@ -114,7 +117,7 @@ struct SessionJudgeTests {
         #expect(SessionJudge.judge(calls).says("read your writes"))
     }
 
-    @Test func doesNotCallSilenceValid() throws {
+    @Test func `a history without writes or without indexes is unknown`() throws {
         #expect(SessionJudge.judge([]).result == .unknown)
         let calls = try history(seed: 1)
         #expect(SessionJudge.judge(calls.filter { $0.function == "read" }).result == .unknown)

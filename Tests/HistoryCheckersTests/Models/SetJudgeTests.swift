@@ -1,8 +1,8 @@
 import HistoryCheckers
-/// What the judge of growing sets accepts and what it finds.
 import JSON
 import Testing
 
+/// Tests that the set checker accepts correct grow-only sets and detects lost, stale and phantom elements.
 struct SetJudgeTests {
     private func history(seed: Int, operations: Int = 80) throws -> [Call] {
         var clients = RandomClients(seed: seed)
@@ -10,8 +10,8 @@ struct SetJudgeTests {
         var added = 0
         var elements: [JSONValue] = []
         let ends = [RandomClients.Request](repeating: .init(function: "read"), count: 3)
-        return try clients.calls(last: ends) { dice, _ in
-            if dice.happens(percent: 50) { return .init(function: "read") }
+        return try clients.calls(last: ends) { random, _ in
+            if random.happens(percent: 50) { return .init(function: "read") }
             added += 1
             return .init(function: "add", value: .integer(Int64(added)))
         } apply: { request, _ in
@@ -22,12 +22,12 @@ struct SetJudgeTests {
     }
 
     @Test(arguments: 0..<20)
-    func acceptsWhatACorrectSetDoes(seed: Int) throws {
-        let judgement = SetJudge.judge(try history(seed: seed))
-        #expect(judgement.result == .valid, "\(judgement.json.text)")
+    func `histories of a correct set are valid`(seed: Int) throws {
+        let result = SetJudge.judge(try history(seed: seed))
+        #expect(result.result == .valid, "\(result.json.text)")
     }
 
-    /// An acknowledged element, and the reads that began later.
+    /// Returns an acknowledged element and the reads invoked after its acknowledgement.
     private func knownElement(_ calls: [Call]) throws -> (value: JSONValue, reads: [Int]) {
         let add = try #require(calls.first { $0.function == "add" && $0.outcome == .ok })
         let reads = calls.indices.filter {
@@ -41,21 +41,21 @@ struct SetJudgeTests {
     }
 
     @Test(arguments: 0..<5)
-    func findsALostElement(seed: Int) throws {
+    func `a lost element is detected`(seed: Int) throws {
         var calls = try history(seed: seed)
         let known = try knownElement(calls)
         for read in known.reads.suffix(2) { remove(known.value, from: &calls[read]) }
-        let judgement = SetJudge.judge(calls)
-        #expect(judgement.says("element \(known.value.text) is lost"))
+        let result = SetJudge.judge(calls)
+        #expect(result.says("element \(known.value.text) is lost"))
         let last = calls[try #require(known.reads.last)]
-        #expect(judgement.violations[0].events.contains(last.invoked), "the read that lacks it is the evidence")
+        #expect(result.violations[0].events.contains(last.invoked), "the read that lacks it is the evidence")
     }
 
-    /// Nobody knows whether it was added until a read has it; then it has to stay.
-    @Test func findsAnElementThatVanishes() {
+    /// An indeterminate add need not take effect, but once a read contains its element, the element must stay.
+    @Test func `an element that disappears after it was read is detected`() {
         let element: JSONValue = 7
         let add = Call(process: 0, function: "add", input: element, outcome: .unknown, invoked: 0, completed: .max)
-        func judged(_ reads: [JSONValue]) -> Judgement {
+        func check(_ reads: [JSONValue]) -> Judgement {
             let calls = reads.enumerated().map { number, found in
                 Call(
                     process: 1, function: "read", output: found, outcome: .ok, invoked: 2 * number + 1,
@@ -63,34 +63,34 @@ struct SetJudgeTests {
             }
             return SetJudge.judge([add] + calls)
         }
-        #expect(judged([[], [element], [element]]).violationCount == 0)
-        #expect(judged([[], []]).violationCount == 0)
-        #expect(judged([[], [element], []]).says("it was known, and the last reads lack it"))
-        #expect(judged([[element], [], [element]]).says("a later read has it again"))
+        #expect(check([[], [element], [element]]).violationCount == 0)
+        #expect(check([[], []]).violationCount == 0)
+        #expect(check([[], [element], []]).says("it was acknowledged or observed, but the final reads lack it"))
+        #expect(check([[element], [], [element]]).says("a later read contains it"))
     }
 
     @Test(arguments: 0..<5)
-    func findsAReadThatMissesAKnownElement(seed: Int) throws {
+    func `a stale read that lacks a known element is detected`(seed: Int) throws {
         var calls = try history(seed: seed)
         let known = try knownElement(calls)
         remove(known.value, from: &calls[known.reads[known.reads.count / 2]])
-        let judgement = SetJudge.judge(calls)
-        #expect(judgement.says("a later read has it again"))
-        #expect(judgement.violationCount == 1)
+        let result = SetJudge.judge(calls)
+        #expect(result.says("a later read contains it"))
+        #expect(result.violationCount == 1)
     }
 
     @Test(arguments: 0..<5)
-    func findsElementsThatShouldNotBeThere(seed: Int) throws {
+    func `phantom, duplicate and failed elements are detected`(seed: Int) throws {
         let base = try history(seed: seed)
         let last = try #require(base.indices.last)
         let elements = try #require(base[last].output.arrayValue)
 
         var calls = base
         calls[last].output = .array(elements + [999_999])
-        #expect(SetJudge.judge(calls).says("nobody added it"))
+        #expect(SetJudge.judge(calls).says("was never added"))
 
         calls[last].output = .array(elements + [elements[0]])
-        #expect(SetJudge.judge(calls).says("in one read twice"))
+        #expect(SetJudge.judge(calls).says("appears twice in one read"))
 
         calls = base
         let add = try #require(calls.firstIndex { $0.function == "add" && $0.input == elements[0] })
@@ -98,66 +98,67 @@ struct SetJudgeTests {
         #expect(SetJudge.judge(calls).says("adding it had failed"))
     }
 
-    @Test func findsReadsThatDisagreeAboutTheOrder() {
-        func add(_ value: JSONValue, _ process: Int, _ places: (Int, Int)) -> Call {
+    @Test func `reads that fit no single order of the adds are detected`() {
+        func add(_ value: JSONValue, _ process: Int, _ span: (Int, Int)) -> Call {
             Call(
-                process: process, function: "add", input: value, outcome: .ok, invoked: places.0, completed: places.1)
+                process: process, function: "add", input: value, outcome: .ok, invoked: span.0, completed: span.1)
         }
-        func read(_ values: [JSONValue], _ process: Int, _ places: (Int, Int)) -> Call {
+        func read(_ values: [JSONValue], _ process: Int, _ span: (Int, Int)) -> Call {
             Call(
-                process: process, function: "read", output: .array(values), outcome: .ok, invoked: places.0,
-                completed: places.1)
+                process: process, function: "read", output: .array(values), outcome: .ok, invoked: span.0,
+                completed: span.1)
         }
         let fork = SetJudge.judge([
             add(1, 0, (0, 10)), add(2, 1, (1, 11)), read([1], 2, (2, 12)), read([2], 3, (3, 13)),
             read([1, 2], 4, (14, 15)),
         ])
         #expect(fork.says("in different orders"))
-        // The first add had ended when the second began, so nobody can have the second alone.
+        // The first add completed before the second was invoked, so no read can contain only the second.
         let skipped = SetJudge.judge([
             read([2], 2, (0, 12)), add(1, 0, (1, 2)), add(2, 1, (3, 4)), read([1, 2], 4, (14, 15)),
         ])
         #expect(skipped.says("no order explains the reads"))
     }
 
-    @Test func doesNotCallSilenceValid() throws {
+    @Test func `a history without reads or without adds is unknown`() throws {
         #expect(SetJudge.judge([]).result == .unknown)
         let calls = try history(seed: 1)
         #expect(SetJudge.judge(calls.filter { $0.function == "add" }).result == .unknown)
         #expect(SetJudge.judge(calls.filter { $0.function == "read" && $0.output == .array([]) }).result == .unknown)
     }
 
-    @Test func judgesEachKeyByItself() throws {
+    @Test func `each key is checked as a separate set`() throws {
         var calls = try history(seed: 3)
         let others = try history(seed: 4).map { call in
             var call = call
-            (call.key, call.process) = ("other", call.process + 1_000)
+            call.key = "other"
+            call.process = call.process + 1_000
             return call
         }
         calls = (calls + others).sorted { $0.invoked < $1.invoked }
         #expect(SetJudge.judge(calls).result == .valid)
     }
 
-    /// The judge decides this question exactly, so both have to agree on every history.
-    @Test func agreesWithEveryOrderTried() throws {
+    /// The checker is exact, so it must agree with the brute-force search on every history.
+    @Test func `the checker agrees with brute force on small histories`() throws {
         var counts = (right: 0, wrong: 0)
         for seed in 0..<2_000 {
             var calls = try history(seed: seed, operations: 4 + seed % 4)
             calls.removeLast(2)
-            var dice = RandomClients.Dice(state: UInt64(seed))
+            var random = RandomClients.Dice(state: UInt64(seed))
             let added = calls.filter { $0.function == "add" && $0.outcome != .fail }.map(\.input)
             for number in calls.indices where calls[number].function == "read" && calls[number].outcome == .ok {
-                guard dice.happens(percent: 35) else { continue }
-                // A set has no order.
+                guard random.happens(percent: 35) else { continue }
+                // The order of the elements within a read must not matter.
                 calls[number].output = .array(
-                    added.filter { _ in dice.happens(percent: 60) }.shuffled(using: &dice))
+                    added.filter { _ in random.happens(percent: 60) }.shuffled(using: &random))
             }
             let isRight = OrderSearch.exists(calls, from: Set<JSONValue>()) { state, call in
                 if call.function == "add" { return state.union([call.input]) }
                 return call.outcome == .unknown || Set(call.output.arrayValue ?? []) == state ? state : nil
             }
-            let judgement = SetJudge.judge(calls)
-            #expect((judgement.violationCount == 0) == isRight, "seed \(seed): \(calls)")
+            let result = SetJudge.judge(calls)
+            #expect((result.violationCount == 0) == isRight, "seed \(seed): \(calls)")
             if isRight { counts.right += 1 } else { counts.wrong += 1 }
         }
         #expect(counts.right > 200 && counts.wrong > 200, "\(counts)")

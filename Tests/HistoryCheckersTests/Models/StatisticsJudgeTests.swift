@@ -1,30 +1,30 @@
 import HistoryCheckers
-/// Which histories are not worth judging.
 import JSON
 import Testing
 
+/// Tests that the statistics checker identifies histories that are too weak to be meaningful.
 struct StatisticsJudgeTests {
     private func history(seed: Int) throws -> [Call] {
         var clients = RandomClients(seed: seed)
-        return try clients.calls { dice, _ in
-            .init(function: dice.happens(percent: 50) ? "read" : "write", key: "k\(dice.below(4))", value: 1)
+        return try clients.calls { random, _ in
+            .init(function: random.happens(percent: 50) ? "read" : "write", key: "k\(random.below(4))", value: 1)
         } apply: { _, _ in
             .init()
         }
     }
 
     private func doubts(_ calls: [Call], _ words: String) -> Bool {
-        let judgement = StatisticsJudge.judge(calls)
-        return judgement.result == .unknown && judgement.doubts.contains { $0.text.contains(words) }
+        let result = StatisticsJudge.judge(calls)
+        return result.result == .unknown && result.doubts.contains { $0.text.contains(words) }
     }
 
     @Test(arguments: 0..<10)
-    func acceptsALivelyHistory(seed: Int) throws {
-        let judgement = StatisticsJudge.judge(try history(seed: seed))
-        #expect(judgement.result == .valid, "\(judgement.json.text)")
+    func `a history with varied successful operations is valid`(seed: Int) throws {
+        let result = StatisticsJudge.judge(try history(seed: seed))
+        #expect(result.result == .valid, "\(result.json.text)")
     }
 
-    @Test func doubtsHistoriesThatProveNothing() throws {
+    @Test func `a history without reads, without writes or with one key is unknown`() throws {
         let calls = try history(seed: 1)
         #expect(doubts([], "no successful read"))
         #expect(doubts(calls.filter { $0.function == "read" }, "no successful change"))
@@ -35,10 +35,10 @@ struct StatisticsJudgeTests {
             return call
         }
         #expect(doubts(refused, "calls of write succeeded"))
-        #expect(doubts(calls.filter { $0.key == "k1" }, "have the same one"))
+        #expect(doubts(calls.filter { $0.key == "k1" }, "use the same key"))
     }
 
-    @Test func readsTheStepsOfTransactions() {
+    @Test func `transactions count as reads or writes by their micro-operations`() {
         func transaction(_ steps: JSONValue) -> [Call] {
             [Call(process: 1, function: "txn", input: steps, outcome: .ok, invoked: 0, completed: 1)]
         }
@@ -47,12 +47,12 @@ struct StatisticsJudgeTests {
         #expect(doubts(transaction([["append", 1, 2]]), "no successful read"))
     }
 
-    @Test func doubtsProcessesThatAreNotOne() throws {
+    @Test func `a process with concurrent operations makes the result unknown`() throws {
         var calls = try history(seed: 2)
         let unknown = try #require(calls.firstIndex { $0.outcome == .unknown })
         let process = calls[unknown].process
         for number in calls.indices[(unknown + 1)...].prefix(1) { calls[number].process = process }
-        #expect(doubts(calls, "process \(process) went on after an operation of unknown outcome"))
+        #expect(doubts(calls, "process \(process) continued after an operation of unknown outcome"))
 
         calls = [(0, 5), (3, 8)].map {
             Call(process: 1, function: "write", outcome: .ok, invoked: $0.0, completed: $0.1)
@@ -60,13 +60,13 @@ struct StatisticsJudgeTests {
         #expect(doubts(calls, "had two operations at the same time"))
     }
 
-    @Test func findsImpossibleStamps() throws {
+    @Test func `a completion before its invocation is detected`() throws {
         var calls = try history(seed: 3)
         let number = try #require(calls.firstIndex { $0.outcome == .ok })
         calls[number].endedNanoseconds = calls[number].invokedNanoseconds - 1
-        #expect(StatisticsJudge.judge(calls).says("ended before it began"))
+        #expect(StatisticsJudge.judge(calls).says("completed before it was invoked"))
         calls = try history(seed: 3)
         calls[number].completed = calls[number].invoked
-        #expect(StatisticsJudge.judge(calls).says("ended before it began"))
+        #expect(StatisticsJudge.judge(calls).says("completed before it was invoked"))
     }
 }

@@ -1,23 +1,23 @@
 import HistoryCheckers
-/// What the judge of watchers accepts and what it finds.
 import JSON
 import Testing
 
+/// Tests that the watch checker accepts consistent event streams and detects gaps, duplicates and phantom events.
 struct WatchJudgeTests {
-    /// Writes by many clients; then each watcher is told of a stretch of what happened.
+    /// Generates concurrent writes, then delivers a contiguous range of the resulting log to each watcher.
     private func history(seed: Int) throws -> [Call] {
         var clients = RandomClients(seed: seed)
         var log: [RandomClients.Request] = []
         var next: Int64 = 0
-        var calls = try clients.calls { dice, _ in
+        var calls = try clients.calls { random, _ in
             next += 1
-            return .init(function: "write", key: "k\(dice.below(3))", value: .integer(next))
+            return .init(function: "write", key: "k\(random.below(3))", value: .integer(next))
         } apply: { request, _ in
             log.append(request)
             return .init(index: UInt64(log.count))
         }
         for watcher in 0..<3 {
-            for index in (1 + clients.dice.below(10))...(log.count - clients.dice.below(10)) {
+            for index in (1 + clients.random.below(10))...(log.count - clients.random.below(10)) {
                 calls.append(event(calls, watcher, index, log[index - 1]))
             }
         }
@@ -25,71 +25,73 @@ struct WatchJudgeTests {
     }
 
     private func event(_ calls: [Call], _ watcher: Int, _ index: Int, _ write: RandomClients.Request) -> Call {
-        let place = 10_000 + 2 * calls.count
+        let position = 10_000 + 2 * calls.count
         let value: JSONValue = [
             "watcher": .string("w\(watcher)"), "index": .integer(Int64(index)), "key": .string(write.key ?? ""),
             "value": write.value, "delivery": .string("w\(watcher)-\(index)"),
         ]
         return Call(
-            process: 1_000 + watcher, function: "event", input: value, outcome: .ok, invoked: place,
-            completed: place + 1)
+            process: 1_000 + watcher, function: "event", input: value, outcome: .ok, invoked: position,
+            completed: position + 1)
     }
 
     @Test(arguments: 0..<15)
-    func acceptsStretchesOfOneSequence(seed: Int) throws {
-        let judgement = WatchJudge.judge(try history(seed: seed))
-        #expect(judgement.result == .valid, "\(judgement.json.text)")
+    func `watchers that receive contiguous ranges of one log are valid`(seed: Int) throws {
+        let result = WatchJudge.judge(try history(seed: seed))
+        #expect(result.result == .valid, "\(result.json.text)")
     }
 
-    /// The place of an event in the middle of what the first watcher was told, about an acknowledged write.
+    /// Returns the index in `calls` of an event for an acknowledged write, from the middle of the first watcher's
+    /// stream.
     private func middle(_ calls: [Call]) throws -> Int {
         let acknowledged = Set(calls.filter { $0.function == "write" && $0.outcome == .ok }.compactMap(\.index))
-        let events = calls.indices.filter { place in
-            calls[place].input["watcher"] == "w0"
-                && acknowledged.contains(UInt64(calls[place].input["index"]?.integerValue ?? 0))
+        let events = calls.indices.filter { position in
+            calls[position].input["watcher"] == "w0"
+                && acknowledged.contains(UInt64(calls[position].input["index"]?.integerValue ?? 0))
         }
         return events[events.count / 2]
     }
 
-    private func moved(_ call: Call, to place: Int) -> Call {
+    private func moved(_ call: Call, to position: Int) -> Call {
         var call = call
-        (call.invoked, call.completed) = (place, place + 1)
+        call.invoked = position
+        call.completed = position + 1
         return call
     }
 
     @Test(arguments: 0..<5)
-    func findsGapsRepeatsAndDisorder(seed: Int) throws {
+    func `gaps, duplicates and reordered events are detected`(seed: Int) throws {
         let calls = try history(seed: seed)
-        let place = try middle(calls)
+        let position = try middle(calls)
         var changed = calls
-        changed.remove(at: place)
-        #expect(WatchJudge.judge(changed).says("was told of earlier and later writes"))
+        changed.remove(at: position)
+        #expect(WatchJudge.judge(changed).says("received earlier and later writes"))
         #expect(WatchJudge.judge(changed).violationCount == 1)
 
         changed = calls
-        changed.insert(moved(calls[place], to: calls[place].completed + 1), at: place + 1)
+        changed.insert(moved(calls[position], to: calls[position].completed + 1), at: position + 1)
         #expect(WatchJudge.judge(changed).says("twice"))
         let repeated = WatchJudge.judge(changed, allowsRepeats: true)
         #expect(repeated.result == .valid)
         #expect(repeated.facts.contains { $0.name == "repeated_events" && $0.value == 1 })
 
-        var content = try #require(changed[place + 1].input.objectValue)
+        var content = try #require(changed[position + 1].input.objectValue)
         content["delivery"] = "another"
-        changed[place + 1].input = .object(content)
-        #expect(WatchJudge.judge(changed, allowsRepeats: true).says("not as the same delivery"))
+        changed[position + 1].input = .object(content)
+        #expect(WatchJudge.judge(changed, allowsRepeats: true).says("with a different delivery id"))
 
-        // Two that came without any number are no proof of being the same.
+        // Two events without a delivery id do not count as the same delivery.
         content["delivery"] = JSONValue.null
-        for number in [place, place + 1] { changed[number].input = .object(content) }
-        #expect(WatchJudge.judge(changed, allowsRepeats: true).says("not as the same delivery"))
+        for number in [position, position + 1] { changed[number].input = .object(content) }
+        #expect(WatchJudge.judge(changed, allowsRepeats: true).says("with a different delivery id"))
 
         changed = calls
-        changed.swapAt(place, place + 1)
-        #expect(WatchJudge.judge(changed, allowsRepeats: true).says("was told of index"))
+        changed.swapAt(position, position + 1)
+        #expect(WatchJudge.judge(changed, allowsRepeats: true).says("received index"))
     }
 
-    /// Two watchers, three writes: the second of unknown outcome, and one that failed.
-    private func small(_ told: [[(index: Int, value: JSONValue)]]) -> Judgement {
+    /// Checks the given event streams against five writes. The second is indeterminate and the last failed.
+    private func small(_ streams: [[(index: Int, value: JSONValue)]]) -> Judgement {
         var calls = [
             Call(process: 0, function: "write", key: "k", input: "a", outcome: .ok, invoked: 0, completed: 1, index: 1),
             Call(process: 1, function: "write", key: "k", input: "b", outcome: .unknown, invoked: 2, completed: .max),
@@ -97,7 +99,7 @@ struct WatchJudgeTests {
             Call(process: 3, function: "write", key: "k", input: "d", outcome: .ok, invoked: 6, completed: 7, index: 4),
             Call(process: 4, function: "write", key: "k", input: "x", outcome: .fail, invoked: 8, completed: 9),
         ]
-        for (watcher, events) in told.enumerated() {
+        for (watcher, events) in streams.enumerated() {
             for (index, value) in events {
                 calls.append(event(calls, watcher, index, .init(function: "write", key: "k", value: value)))
             }
@@ -105,23 +107,23 @@ struct WatchJudgeTests {
         return WatchJudge.judge(calls)
     }
 
-    @Test func findsEventsThatNobodyCaused() {
+    @Test func `events that match no write are detected`() {
         let all: [(Int, JSONValue)] = [(1, "a"), (2, "b"), (3, "c"), (4, "d")]
         #expect(small([all, all]).result == .valid)
         #expect(small([[(1, "a"), (3, "c"), (4, "d")]]).result == .valid, "the unknown write never happened")
-        #expect(small([all + [(5, "x")]]).says("about a write that failed"))
-        #expect(small([all + [(5, "y")]]).says("something that nobody wrote"))
+        #expect(small([all + [(5, "x")]]).says("reports a write that failed"))
+        #expect(small([all + [(5, "y")]]).says("a value that was never written"))
         #expect(small([all + [(5, "a")]]).says("acknowledged at another index"))
-        #expect(small([[(1, "a"), (3, "b"), (4, "d")]]).says("another value than was written"))
+        #expect(small([[(1, "a"), (3, "b"), (4, "d")]]).says("a different value than was written"))
     }
 
-    @Test func findsWatchersThatDisagree() {
+    @Test func `watchers that receive different events are detected`() {
         let all: [(Int, JSONValue)] = [(1, "a"), (2, "b"), (3, "c"), (4, "d")]
-        #expect(small([all, [(1, "a"), (3, "c"), (4, "d")]]).says("watcher w1 was not told of index 2"))
+        #expect(small([all, [(1, "a"), (3, "c"), (4, "d")]]).says("watcher w1 did not receive index 2"))
         #expect(small([all, [(3, "c"), (4, "d")]]).result == .valid, "it came later")
     }
 
-    @Test func doesNotCallSilenceValid() throws {
+    @Test func `a history without a write between two events is unknown`() throws {
         #expect(WatchJudge.judge([]).result == .unknown)
         #expect(WatchJudge.judge(try history(seed: 1).filter { $0.function == "write" }).result == .unknown)
         #expect(small([[(1, "a"), (2, "b")]]).result == .unknown, "no acknowledged write lies between")

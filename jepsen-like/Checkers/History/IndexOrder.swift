@@ -1,57 +1,61 @@
 import JSON
 
-/// Whether the answers of registers agree with the log indexes that came with them, and those with real time.
+/// Checks that register responses agree with their log indexes, and that the indexes agree with real time.
 ///
-/// A change has an index of its own, a read the applied index that it saw. Put in that order, each answer has to follow
-/// from the ones before it; and what ended before something else began must not have the higher index. That takes one
-/// sort, whatever was open, so it works where a search gives up. It rests on what nodes say, so it stands beside
-/// `RegisterJudge` and never replaces it: if only this one objects, the server reports wrong indexes.
+/// A write reports its own index, and a read reports the applied index that it observed. In index order, each response
+/// must follow from the preceding ones, and an operation that completed before another was invoked must not have the
+/// higher index. This takes one sort regardless of concurrency, so it works where a linearizability search gives up. It
+/// trusts the nodes' indexes, so it complements `RegisterHistoryChecker` and never replaces it. If only this checker
+/// finds a violation, the server reports wrong indexes.
 ///
-/// A change of unknown outcome never makes a history invalid; see `UnknownChanges`.
+/// An indeterminate write never makes a history invalid; see `IndeterminateWrites`.
 public enum IndexOrderJudge {
+    /// Replays each register in log index order and compares the indexes with real time.
     /// - Parameters:
-    ///   - calls: `read`, `write` and `cas`; see `RegisterHistory`.
-    ///   - initialValue: of a register that was never written.
+    ///   - calls: `read`, `write` and `cas` operations; see `RegisterHistory`.
+    ///   - initialValue: the value of a register that was never written.
     public static func judge(_ calls: [Call], initialValue: JSONValue = .null) -> Judgement {
-        var judgement = Judgement("index-order")
+        var result = Judgement("index-order")
         let history = RegisterHistory(calls, initialValue: initialValue)
         for number in history.unreadable {
-            judgement.doubt("\(calls[number]) is no operation on a register", events: calls[number].places)
+            result.doubt("\(calls[number]) is not a register operation", events: calls[number].places)
         }
         let steps = history.keys.flatMap(\.steps)
         let indexed = steps.filter { !$0.isUnknown && calls[$0.call].index != nil }
         let completedCount = steps.count { !$0.isUnknown }
         if indexed.isEmpty {
-            judgement.doubt("no answer came with an index")
+            result.doubt("no response had a log index")
         } else if indexed.count < completedCount {
-            judgement.doubt("\(completedCount - indexed.count) of \(completedCount) answers came without an index")
+            result.doubt("\(completedCount - indexed.count) of \(completedCount) responses had no log index")
         }
-        let earliest = compareWithTime(steps, calls, &judgement)
-        let taken = takenIndexes(indexed, calls, &judgement)
+        let earliest = compareWithTime(steps, calls, &result)
+        let taken = takenIndexes(indexed, calls, &result)
         var explainedCount = 0
         for key in history.keys {
             var replay = IndexReplay(
                 history: history, calls: calls, title: key.title, taken: taken,
                 unknown: UnknownChanges(key.steps, calls, earliest))
-            replay.run(key.steps, &judgement)
+            replay.run(key.steps, &result)
             explainedCount += replay.explainedCount
         }
-        judgement.fact("operations", indexed.count)
-        judgement.fact("without_index", completedCount - indexed.count)
-        judgement.fact("explained_by_unknown", explainedCount)
-        return judgement
+        result.fact("operations", indexed.count)
+        result.fact("without_index", completedCount - indexed.count)
+        result.fact("explained_by_unknown", explainedCount)
+        return result
     }
 
-    /// - Returns: for each call the highest index of all that had ended when it began.
+    /// Reports indexes that contradict real-time order.
+    /// - Returns: for each write without a known index, the highest index of the calls that completed before its
+    ///   invocation.
     private static func compareWithTime(
-        _ steps: [RegisterHistory.Step], _ calls: [Call], _ judgement: inout Judgement
+        _ steps: [RegisterHistory.Step], _ calls: [Call], _ result: inout Judgement
     ) -> [Int: UInt64] {
-        var stamps: [(place: Int, isEnd: Bool, step: Int)] = []
+        var stamps: [(position: Int, isEnd: Bool, step: Int)] = []
         for (number, step) in steps.enumerated() {
             stamps.append((calls[step.call].invoked, false, number))
             if calls[step.call].completed != .max { stamps.append((calls[step.call].completed, true, number)) }
         }
-        stamps.sort { ($0.place, $0.isEnd ? 1 : 0) < ($1.place, $1.isEnd ? 1 : 0) }
+        stamps.sort { ($0.position, $0.isEnd ? 1 : 0) < ($1.position, $1.isEnd ? 1 : 0) }
         var earliest: [Int: UInt64] = [:]
         var highest: Int?
         for stamp in stamps {
@@ -68,22 +72,25 @@ public enum IndexOrderJudge {
                 continue
             }
             guard let highest, isChange ? index <= highestIndex : index < highestIndex else { continue }
-            judgement.violated(
-                "real time: \(call), yet before it began another had ended at \(highestIndex)\n    \(calls[highest])",
+            result.violated(
+                """
+                real time: \(call) was invoked after another operation had completed at the higher index \
+                \(highestIndex)\n    \(calls[highest])
+                """,
                 events: call.places + calls[highest].places)
         }
         return earliest
     }
 
-    /// The indexes of all changes, ascending.
+    /// Returns the indexes of all writes in ascending order, and reports two writes that share an index.
     private static func takenIndexes(
-        _ steps: [RegisterHistory.Step], _ calls: [Call], _ judgement: inout Judgement
+        _ steps: [RegisterHistory.Step], _ calls: [Call], _ result: inout Judgement
     ) -> [UInt64] {
         let changes = steps.filter { $0.operation.kind != .read }.map(\.call)
             .sorted { (calls[$0].index ?? 0) < (calls[$1].index ?? 0) }
         for (first, second) in zip(changes, changes.dropFirst()) where calls[first].index == calls[second].index {
-            judgement.violated(
-                "two changes at one index: \(calls[first])\n    \(calls[second])",
+            result.violated(
+                "two writes at the same index: \(calls[first])\n    \(calls[second])",
                 events: calls[first].places + calls[second].places)
         }
         return changes.compactMap { calls[$0].index }

@@ -2,13 +2,14 @@ import Client
 import Foundation
 import JSON
 
-/// Registers and sets over etcd's JSON gateway.
+/// Implements registers and sets on etcd's JSON gateway.
 ///
-/// Anything but a clear answer counts as unknown, because etcd promises no more about its errors.
+/// A write that was sent but got no successful response counts as unknown, because etcd's errors do not guarantee that
+/// it had no effect.
 extension EtcdDatabase {
     public func perform(_ operation: StoreOperation, on connection: NodeConnection) async -> Answer {
         switch operation {
-        // Of leases it has none to read by.
+        // etcd has no lease-based reads.
         case .read(let key), .readLeased(let key):
             await read(key, isSerializable: options.readsAreSerializable, connection)
         case .write(let key, let value, .always):
@@ -37,7 +38,9 @@ extension EtcdDatabase {
             return .ok(.null, version: nil, index: Self.revision(body))
         }
         guard let text = Self.decoded(row["value"]), let value = JSONValue(bytes: Array(text.utf8)) else {
-            return .ok(.string("nobody wrote \(row.text.prefix(200))"), version: nil, index: Self.revision(body))
+            return .ok(
+                .string("a value that was never written: \(row.text.prefix(200))"), version: nil,
+                index: Self.revision(body))
         }
         let version = row["mod_revision"]?.stringValue.flatMap { UInt64($0) }
         return .ok(value, version: version, index: Self.revision(body))
@@ -55,9 +58,9 @@ extension EtcdDatabase {
     }
 
     private func change(_ path: String, _ body: JSONValue, _ connection: NodeConnection) async -> Answer {
-        let (answer, problem) = await ask(path, body, connection)
-        guard let answer else { return problem.hasPrefix("cannot connect") ? .failed(problem) : .unknown(problem) }
-        return .ok(.null, version: Self.revision(answer), index: Self.revision(answer))
+        let (result, problem) = await ask(path, body, connection)
+        guard let result else { return problem.hasPrefix("cannot connect") ? .failed(problem) : .unknown(problem) }
+        return .ok(.null, version: Self.revision(result), index: Self.revision(result))
     }
 
     private func swap(_ key: String, _ value: JSONValue, version: UInt64, _ connection: NodeConnection) async -> Answer
@@ -68,10 +71,10 @@ extension EtcdDatabase {
             ],
             "success": [["request_put": ["key": Self.coded(key), "value": Self.coded(value.text)]]],
         ]
-        let (answer, problem) = await ask("/v3/kv/txn", body, connection)
-        guard let answer else { return problem.hasPrefix("cannot connect") ? .failed(problem) : .unknown(problem) }
-        guard answer["succeeded"]?.boolValue == true else { return .mismatch }
-        return .ok(.null, version: Self.revision(answer), index: Self.revision(answer))
+        let (result, problem) = await ask("/v3/kv/txn", body, connection)
+        guard let result else { return problem.hasPrefix("cannot connect") ? .failed(problem) : .unknown(problem) }
+        guard result["succeeded"]?.boolValue == true else { return .mismatch }
+        return .ok(.null, version: Self.revision(result), index: Self.revision(result))
     }
 
     private func ask(_ path: String, _ body: JSONValue, _ connection: NodeConnection) async -> (JSONValue?, String) {
@@ -79,7 +82,7 @@ extension EtcdDatabase {
             let response = try await connection.send(.post(path, body), within: MnemeDatabase.requestLimit)
             guard response.status == 200 else { return (nil, "\(response.status) \(response.bodyText.prefix(200))") }
             guard let value = JSONValue(bytes: response.bodyBytes) else {
-                return (nil, "an answer that is not JSON: \(response.bodyText.prefix(200))")
+                return (nil, "a response that is not JSON: \(response.bodyText.prefix(200))")
             }
             return (value, "")
         } catch {

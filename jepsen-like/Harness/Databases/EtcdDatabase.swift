@@ -5,17 +5,18 @@ import JSON
 import Posix
 import Synchronization
 
-/// etcd, a database that this project did not write: what the harness is tested against.
+/// Runs etcd, an independently written database that is used to validate the harness itself.
 ///
-/// With its ordinary reads it must pass. With serializable ones, which its own documentation calls possibly stale
-/// ("Range ... serializable", etcd API reference), a partition must make the harness report stale reads. The cluster
-/// runs Debian's `etcd`, and nothing here changes what is judged.
+/// With its default reads, etcd must pass. With serializable reads, which its documentation says may be stale ("Range
+/// ... serializable", etcd API reference), a partition must make the harness report stale reads. The cluster runs
+/// Debian's `etcd`, and the checkers are the same as for Mneme.
 public final class EtcdDatabase: Database {
+    /// The configuration of the etcd cluster.
     public struct Options: Sendable {
         public var executable = "etcd"
         public var founders = 3
         public var directory: String
-        /// Reads are served by the asked node alone.
+        /// Whether the queried node serves reads locally, without consulting the leader.
         public var readsAreSerializable = false
         public var seed: UInt64 = 1
         public init(directory: String) { self.directory = directory }
@@ -33,6 +34,7 @@ public final class EtcdDatabase: Database {
     private let connections: [NodeConnection]
     private let members: MemberNames
 
+    /// Reserves ports and starts the fault proxy. The nodes are started by `start(_:)`.
     public init(_ options: Options, guardian: Guardian) async throws(HarnessError) {
         self.options = options
         self.guardian = guardian
@@ -48,54 +50,58 @@ public final class EtcdDatabase: Database {
         self.members = members
         let proxy = FaultProxy(dialect: .etcd { members.place(of: $0) }, seed: options.seed)
         self.proxy = proxy
-        for place in 0..<count {
+        for nodeIndex in 0..<count {
             try await proxy.listen(
-                for: place, port: proxyPorts[place], target: Endpoint(host: "127.0.0.1", port: peerPorts[place]))
+                for: nodeIndex, port: proxyPorts[nodeIndex],
+                target: Endpoint(host: "127.0.0.1", port: peerPorts[nodeIndex]))
         }
     }
 
-    public func endpoint(of place: Int) -> Endpoint { connections[place].endpoint }
-    public func dataDirectory(of place: Int) -> String { "\(options.directory)/data-\(name(of: place))" }
+    public func endpoint(of nodeIndex: Int) -> Endpoint { connections[nodeIndex].endpoint }
+    public func dataDirectory(of nodeIndex: Int) -> String { "\(options.directory)/data-\(name(of: nodeIndex))" }
 
-    public func start(_ place: Int) async throws(HarnessError) {
-        guard !nodes[place].isRunning else { return }
+    public func start(_ nodeIndex: Int) async throws(HarnessError) {
+        guard !nodes[nodeIndex].isRunning else { return }
         let cluster = nodes.indices.map { "\(name(of: $0))=http://127.0.0.1:\(proxyPorts[$0])" }.joined(separator: ",")
-        let client = "http://\(endpoint(of: place))"
+        let client = "http://\(endpoint(of: nodeIndex))"
         let arguments = [
-            "--name", name(of: place), "--data-dir", dataDirectory(of: place), "--log-level", "warn",
+            "--name", name(of: nodeIndex), "--data-dir", dataDirectory(of: nodeIndex), "--log-level", "warn",
             "--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls",
-            "http://127.0.0.1:\(peerPorts[place])", "--initial-advertise-peer-urls",
-            "http://127.0.0.1:\(proxyPorts[place])", "--initial-cluster", cluster, "--initial-cluster-token", "chaos",
+            "http://127.0.0.1:\(peerPorts[nodeIndex])", "--initial-advertise-peer-urls",
+            "http://127.0.0.1:\(proxyPorts[nodeIndex])", "--initial-cluster", cluster, "--initial-cluster-token",
+            "chaos",
             "--initial-cluster-state", "new", "--heartbeat-interval", "100", "--election-timeout", "1000",
         ]
-        try nodes[place].start(NodeProcess.Launch(executable: options.executable, arguments: arguments))
-        if let group = nodes[place].processID { try guardian.watch(group: group, of: nodes[place].logPath) }
+        try nodes[nodeIndex].start(NodeProcess.Launch(executable: options.executable, arguments: arguments))
+        if let group = nodes[nodeIndex].processID { try guardian.watch(group: group, of: nodes[nodeIndex].logPath) }
     }
 
-    public func standing(of place: Int) async -> Standing? {
-        guard nodes[place].isRunning, !nodes[place].isPaused else { return nil }
+    public func standing(of nodeIndex: Int) async -> Standing? {
+        guard nodes[nodeIndex].isRunning, !nodes[nodeIndex].isPaused else { return nil }
         let request = ClientRequest.post("/v3/maintenance/status", [:])
-        // Why it does not answer is the nemesis's business.
-        guard let response = try? await connections[place].send(request, within: .seconds(1)), response.status == 200,
+        // Errors are expected while a fault is active, so they only mean that there is no status.
+        guard let response = try? await connections[nodeIndex].send(request, within: .seconds(1)),
+            response.status == 200,
             let body = JSONValue(bytes: response.bodyBytes), let own = body["header"]?["member_id"]?.stringValue
         else { return nil }
-        members.learn(own, at: place)
+        members.learn(own, at: nodeIndex)
         let number = { (key: String) in UInt64(body[key]?.stringValue ?? "") ?? 0 }
         let isLeader = body["leader"]?.stringValue == own
         return Standing(
-            node: name(of: place), isLeader: isLeader, role: isLeader ? "leader" : "follower", term: number("raftTerm"),
+            node: name(of: nodeIndex), isLeader: isLeader, role: isLeader ? "leader" : "follower",
+            term: number("raftTerm"),
             committed: number("raftIndex"), applied: number("raftAppliedIndex"), digest: nil)
     }
 }
 
-/// Which member id belongs to which place; learned from the members themselves.
+/// Maps etcd member ids to node indices. The ids are learned from the members' status responses.
 private final class MemberNames: Sendable {
     private let places = Mutex<[String: Int]>([:])
 
-    /// - Parameter decimal: the id as the JSON gateway writes it; on the wire it is hexadecimal.
-    func learn(_ decimal: String, at place: Int) {
+    /// - Parameter decimal: The id in decimal, as the JSON gateway returns it. The peer protocol uses hexadecimal.
+    func learn(_ decimal: String, at nodeIndex: Int) {
         guard let id = UInt64(decimal) else { return }
-        places.withLock { $0[String(id, radix: 16)] = place }
+        places.withLock { $0[String(id, radix: 16)] = nodeIndex }
     }
     func place(of hexadecimal: String) -> Int? { places.withLock { $0[hexadecimal] } }
 }

@@ -2,27 +2,28 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// What one client does to one thing through one store, from its first memory to its last change.
+/// A sequence of changes that one client makes to one subject through one store.
 ///
-/// It covers every kind of change that stores tell each other. It stops after a change of unknown outcome, which may
-/// still be under way.
+/// Together the scenarios cover every kind of change that stores replicate. A scenario stops after a change with an
+/// unknown outcome, because that change may still be in flight.
 struct MeshStory {
-    /// Nothing more can be done to this thing.
+    /// Thrown when the scenario cannot continue.
     struct End: Error {}
 
     private static let pauseMilliseconds = 120.0
 
     var worker: Worker
     let mesh: StoreMesh
-    /// Of the store.
+    /// The index in `StoreMesh.names` of the store that receives the requests.
     let place: Int
-    let thing: String
+    /// The unique name of the scenario's subject, which is also used as its namespace.
+    let subject: String
 
     init(_ worker: Worker, _ mesh: StoreMesh) {
         self.worker = worker
         self.mesh = mesh
         place = Int.random(in: 0..<StoreMesh.names.count, using: &self.worker.dice)
-        thing = "t\(worker.bed.uniqueNumber())"
+        subject = "t\(worker.bed.uniqueNumber())"
     }
 
     private var isFormer: Bool { StoreMesh.formerPlaces.contains(place) }
@@ -38,11 +39,11 @@ struct MeshStory {
             default: try await writeShared()
             }
         } catch {
-            // The next story is about something else.
+            // Nothing to clean up: the next scenario uses a new subject.
         }
     }
 
-    // MARK: stories
+    // MARK: Scenarios
 
     private mutating func changeMemory() async throws(End) {
         var (name, content) = (word("n"), word("c"))
@@ -62,7 +63,7 @@ struct MeshStory {
                 _ = try await change("update", "memory", to: live(name, content), put(id, body))
             case 4..<6:
                 name = word("n")
-                let body: JSONValue = ["title": .string("\(thing) memory \(name)")]
+                let body: JSONValue = ["title": .string("\(subject) memory \(name)")]
                 _ = try await change("rename", "memory", to: live(name, content), put(id, body))
             case 6..<9:
                 let request = ClientRequest.post("/api/v1/archive", ["ids": [.string(id)]])
@@ -79,13 +80,13 @@ struct MeshStory {
     private mutating func linkMemories() async throws(End) {
         let source = try await store("memory", word("n"), word("c"))
         let target = try await store("target", word("n"), word("c"))
-        worker.bed.remember("link", .string(thing))
+        worker.bed.remember("link", .string(subject))
         let relation = worker.dice.pick(["related_to", "supersedes", "derived_from"])
         var body: JSONObject = JSONObject([
             ("source_id", .string(source)), ("target_id", .string(target)), ("relation", .string(relation)),
         ])
         _ = try await change("link", "link", to: relation, .post("/api/v1/links", .object(body)))
-        // A node of v0.6.3 tells nobody that a link went.
+        // A v0.6.3 node does not replicate the removal of a link.
         guard !isFormer else { return }
         switch Int.random(in: 0..<3, using: &worker.dice) {
         case 0: _ = try await change("unlink", "link", to: nil, .with("DELETE", "/api/v1/links", .object(body)))
@@ -99,14 +100,14 @@ struct MeshStory {
     }
 
     private mutating func decideRequest() async throws(End) {
-        worker.bed.remember("standard", .string(thing))
+        worker.bed.remember("standard", .string(subject))
         let policy: JSONValue = ["governance": ["write": "approve", "approver": "human"]]
-        _ = try await change("govern", "standard", to: "set", .post("/api/v1/namespaces/\(thing)/standard", policy))
+        _ = try await change("govern", "standard", to: "set", .post("/api/v1/namespaces/\(subject)/standard", policy))
         let (name, content) = (word("n"), word("c"))
         let asked = memory("request", name, content)
-        let answer = try await change("ask", "request", to: "pending", .post("/api/v1/memories", asked))
+        let result = try await change("ask", "request", to: "pending", .post("/api/v1/memories", asked))
         let id: String
-        if let told = answer["pending_id"]?.stringValue { id = told } else { id = try await pendingID() }
+        if let returnedID = result["pending_id"]?.stringValue { id = returnedID } else { id = try await pendingID() }
         let isApproval = worker.dice.chance(2, of: 3)
         if worker.dice.chance(1, of: 6) { return }
         var request = ClientRequest.post("/api/v1/pending/\(id)/\(isApproval ? "approve" : "reject")", [:])
@@ -114,23 +115,23 @@ struct MeshStory {
         let end = isApproval ? "approved: \(live(name, content))" : "rejected"
         let decided = try await change(isApproval ? "approve" : "reject", "request", to: end, request)
         guard isApproval, worker.dice.chance(1, of: 2) else { return }
-        // What was made is changed before everybody has heard of the approval.
+        // Update the newly created memory before the approval has reached every store.
         let made: String
-        if let told = decided["memory_id"]?.stringValue {
-            made = told
+        if let returnedID = decided["memory_id"]?.stringValue {
+            made = returnedID
         } else {
             made = try await storedID("request", name)
         }
         let open: JSONValue = ["governance": ["write": "any", "delete": "any"]]
-        _ = try await change("govern", "standard", to: "set", .post("/api/v1/namespaces/\(thing)/standard", open))
+        _ = try await change("govern", "standard", to: "set", .post("/api/v1/namespaces/\(subject)/standard", open))
         let next = word("c")
         let body: JSONValue = ["content": .string(next), "tags": [.string(next)]]
         _ = try await change("update", "request", to: "approved: \(live(name, next))", put(made, body))
     }
 
     private mutating func setStandard() async throws(End) {
-        worker.bed.remember("standard", .string(thing))
-        let target = "/api/v1/namespaces/\(thing)/standard"
+        worker.bed.remember("standard", .string(subject))
+        let target = "/api/v1/namespaces/\(subject)/standard"
         for _ in 0..<Int.random(in: 1...2, using: &worker.dice) {
             _ = try await change("govern", "standard", to: "set", .post(target, ["governance": ["write": "any"]]))
             guard worker.dice.chance(2, of: 3) else { return }
@@ -139,19 +140,19 @@ struct MeshStory {
     }
 
     private mutating func nameEntity() async throws(End) {
-        worker.bed.remember("names", .string(thing))
+        worker.bed.remember("names", .string(subject))
         var names: [String] = []
         for number in 0..<Int.random(in: 1...3, using: &worker.dice) {
-            names.append("\(thing)-\(number)")
+            names.append("\(subject)-\(number)")
             let body: JSONValue = [
-                "canonical_name": .string("\(thing) entity"), "namespace": .string(thing),
+                "canonical_name": .string("\(subject) entity"), "namespace": .string(subject),
                 "aliases": .array(names.map { .string($0) }),
             ]
             _ = try await change("name", "names", to: names.joined(separator: ","), .post("/api/v1/entities", body))
         }
     }
 
-    /// A memory that clients of every store write, under a title that is always the same.
+    /// Writes a memory with a fixed title, which clients of the other stores write too.
     private mutating func writeShared() async throws(End) {
         let shared = "s\(worker.bed.uniqueNumber() / 200)"
         let content = word("c")
@@ -160,7 +161,7 @@ struct MeshStory {
         _ = try await change("write", "memory", of: shared, to: text, .post("/api/v1/memories", body))
     }
 
-    // MARK: requests
+    // MARK: Requests
 
     private func word(_ kind: String) -> String { "\(kind)\(worker.bed.uniqueNumber())" }
     private func live(_ name: String, _ content: String) -> String {
@@ -168,33 +169,33 @@ struct MeshStory {
     }
     private func put(_ id: String, _ body: JSONValue) -> ClientRequest { .with("PUT", "/api/v1/memories/\(id)", body) }
 
-    private func memory(_ kind: String, _ name: String, _ content: String, of thing: String? = nil) -> JSONValue {
-        let thing = thing ?? self.thing
+    private func memory(_ kind: String, _ name: String, _ content: String, of subject: String? = nil) -> JSONValue {
+        let subject = subject ?? self.subject
         return [
-            "title": .string("\(thing) \(kind) \(name)"), "namespace": .string(thing), "content": .string(content),
+            "title": .string("\(subject) \(kind) \(name)"), "namespace": .string(subject), "content": .string(content),
             "tags": [.string(content)],
         ]
     }
 
-    /// - Returns: its id.
+    /// Stores a memory and returns its id.
     private mutating func store(_ kind: String, _ name: String, _ content: String) async throws(End) -> String {
         let request = ClientRequest.post("/api/v1/memories", memory(kind, name, content))
-        let answer = try await change("store", kind, to: live(name, content), request)
-        // An answer that too few stores have it does not name it.
-        if let id = answer["id"]?.stringValue { return id }
+        let result = try await change("store", kind, to: live(name, content), request)
+        // A `quorum_not_met` response has no id, so it must be looked up.
+        if let id = result["id"]?.stringValue { return id }
         return try await storedID(kind, name)
     }
 
     private mutating func storedID(_ kind: String, _ name: String) async throws(End) -> String {
-        let rows = try await ask("/api/v1/memories?limit=50&namespace=\(thing)", "memories")
-        let title = JSONValue.string("\(thing) \(kind) \(name)")
+        let rows = try await ask("/api/v1/memories?limit=50&namespace=\(subject)", "memories")
+        let title = JSONValue.string("\(subject) \(kind) \(name)")
         guard let id = rows.first(where: { $0["title"] == title })?["id"]?.stringValue else { throw End() }
         return id
     }
 
     private mutating func pendingID() async throws(End) -> String {
         let rows = try await ask("/api/v1/pending?limit=1000", "pending")
-        guard let row = rows.first(where: { $0["namespace"]?.stringValue == thing }), let id = row["id"]?.stringValue
+        guard let row = rows.first(where: { $0["namespace"]?.stringValue == subject }), let id = row["id"]?.stringValue
         else { throw End() }
         return id
     }
@@ -212,24 +213,26 @@ struct MeshStory {
         return NodeConnection(mesh.endpoint(of: place, worker.bed.database))
     }
 
-    /// - Parameter value: what the fact is once the change happened.
-    /// - Returns: the answer, which says nothing when too few stores took the change in time.
+    /// Sends a change and records it in the history.
+    /// - Parameter value: The value that the stores must hold once the change has taken effect.
+    /// - Returns: The response body, or null if too few stores acknowledged the change in time.
     private mutating func change(
-        _ how: String, _ kind: String, of thing: String? = nil, to value: String?, _ request: ClientRequest
+        _ how: String, _ kind: String, of subject: String? = nil, to value: String?, _ request: ClientRequest
     ) async throws(End) -> JSONValue {
         await pause(worker.dice.wait(meanMilliseconds: Self.pauseMilliseconds))
         guard !worker.bed.isCalm else { throw End() }
         let connection = connection()
-        let answer = await worker.perform(
-            MeshJudge.changeFunction, key: "\(kind) \(thing ?? self.thing)",
+        let result = await worker.perform(
+            MeshJudge.changeFunction, key: "\(kind) \(subject ?? self.subject)",
             [.string(how), value.map { .string($0) } ?? .null], named: StoreMesh.names[place],
             shown: { $0["told"] ?? .null }
         ) { await Self.send(request, on: connection) }
-        guard case .ok(let body, _, _) = answer else { throw End() }
+        guard case .ok(let body, _, _) = result else { throw End() }
         return body["answer"] ?? .null
     }
 
-    /// A store that too few others answered says so with 503, and has the change all the same.
+    /// Sends a write to a store. A 503 `quorum_not_met` counts as success, because the store has still applied the
+    /// change locally.
     static func send(_ request: ClientRequest, on connection: NodeConnection) async -> Answer {
         let response: HTTPResponse
         do throws(ExchangeError) {

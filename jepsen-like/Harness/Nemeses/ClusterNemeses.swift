@@ -1,135 +1,142 @@
-// What operators do while the cluster runs: leadership handed over, members replaced.
+// Nemeses for operator actions on a running cluster: leadership transfer and member replacement.
 //
-// Both go through the public API. A node that the cluster removed must not stay under its old number.
+// Both use the public API. A node that was removed from the cluster must not keep running under its old id.
 
 import Client
 import JSON
 
+/// Makes the leader transfer leadership to another node.
 public struct TransferNemesis: Nemesis {
     public let name = "transfer"
-    public let summary = "leadership is handed to another node"
+    public let summary = "leadership is transferred to another node"
     public let holdMilliseconds = 0...300
     public init() {}
 
     public func problem(in bed: TestBed) async -> String? { needsMneme(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mneme = bed.mneme, let leader = await mneme.leader() else { return nil }
-        let answer = await mneme.json(.post("/cluster/v1/transfer", [:]), leader, within: .seconds(8))
-        return Strike(nodes: [leader]) { () async throws(HarnessError) in answer }
+        let result = await mneme.json(.post("/cluster/v1/transfer", [:]), leader, within: .seconds(8))
+        return Strike(nodes: [leader]) { () async throws(HarnessError) in result }
     }
 }
 
+/// Removes a member, deletes its data directory and makes it rejoin under a new id.
 public struct ReplaceNemesis: Nemesis {
     public let name = "members"
-    public let summary = "a node is removed from the cluster, loses its disk, and comes back as a new member"
+    public let summary = "a node is removed from the cluster, loses its data and rejoins as a new member"
     public let holdMilliseconds = 200...2_000
     private static let limit = Duration.seconds(30)
-    /// A removed node is told by the leader, or by whomever it asks for a vote, and begins to end. After ten seconds the
-    /// others hang up on it, and that would end also one that does not listen.
+    /// How long a removed node may take to learn of its removal, from the leader or from a node that it asks for a
+    /// vote. It is below ten seconds, when the others disconnect the node, because that would also stop a node that
+    /// ignores the notice.
     private static let hearingLimit = Duration.seconds(8)
-    /// What a node says that has heard of it.
+    /// The log messages of a node that has learned of its removal.
     private static let lastWords = ["was removed from the cluster", "does not take this node"]
     public init() {}
 
     public func problem(in bed: TestBed) async -> String? {
         if let mneme = bed.mneme, mneme.founderCount < 3 {
-            return "a cluster of fewer than three nodes has none to spare"
+            return "a cluster of fewer than three nodes cannot lose a node"
         }
         return needsMneme(bed)
     }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
-        guard let mneme = bed.mneme, let place = await Targets.one(bed, &dice),
-            let id = await mneme.nodeID(of: place),
-            let helper = Targets.running(bed).filter({ $0 != place }).randomElement(using: &dice)
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+        guard let mneme = bed.mneme, let nodeIndex = await Targets.one(bed, &rng),
+            let id = await mneme.nodeID(of: nodeIndex),
+            let helper = Targets.running(bed).filter({ $0 != nodeIndex }).randomElement(using: &rng)
         else { return nil }
-        let heard = NodeLogs.count(Self.lastWords, in: mneme.nodes[place].logPath)
-        // One that is away meanwhile does not know, and has to learn it from those who do.
+        let heard = NodeLogs.count(Self.lastWords, in: mneme.nodes[nodeIndex].logPath)
+        // Sometimes the node is partitioned during its removal, and must learn of it from the others afterwards.
         let leader = await mneme.leader()
-        let isAway = mneme.proxy != nil && leader != place && dice.chance(1, of: 3)
-        let links = Link.around([place], of: mneme.nodes.count)
+        let isAway = mneme.proxy != nil && leader != nodeIndex && rng.chance(1, of: 3)
+        let links = Link.around([nodeIndex], of: mneme.nodes.count)
         if isAway { await mneme.proxy?.set(links, LinkRule(cut: .drop)) }
-        // It ends by itself when it hears that it was removed.
-        mneme.nodes[place].expectItsEnd()
+        // The node exits by itself when it learns of its removal.
+        mneme.nodes[nodeIndex].expectItsEnd()
         let request = ClientRequest.with("DELETE", "/cluster/v1/members/\(id)", ["wait_ms": 15_000])
         _ = await mneme.json(request, helper, within: .seconds(20))
         let detail: JSONValue = ["removed": .integer(Int64(id)), "away": .bool(isAway)]
-        return Strike(nodes: [place], detail: detail) { () async throws(HarnessError) in
+        return Strike(nodes: [nodeIndex], detail: detail) { () async throws(HarnessError) in
             if isAway { await mneme.proxy?.set(links, .open) }
-            return try await Self.comeBack(place, id, heard, mneme)
+            return try await Self.comeBack(nodeIndex, id, heard, mneme)
         }
     }
 
-    /// Whether the removal went through or not: in the end the place is taken by a voter.
+    /// Makes sure that the node ends up as a voter again, whether or not the removal succeeded.
     private static func comeBack(
-        _ place: Int, _ id: UInt64, _ heard: Int, _ mneme: MnemeDatabase
+        _ nodeIndex: Int, _ id: UInt64, _ heard: Int, _ mneme: MnemeDatabase
     ) async throws(HarnessError) -> JSONValue? {
         let deadline = ContinuousClock.now + limit
         while await !mneme.hasRemoved(id) {
             guard ContinuousClock.now < deadline, await pause(.milliseconds(100)) else {
-                // It was refused, for instance because too few others answered.
-                mneme.nodes[place].expectItToRun()
-                try await mneme.start(place)
+                // The removal was refused, for example because there was no quorum.
+                mneme.nodes[nodeIndex].expectItToRun()
+                try await mneme.start(nodeIndex)
                 return nil
             }
         }
-        let deafness = await deafness(place, id, heard, mneme)
-        _ = try await mneme.nodes[place].stop()
-        try RunDirectory.remove(mneme.dataDirectory(of: place))
-        try await mneme.join(place)
+        let violation = await deafness(nodeIndex, id, heard, mneme)
+        _ = try await mneme.nodes[nodeIndex].stop()
+        try RunDirectory.remove(mneme.dataDirectory(of: nodeIndex))
+        try await mneme.join(nodeIndex)
         while true {
-            if let new = await mneme.nodeID(of: place), await mneme.members()?[new] == "voter" {
-                if let deafness { throw deafness }
+            if let new = await mneme.nodeID(of: nodeIndex), await mneme.members()?[new] == "voter" {
+                if let violation { throw violation }
                 return ["removed": .integer(Int64(id)), "joined": .integer(Int64(new))]
             }
             guard ContinuousClock.now < deadline + limit, await pause(.milliseconds(100)) else {
                 throw HarnessError(
-                    "\(mneme.name(of: place)) was replaced and did not become a voter within \(limit * 2)",
+                    "\(mneme.name(of: nodeIndex)) was replaced and did not become a voter within \(limit * 2)",
                     isFinding: true)
             }
-            // A cluster without a leader takes nobody in; then the node ends, and asks again.
-            if !mneme.nodes[place].isRunning { try await mneme.join(place) }
+            // A cluster without a leader cannot add a member. The node then exits, so it is started again.
+            if !mneme.nodes[nodeIndex].isRunning { try await mneme.join(nodeIndex) }
         }
     }
 }
 
 extension ReplaceNemesis {
-    /// The leader knows that the node was removed, and every link is whole: the node has to find out. (How long it then
-    /// takes to end depends on its clients.)
-    /// - Parameter heard: how often it had said so before.
-    /// - Returns: what is to be said of a node that does not; it is replaced first, so that the cluster is whole again.
+    /// Checks that a removed node learns of its removal once the leader has recorded it and all links are healed. The
+    /// time that the node then takes to exit depends on its clients and is not checked.
+    /// - Parameter heard: The number of removal messages that were already in the node's log.
+    /// - Returns: The violation, if any. The caller throws it after replacing the node, so that the cluster is complete
+    ///   again.
     private static func deafness(
-        _ place: Int, _ id: UInt64, _ heard: Int, _ mneme: MnemeDatabase
+        _ nodeIndex: Int, _ id: UInt64, _ heard: Int, _ mneme: MnemeDatabase
     ) async -> HarnessError? {
-        let node = mneme.nodes[place]
+        let node = mneme.nodes[nodeIndex]
         let deadline = ContinuousClock.now + hearingLimit
         while node.isRunning, NodeLogs.count(lastWords, in: node.logPath) == heard {
             guard await pause(.milliseconds(100)) else { return nil }
             guard ContinuousClock.now >= deadline else { continue }
-            // A leader may have gone before its decision was final; then the node is right to run.
+            // The leader may have failed before the removal was committed. The node is then right to keep running.
             guard await mneme.hasRemoved(id) else { return nil }
             return HarnessError(
-                "\(node.name) was removed from the cluster and ran on for \(hearingLimit) as if it were not, though it "
-                    + "could reach everybody", isFinding: true)
+                """
+                \(node.name) was removed from the cluster but kept running as a member for \(hearingLimit), although \
+                it could reach all other nodes
+                """,
+                isFinding: true)
         }
         return nil
     }
 }
 
 extension MnemeDatabase {
-    func nodeID(of place: Int) async -> UInt64? {
-        await json(ClientRequest(method: "GET", target: "/cluster/v1/status"), place)?["node_id"]?.integerValue
+    func nodeID(of nodeIndex: Int) async -> UInt64? {
+        await json(ClientRequest(method: "GET", target: "/cluster/v1/status"), nodeIndex)?["node_id"]?.integerValue
             .flatMap { UInt64(exactly: $0) }
     }
 
-    /// False as well while nobody leads who could say.
+    /// Returns whether the leader's member list lacks this id. Returns false if there is no leader.
     func hasRemoved(_ id: UInt64) async -> Bool {
         guard let members = await members() else { return false }
         return members[id] == nil
     }
 
-    /// Roles by id, as the leader has them; nil while nobody leads.
+    /// Returns the leader's view of the members' roles, keyed by id, or nil if there is no leader.
     func members() async -> [UInt64: String]? {
         guard let leader = await leader(),
             let rows = await json(ClientRequest(method: "GET", target: "/cluster/v1/members"), leader)?["members"]?

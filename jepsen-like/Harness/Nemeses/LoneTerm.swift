@@ -1,30 +1,34 @@
 import JSON
 
-/// The promise that a node which hears nobody keeps its term, so that it disturbs nobody when it is back.
+/// Checks that an isolated node does not raise its term, which would depose the leader when the node reconnects.
 ///
-/// A node is not blamed for what it heard before the cut, or for an election that had already begun.
+/// A term change that comes from a message received before the partition, or from an election already in progress, is
+/// not a violation.
 enum LoneTerm {
-    /// By then what was under way has come to nothing, also on a machine that is busy.
+    /// Long enough for in-flight messages and elections to finish, even on a busy machine.
     private static let settling = Duration.milliseconds(1_500)
-    /// Longer than any node waits before it would stand again.
+    /// Longer than the maximum election timeout.
     private static let interval = Duration.milliseconds(1_100)
 
-    /// The same strike; its end also looks at the terms of this node, which hears nobody meanwhile.
-    static func watched(_ strike: Strike, _ place: Int, _ mneme: MnemeDatabase) -> Strike {
-        let process = mneme.nodes[place].processID
-        let reading = Task { await readings(place, mneme) }
-        let heal = strike.undo
-        var watched = strike
+    /// Wraps a fault so that the isolated node's term is sampled while the fault is active and checked when it is
+    /// healed.
+    static func watched(_ fault: Strike, _ nodeIndex: Int, _ mneme: MnemeDatabase) -> Strike {
+        let process = mneme.nodes[nodeIndex].processID
+        let reading = Task { await readings(nodeIndex, mneme) }
+        let heal = fault.undo
+        var watched = fault
         watched.undo = { () async throws(HarnessError) in
             reading.cancel()
             let terms = await reading.value
-            let isSameProcess = process != nil && mneme.nodes[place].processID == process
+            let isSameProcess = process != nil && mneme.nodes[nodeIndex].processID == process
             let evidence = try await heal()
             if isSameProcess, keepsRising(terms) {
                 let list = terms.map(String.init).joined(separator: ", ")
                 throw HarnessError(
-                    "\(mneme.name(of: place)) heard nobody and raised its term all the same: \(list). A node that "
-                        + "cannot win must not stand, or it deposes a leader when it is back",
+                    """
+                    \(mneme.name(of: nodeIndex)) raised its term while it was isolated: \(list). A node that cannot \
+                    win must not start an election, or it deposes the leader when it reconnects
+                    """,
                     isFinding: true)
             }
             return evidence
@@ -32,15 +36,15 @@ enum LoneTerm {
         return watched
     }
 
-    /// Twice, because one rise may come from a last message that was read late; a node that stands without asking first
-    /// does so again and again.
+    /// Returns whether the term rose at least twice. One rise can come from a last message that was read late, whereas
+    /// a node that campaigns without a pre-vote raises its term repeatedly.
     static func keepsRising(_ terms: [UInt64]) -> Bool { zip(terms, terms.dropFirst()).count { $0 < $1 } >= 2 }
 
-    private static func readings(_ place: Int, _ mneme: MnemeDatabase) async -> [UInt64] {
+    private static func readings(_ nodeIndex: Int, _ mneme: MnemeDatabase) async -> [UInt64] {
         var terms: [UInt64] = []
         guard await pause(settling) else { return terms }
         repeat {
-            if let term = await mneme.standing(of: place)?.term { terms.append(term) }
+            if let term = await mneme.standing(of: nodeIndex)?.term { terms.append(term) }
         } while await pause(interval)
         return terms
     }

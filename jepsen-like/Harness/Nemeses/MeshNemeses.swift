@@ -1,31 +1,32 @@
 import Client
 import JSON
 
-/// Faults between stores that federate, and of those beside the cluster.
+/// Shared code of the nemeses that target the links between federated stores and the stores outside the cluster.
 ///
-/// The cluster's own nodes are left to the other faults, except that a store may be cut off just as the cluster changes
-/// its leader. The evidence is what the proxy between stores held back, or a new process id.
+/// Other nemeses target the cluster's own nodes, although a store link may be cut just as the cluster's leader is
+/// killed. The evidence is the traffic that the store proxy affected, or a new process id.
 extension Nemesis {
     func needsMesh(_ bed: TestBed) -> String? {
-        bed.mesh == nil ? "needs stores beside the cluster, which only the workloads 'mesh' and 'titles' have" : nil
+        bed.mesh == nil ? "needs stores outside the cluster, which only the workloads 'mesh' and 'titles' have" : nil
     }
 }
 
+/// Disrupts the links between federated stores, and sometimes kills the cluster's leader at the same time.
 public struct StoreLinksNemesis: Nemesis {
     public let name = "stores-cut"
-    public let summary = "stores do not reach each other: refused, hung, unheard or slow, in one direction or both"
+    public let summary = "links between stores are reset, held, muted or slowed, in one direction or both"
     public let holdMilliseconds = 1_500...7_000
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsMesh(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mesh = bed.mesh else { return nil }
         let count = StoreMesh.names.count
-        let first = Int.random(in: 0..<count, using: &dice)
+        let first = Int.random(in: 0..<count, using: &rng)
         let others = (0..<count).filter { $0 != first }
-        let second = dice.pick(others)
+        let second = rng.pick(others)
         let links: Set<Link>
-        switch Int.random(in: 0..<6, using: &dice) {
+        switch Int.random(in: 0..<6, using: &rng) {
         case 0: links = [Link(first, second)]
         case 1: links = Link.between([first], [second])
         case 2: links = Set(others.map { Link(first, $0) })
@@ -33,12 +34,12 @@ public struct StoreLinksNemesis: Nemesis {
         case 4: links = Link.between([first], others)
         default: links = Link.all(of: count)
         }
-        let delay = Int.random(in: 50...1_500, using: &dice)
-        let rule = dice.pick([StoreRule.reset, .hold, .mute, .slow(delay)])
+        let delay = Int.random(in: 50...1_500, using: &rng)
+        let rule = rng.pick([StoreRule.reset, .hold, .mute, .slow(delay)])
         let before = await mesh.proxy.disturbed(on: links)
         await mesh.proxy.set(links, rule)
-        // Whoever leads next has to go on where the last one stopped.
-        let leader = dice.chance(1, of: 3) ? await bed.database.leader() : nil
+        // Sometimes kill the leader too: the next leader must resume replication where this one stopped.
+        let leader = rng.chance(1, of: 3) ? await bed.database.leader() : nil
         if let leader { try await bed.database.nodes[leader].kill() }
         let detail: JSONValue = [
             "by": .string(rule.name), "leader_killed": .bool(leader != nil),
@@ -54,34 +55,36 @@ public struct StoreLinksNemesis: Nemesis {
     }
 }
 
+/// Kills one or all of the stores outside the cluster and restarts them.
 public struct StoreKillNemesis: Nemesis {
     public let name = "stores-kill"
-    public let summary = "kill -9 of stores beside the cluster, and their restart"
+    public let summary = "stores outside the cluster are killed with SIGKILL and restarted"
     public let holdMilliseconds = 300...6_000
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsMesh(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mesh = bed.mesh else { return nil }
-        let places = Array((1..<StoreMesh.names.count).shuffled(using: &dice).prefix(dice.chance(1, of: 4) ? 3 : 1))
-        let before = places.map { mesh.process(of: $0).processID }
-        for place in places { try await mesh.process(of: place).kill() }
-        let names = JSONValue.array(places.map { .string(StoreMesh.names[$0]) })
+        let storeIndices = Array((1..<StoreMesh.names.count).shuffled(using: &rng).prefix(rng.chance(1, of: 4) ? 3 : 1))
+        let before = storeIndices.map { mesh.process(of: $0).processID }
+        for storeIndex in storeIndices { try await mesh.process(of: storeIndex).kill() }
+        let names = JSONValue.array(storeIndices.map { .string(StoreMesh.names[$0]) })
         return Strike(nodes: [], detail: ["stores": names]) { () async throws(HarnessError) in
-            for place in places { try await mesh.start(place) }
-            let after = places.map { mesh.process(of: $0).processID }
+            for storeIndex in storeIndices { try await mesh.start(storeIndex) }
+            let after = storeIndices.map { mesh.process(of: $0).processID }
             let isNew = zip(before, after).allSatisfy { $0 != nil && $0 != $1 }
             return isNew ? ["killed": .array(before.map { .integer(Int64($0 ?? 0)) })] : nil
         }
     }
 }
 
+/// Makes a v0.6.3 node fail, delay or reject the requests of its peers.
 public struct StoreTroubleNemesis: Nemesis {
     public static let errors = StoreTroubleNemesis(
-        name: "stores-trouble", summary: "a node of v0.6.3 answers others with 500 or 401, late, or not at all",
+        name: "stores-trouble", summary: "a v0.6.3 node responds to its peers with 500 or 401, late, or not at all",
         faults: ["error", "unauthorized", "hang", "hold", "slow-answer", "lost-answer", "cut-off"])
     public static let rejections = StoreTroubleNemesis(
-        name: "stores-reject", summary: "a node of v0.6.3 rejects every push with 413", faults: ["rejection"])
+        name: "stores-reject", summary: "a v0.6.3 node rejects every push with 413", faults: ["rejection"])
 
     public let name: String
     public let summary: String
@@ -90,16 +93,16 @@ public struct StoreTroubleNemesis: Nemesis {
 
     public func problem(in bed: TestBed) async -> String? { needsMesh(bed) }
 
-    public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
+    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mesh = bed.mesh else { return nil }
-        let place = dice.pick(StoreMesh.formerPlaces)
-        let fault = dice.pick(faults)
-        let before = await mesh.proxy.passed(to: place)
-        try await mesh.setFault(fault, at: place)
-        let detail: JSONValue = ["store": .string(StoreMesh.names[place]), "fault": .string(fault)]
+        let storeIndex = rng.pick(StoreMesh.formerPlaces)
+        let fault = rng.pick(faults)
+        let before = await mesh.proxy.passed(to: storeIndex)
+        try await mesh.setFault(fault, at: storeIndex)
+        let detail: JSONValue = ["store": .string(StoreMesh.names[storeIndex]), "fault": .string(fault)]
         return Strike(nodes: [], detail: detail) { () async throws(HarnessError) in
-            let asked = await mesh.proxy.passed(to: place) - before
-            try await mesh.setFault("none", at: place)
+            let asked = await mesh.proxy.passed(to: storeIndex) - before
+            try await mesh.setFault("none", at: storeIndex)
             return asked > 0 ? ["requests": .integer(Int64(asked))] : nil
         }
     }

@@ -1,18 +1,17 @@
 import ClusterTools
-/// A network of its own for every node, where root allows it: a namespace with one address, joined by a bridge, cut by
-/// packet filters. It disturbs what a proxy cannot: the kernel's own connections.
-///
-/// Only the namespaces and the bridge made here are changed, never the machine's own network.
 import Foundation
 
+/// Gives every node its own network namespace with one address, joined by a bridge and partitioned by packet filters.
+///
+/// This requires root. Unlike the proxy, it disrupts the kernel's own connections between the nodes. Only the
+/// namespaces and the bridge created here are changed, never the host's existing network.
 public struct NetworkNamespaces: Sendable {
-    /// Runs a command of the system.
-    /// - Returns: what it printed.
+    /// Runs a system command and returns its output.
     typealias Runner = @Sendable ([String]) async throws(HarnessError) -> String
 
     public let prefix: String
     public let count: Int
-    /// Second and third byte of the addresses.
+    /// The first three bytes of the nodes' addresses.
     private let subnet: String
     private let command: Runner
 
@@ -20,13 +19,13 @@ public struct NetworkNamespaces: Sendable {
         try await SystemCommand.run(words)
     }
 
-    /// Why this machine cannot have them; nil when it can.
+    /// Returns the reason why this machine cannot use network namespaces, or nil if it can.
     public static func problem() async -> String? {
         guard getuid() == 0 else { return "network namespaces need root" }
         return await problem(system)
     }
 
-    /// The same, for root.
+    /// Checks the prerequisites other than being root.
     static func problem(_ command: Runner) async -> String? {
         for (tool, version) in [("ip", "-V"), ("nft", "-v")] where await !succeeds([tool, version], command) {
             return "\(tool) is not installed (Debian packages iproute2 and nftables)"
@@ -40,8 +39,8 @@ public struct NetworkNamespaces: Sendable {
         return hasFilter ? nil : "this kernel has no packet filter inside namespaces"
     }
 
-    /// Makes a namespace for each node.
-    /// - Throws: when something is refused; what was made until then is removed again.
+    /// Creates a namespace for each node.
+    /// - Throws: If a command fails. Everything created up to that point is removed.
     public init(count: Int, guardian: Guardian) async throws(HarnessError) {
         try await self.init(count: count, guardian: guardian, command: Self.system)
     }
@@ -54,14 +53,14 @@ public struct NetworkNamespaces: Sendable {
         do throws(HarnessError) {
             try await make(guardian)
         } catch {
-            // Nobody else gets to know them, so nobody else could remove them.
+            // The caller never gets this value, so it could not remove the namespaces itself.
             await remove()
             throw error
         }
     }
 
     private func make(_ guardian: Guardian) async throws(HarnessError) {
-        // The bridge lives in a namespace too, so that removing the namespaces removes everything.
+        // The bridge is in a namespace too, so that removing the namespaces removes everything.
         for name in [hub] + (0..<count).map(name) {
             try guardian.watch(namespace: name)
             try await run(["ip", "netns", "add", name])
@@ -69,59 +68,62 @@ public struct NetworkNamespaces: Sendable {
         }
         try await run(["ip", "-n", hub, "link", "add", "bridge", "type", "bridge"])
         try await run(["ip", "-n", hub, "link", "set", "bridge", "up"])
-        for place in 0..<count {
-            try await connect(name(place), interface: "v\(place)", address: address(of: place))
+        for nodeIndex in 0..<count {
+            try await connect(name(nodeIndex), interface: "v\(nodeIndex)", address: address(of: nodeIndex))
         }
-        // The harness itself reaches the nodes through one more pair of interfaces, in the namespace that it runs in.
+        // The harness reaches the nodes from its own namespace through one more veth pair.
         let own = "\(prefix)h"
         try await run(["ip", "link", "add", own, "type", "veth", "peer", "name", "harness", "netns", hub])
         try await run(["ip", "addr", "add", "\(subnet).254/24", "dev", own])
         try await run(["ip", "link", "set", own, "up"])
         try await run(["ip", "-n", hub, "link", "set", "harness", "master", "bridge"])
         try await run(["ip", "-n", hub, "link", "set", "harness", "up"])
-        for place in 0..<count {
+        for nodeIndex in 0..<count {
             try await filter(
-                place,
+                nodeIndex,
                 "add table inet chaos; add chain inet chaos input { type filter hook input priority 0; policy accept; }"
             )
         }
     }
 
     private var hub: String { "\(prefix)-hub" }
-    private func name(_ place: Int) -> String { "\(prefix)-n\(place + 1)" }
-    public func address(of place: Int) -> String { "\(subnet).\(place + 1)" }
+    private func name(_ nodeIndex: Int) -> String { "\(prefix)-n\(nodeIndex + 1)" }
+    public func address(of nodeIndex: Int) -> String { "\(subnet).\(nodeIndex + 1)" }
 
-    /// The same command, begun in the namespace of a node; its process id stays the same.
-    func inside(_ place: Int, _ launch: NodeProcess.Launch) -> NodeProcess.Launch {
+    /// Wraps a launch so that it runs in the node's namespace. `ip netns exec` keeps the process id.
+    func inside(_ nodeIndex: Int, _ launch: NodeProcess.Launch) -> NodeProcess.Launch {
         var launch = launch
-        launch.arguments = ["netns", "exec", name(place), launch.executable] + launch.arguments
+        launch.arguments = ["netns", "exec", name(nodeIndex), launch.executable] + launch.arguments
         launch.executable = "ip"
         return launch
     }
 
-    /// Drops what comes over exactly these links.
+    /// Drops the packets on exactly these links, and heals all others.
     public func cut(_ links: Set<Link>) async throws(HarnessError) {
-        for place in 0..<count {
+        for nodeIndex in 0..<count {
             var rules = "flush chain inet chaos input"
-            for link in links.sorted(by: { $0.from < $1.from }) where link.to == place {
+            for link in links.sorted(by: { $0.from < $1.from }) where link.to == nodeIndex {
                 rules += "; add rule inet chaos input ip saddr \(address(of: link.from)) counter drop"
             }
-            try await filter(place, rules)
+            try await filter(nodeIndex, rules)
         }
     }
 
-    /// Packets that were dropped on their way to the node since its rules were last set.
-    public func droppedPackets(at place: Int) async throws(HarnessError) -> Int {
-        let text = try await run(["ip", "netns", "exec", name(place), "nft", "list", "chain", "inet", "chaos", "input"])
+    /// Returns the number of packets to this node that were dropped since its rules were last set.
+    public func droppedPackets(at nodeIndex: Int) async throws(HarnessError) -> Int {
+        let text = try await run([
+            "ip", "netns", "exec", name(nodeIndex), "nft", "list", "chain", "inet", "chaos", "input",
+        ])
         return text.split(separator: "\n").reduce(0) { sum, line in
             let words = line.split(separator: " ")
-            guard let place = words.firstIndex(of: "packets"), place + 1 < words.count else { return sum }
-            return sum + (Int(words[place + 1]) ?? 0)
+            guard let position = words.firstIndex(of: "packets"), position + 1 < words.count else { return sum }
+            return sum + (Int(words[position + 1]) ?? 0)
         }
     }
 
+    /// Deletes the namespaces and the harness's interface, ignoring errors.
     public func remove() async {
-        // After a set-up that failed some of it was never there.
+        // After a failed setup, some of these were never created.
         for name in (0..<count).map(name) + [hub] { _ = await Self.succeeds(["ip", "netns", "del", name], command) }
         _ = await Self.succeeds(["ip", "link", "del", "\(prefix)h"], command)
     }
@@ -136,18 +138,18 @@ public struct NetworkNamespaces: Sendable {
         try await run(["ip", "-n", hub, "link", "set", interface, "up"])
     }
 
-    private func filter(_ place: Int, _ rules: String) async throws(HarnessError) {
-        try await run(["ip", "netns", "exec", name(place), "nft", rules])
+    private func filter(_ nodeIndex: Int, _ rules: String) async throws(HarnessError) {
+        try await run(["ip", "netns", "exec", name(nodeIndex), "nft", rules])
     }
 
     @discardableResult
-    private func run(_ words: [String]) async throws(HarnessError) -> String {
-        try await command(words)
+    private func run(_ arguments: [String]) async throws(HarnessError) -> String {
+        try await command(arguments)
     }
 
-    private static func succeeds(_ words: [String], _ command: Runner) async -> Bool {
+    private static func succeeds(_ arguments: [String], _ command: Runner) async -> Bool {
         do throws(HarnessError) {
-            _ = try await command(words)
+            _ = try await command(arguments)
             return true
         } catch {
             return false

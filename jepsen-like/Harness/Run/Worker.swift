@@ -2,21 +2,24 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// One client: one operation at a time, each noted before it is sent and after it is answered.
+/// One client. It performs one operation at a time, and records each invocation and completion in the history.
 ///
-/// After an operation of unknown outcome the client takes a new process number, because that operation may still be
-/// under way. It never retries by itself.
+/// After an operation with an unknown outcome the client takes a new process number, because that operation may still
+/// be in flight. It never retries implicitly.
 public struct Worker: Sendable {
     public let bed: TestBed
     public let number: Int
     public private(set) var process: Int
-    /// The node that this client is beside; one that roams chooses anew for each operation.
+    /// The index of the node that this client uses. A roaming client picks a random node for each operation instead.
     public private(set) var home: Int
     public private(set) var roams: Bool
     public var dice: Dice
     private let workerCount: Int
     private var connections: [Int: NodeConnection] = [:]
 
+    /// - Parameters:
+    ///   - count: The total number of clients, which keeps their process numbers distinct.
+    ///   - roams: Whether the client picks a random node for each operation.
     public init(bed: TestBed, number: Int, of count: Int, roams: Bool) {
         self.bed = bed
         self.number = number
@@ -27,25 +30,25 @@ public struct Worker: Sendable {
         dice = Dice(seed: bed.seed, stream: "worker \(number)")
     }
 
-    /// Asks a node and notes both ends.
+    /// Performs an operation on a node, and records its invocation and completion.
     /// - Parameters:
-    ///   - input: what goes into the history as asked for.
-    ///   - place: of the node; nil asks the one that this client is beside.
-    ///   - shown: makes the noted result of the answer; as it is by default.
+    ///   - input: The value recorded with the invocation.
+    ///   - nodeIndex: The node to use, or nil to let the client choose.
+    ///   - summarize: Converts a successful result to the value that is recorded. By default it is recorded unchanged.
     @discardableResult
     public mutating func perform(
-        _ function: String, key: String? = nil, _ input: JSONValue = .null, at place: Int? = nil,
+        _ function: String, key: String? = nil, _ input: JSONValue = .null, at nodeIndex: Int? = nil,
         shown: (JSONValue) -> JSONValue = { $0 }, _ action: (NodeConnection) async -> Answer
     ) async -> Answer {
-        let place = place ?? nextPlace()
-        let connection = connection(to: place)
-        return await perform(function, key: key, input, named: bed.database.name(of: place), shown: shown) {
+        let nodeIndex = nodeIndex ?? nextPlace()
+        let connection = connection(to: nodeIndex)
+        return await perform(function, key: key, input, named: bed.database.name(of: nodeIndex), shown: shown) {
             await action(connection)
         }
     }
 
-    /// The same for whatever is asked.
-    /// - Parameter node: as the history names it.
+    /// Performs and records an operation whose target need not be a node of the cluster.
+    /// - Parameter node: The target's name in the history.
     @discardableResult
     mutating func perform(
         _ function: String, key: String? = nil, _ input: JSONValue = .null, named node: String,
@@ -54,10 +57,10 @@ public struct Worker: Sendable {
         var event = Event(
             process: process, nanoseconds: 0, kind: .invoke, function: function, key: key, value: input, node: node)
         if bed.sabotage != .lateInvocations { bed.recorder.note(event) }
-        let answer = await action()
+        let result = await action()
         if bed.sabotage == .lateInvocations { bed.recorder.note(event) }
         event.value = .null
-        switch answer {
+        switch result {
         case .ok(let value, _, let index):
             event.kind = .ok
             event.value = shown(value)
@@ -74,23 +77,25 @@ public struct Worker: Sendable {
         }
         bed.recorder.note(event)
         if event.kind == .info { process += workerCount }
-        return answer
+        return result
     }
 
+    /// Returns the index of the node for the next operation: a random one if the client roams, and otherwise `home`.
     public mutating func nextPlace() -> Int {
         roams ? Int.random(in: 0..<bed.database.founderCount, using: &dice) : home
     }
 
-    /// Stays beside this node from now on.
-    mutating func settle(at place: Int) { (home, roams) = (place, false) }
+    /// Pins the client to this node.
+    mutating func settle(at nodeIndex: Int) { (home, roams) = (nodeIndex, false) }
 
-    /// Goes to another node for good.
+    /// Moves the client to a random new home node.
     public mutating func move() { home = Int.random(in: 0..<bed.database.founderCount, using: &dice) }
 
-    public mutating func connection(to place: Int) -> NodeConnection {
-        if let connection = connections[place] { return connection }
-        let connection = NodeConnection(bed.database.endpoint(of: place))
-        connections[place] = connection
+    /// Returns this client's connection to a node, creating it on first use.
+    public mutating func connection(to nodeIndex: Int) -> NodeConnection {
+        if let connection = connections[nodeIndex] { return connection }
+        let connection = NodeConnection(bed.database.endpoint(of: nodeIndex))
+        connections[nodeIndex] = connection
         return connection
     }
 }

@@ -1,26 +1,26 @@
 import HistoryCheckers
-/// For each violation the calls that contradict each other, among their neighbours.
-///
-/// A neighbour must never look like one of the calls that the judge named.
 import JSON
 
+/// The section that shows, for each violation, the conflicting calls together with the calls around them.
+///
+/// A surrounding call must never look like one of the calls that the checker reported.
 struct CounterExampleSection {
     let findings: FindingList
     let run: RunAnalysis
     private static let valueLengthMax = 400
 
     var markup: Markup {
-        let shown = findings.judges.flatMap { judge in
-            judge.violations.compactMap { entry in entry.anchor.map { (judge.judgement.name, entry, $0) } }
+        let shown = findings.judges.flatMap { checker in
+            checker.violations.compactMap { entry in entry.anchor.map { (checker.judgement.name, entry, $0) } }
         }
         guard !shown.isEmpty else { return "" }
-        let examples = shown.enumerated().map { place, example in
-            markup(judge: example.0, example.1, anchor: example.2, isOpen: place == 0)
+        let examples = shown.enumerated().map { index, example in
+            markup(judge: example.0, example.1, anchor: example.2, isOpen: index == 0)
         }
         return """
             <section id="examples">
             <h2>Contradictions</h2>
-            <p>Each with the calls that cannot all be right, marked with ➤, and those on the same thing around them.</p>
+            <p>The conflicting operations are marked with ➤, and shown with nearby operations on the same key.</p>
             \(examples)
             </section>
             """
@@ -38,7 +38,7 @@ struct CounterExampleSection {
             aria-label="When these calls began and ended; the table below has the same."></canvas></div>
             <div class="scroll"><table class="calls">
             <thead><tr><td></td><th>Began</th><th>Took</th><th>Process</th><th>Node</th><th>Operation</th><th>Key</th>
-            <th>Asked</th><th>Answer</th><th>Index</th></tr></thead>
+            <th>Request</th><th>Response</th><th>Index</th></tr></thead>
             <tbody>\(rows)</tbody>
             </table></div>
             <p class="links"><a href="\(link)">Show in the timeline</a></p>
@@ -50,7 +50,7 @@ struct CounterExampleSection {
     private func row(_ number: Int, isNamed: Bool) -> Markup {
         let call = run.calls[number]
         let took = call.endedNanoseconds.map { Format.duration(nanoseconds: $0 - call.invokedNanoseconds) } ?? "no end"
-        let mark: Markup = isNamed ? "<span title=\"named by the judge\">➤</span>" : ""
+        let mark: Markup = isNamed ? "<span title=\"reported by the checker\">➤</span>" : ""
         return """
             <tr\(isNamed ? " class=\"named\"" : "" as Markup)><td>\(mark)</td>
             <td>\(Format.moment(nanoseconds: call.invokedNanoseconds))</td><td>\(took)</td><td>\(call.process)</td>

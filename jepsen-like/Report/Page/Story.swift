@@ -1,15 +1,15 @@
 import HistoryCheckers
-/// The run in two sentences, for somebody who knows nothing about it.
-///
-/// A run that left a question open is never called good.
 import JSON
 
+/// Summarizes a run in two sentences, for a reader who knows nothing about it.
+///
+/// An inconclusive run is never described as passing.
 struct Story {
     let header: JSONObject
     let run: RunAnalysis
     let judgements: [Judgement]
 
-    /// What was done to the cluster.
+    /// The sentence that describes the workload and the faults.
     var events: String {
         guard !run.calls.isEmpty else { return "This history has no operations." }
         let database = header["database"]?.stringValue
@@ -23,30 +23,33 @@ struct Story {
             }
         let seconds = Double(run.endedNanoseconds - run.beganNanoseconds) / 1e9
         let length = Format.decimal(seconds, places: seconds < 10 ? 1 : 0) + " seconds"
-        return "In \(length), clients asked \(cluster) for \(Format.count(run.calls.count, "operation")), \(faults)."
+        return "In \(length), clients sent \(Format.count(run.calls.count, "operation")) to \(cluster), \(faults)."
     }
 
     private var faults: String {
         let clauses = run.faultKinds.map { kind in
             FaultWords.clause(kind, count: run.faults.count { $0.kind == kind })
         }
-        guard let last = clauses.last else { return "and nothing was broken on purpose" }
+        guard let last = clauses.last else { return "and no faults were injected" }
         return "while " + (clauses.count == 1 ? last : clauses.dropLast().joined(separator: ", ") + " and " + last)
     }
 
-    /// Whether the promises held.
+    /// The sentence that states whether the guarantees held.
     var result: String {
         let broken = judgements.count { $0.result == .invalid }
         let open = judgements.count { $0.result == .unknown }
-        if judgements.isEmpty { return "Nobody judged what came of it." }
+        if judgements.isEmpty { return "The history was not checked." }
         if broken > 0 {
-            return "\(Format.count(broken)) of \(Format.count(judgements.count, "promise")) "
-                + (broken == 1 ? "was broken." : "were broken.")
+            return "\(Format.count(broken)) of \(Format.count(judgements.count, "guarantee")) "
+                + (broken == 1 ? "was violated." : "were violated.")
         }
         if open > 0 {
-            return "No promise was seen broken, but \(Format.count(open)) of \(Format.count(judgements.count)) "
-                + "could not be checked to the end."
+            return
+                """
+                No violation was found, but \(Format.count(open)) of \(Format.count(judgements.count)) guarantees \
+                could not be fully checked.
+                """
         }
-        return judgements.count == 1 ? "The one promise held." : "All \(judgements.count) promises held."
+        return judgements.count == 1 ? "The only guarantee held." : "All \(judgements.count) guarantees held."
     }
 }

@@ -3,11 +3,11 @@ import Posix
 
 /// The state file that records which version of each memory was exchanged, so that a restart sends nothing twice.
 ///
-/// It holds no times: a row is new if its version is not recorded, whatever any clock says. That also keeps a deleted
-/// row from coming back, since the other side's copy is already known. Progress is kept per cluster and peer address. A
-/// row is recorded only after its receiver has answered, or a crash could lose it.
+/// It stores no timestamps: a row is new if its version is not recorded, regardless of clocks. This also keeps a
+/// deleted row from coming back, since the other side's copy is already recorded. Progress is kept per cluster and peer
+/// address. A row is recorded only after its receiver has acknowledged it, so that a crash cannot lose it.
 actor SyncLedger {
-    /// Whose version of a memory is meant.
+    /// The side that a row was read from.
     enum Side {
         case peer
         case cluster
@@ -15,13 +15,13 @@ actor SyncLedger {
         fileprivate var own: String { self == .peer ? "theirs" : "ours" }
         fileprivate var other: String { self == .peer ? "ours" : "theirs" }
     }
-    /// The cluster and one peer.
+    /// Identifies one combination of cluster and peer.
     struct Line: Hashable, Sendable { fileprivate let number: Int64 }
 
-    /// "mnes" as a number: says whose file it is.
+    /// The SQLite `application_id` that marks a state file: "mnes" in ASCII.
     private static let applicationID: Int64 = 0x6D6E_6573
     private let file: SQLiteFile
-    /// The oldest time of what came into the cluster since its rows were last read for a line.
+    /// For each pair, the oldest timestamp of the rows that were pulled into the cluster since its last push.
     private var earliest: [Line: Int64] = [:]
 
     init(path: String) throws(ToolError) {
@@ -29,7 +29,7 @@ actor SyncLedger {
         let isNew = try file.number("SELECT count(*) FROM sqlite_schema") == 0
         let owner = try file.number("PRAGMA application_id")
         guard isNew || owner == Self.applicationID else {
-            throw ToolError("\(path) is no state file of sync-daemon")
+            throw ToolError("\(path) is not a sync-daemon state file")
         }
         try file.execute(
             """
@@ -46,19 +46,20 @@ actor SyncLedger {
         let key: [SQLiteFile.Value] = [.text(cluster), .text(peer.description)]
         try file.run("INSERT OR IGNORE INTO lines (cluster, peer) VALUES (?1, ?2)", key)
         guard let number = try file.number("SELECT number FROM lines WHERE cluster = ?1 AND peer = ?2", key) else {
-            throw ToolError("\(file.path) does not keep what was written")
+            throw ToolError("\(file.path) is missing a row that was just written to it")
         }
-        let line = Line(number: number)
-        if earliest[line] == nil { earliest[line] = .max }
-        return line
+        let pair = Line(number: number)
+        if earliest[pair] == nil { earliest[pair] = .max }
+        return pair
     }
 
-    /// Which of one side's rows the other side does not know. What it knows is noted on the way.
-    func news(among rows: [SharedRow], of side: Side, _ line: Line) throws(ToolError) -> [SharedRow] {
+    /// Returns the rows of `side` that the other side lacks. Rows that both sides turn out to have are recorded as
+    /// synced.
+    func news(among rows: [SharedRow], of side: Side, _ pair: Line) throws(ToolError) -> [SharedRow] {
         var news: [SharedRow] = []
         var known: [SharedRow] = []
         for row in rows {
-            let key: [SQLiteFile.Value] = [.integer(line.number), .integer(row.place)]
+            let key: [SQLiteFile.Value] = [.integer(pair.number), .integer(row.place)]
             let versions = try file.rows(
                 "SELECT \(side.own), \(side.other) FROM exchanged WHERE line = ?1 AND place = ?2", key
             ) { ($0.integer(0), $0.integer(1)) }.first
@@ -67,41 +68,43 @@ actor SyncLedger {
         }
         if !known.isEmpty {
             try file.transaction { () throws(ToolError) in
-                for row in known { try note(row, of: side, line, otherIsOpen: false) }
+                for row in known { try note(row, of: side, pair, otherIsOpen: false) }
             }
         }
         return news
     }
 
     /// Records that the other side accepted these rows.
-    func wentOver(_ rows: [SharedRow], of side: Side, _ line: Line) throws(ToolError) {
+    func wentOver(_ rows: [SharedRow], of side: Side, _ pair: Line) throws(ToolError) {
         guard !rows.isEmpty else { return }
         try file.transaction { () throws(ToolError) in
-            // The cluster may have a later version than the peer shows now, and have told it before: it is told again. Not
-            // the other way as well, or two versions that cannot be merged would be exchanged for ever.
-            for row in rows { try note(row, of: side, line, otherIsOpen: side == .peer) }
+            // After a pull, clear the cluster's recorded version, so that it is pushed again: it may be newer than the
+            // peer's current row even though it was pushed before. A push does not clear the peer's version, or two
+            // versions that cannot be merged would be exchanged forever.
+            for row in rows { try note(row, of: side, pair, otherIsOpen: side == .peer) }
         }
         guard side == .peer, let oldest = rows.compactMap(\.changedAt).min() else { return }
-        for line in earliest.keys { hasNews(since: oldest, line) }
+        for pair in earliest.keys { hasNews(since: oldest, pair) }
     }
 
     private func note(
-        _ row: SharedRow, of side: Side, _ line: Line, otherIsOpen: Bool
+        _ row: SharedRow, of side: Side, _ pair: Line, otherIsOpen: Bool
     ) throws(ToolError) {
         try file.run(
             """
             INSERT INTO exchanged (line, place, \(side.own)) VALUES (?1, ?2, ?3)
             ON CONFLICT DO UPDATE SET \(side.own) = ?3\(otherIsOpen ? ", \(side.other) = NULL" : "")
-            """, [.integer(line.number), .integer(row.place), .integer(row.version)])
+            """, [.integer(pair.number), .integer(row.place), .integer(row.version)])
     }
 
-    // MARK: what came late into the cluster
+    // MARK: Rows that reached the cluster with old timestamps
 
-    func hasNews(since time: Int64, _ line: Line) { earliest[line] = min(earliest[line] ?? .max, time) }
+    func hasNews(since time: Int64, _ pair: Line) { earliest[pair] = min(earliest[pair] ?? .max, time) }
 
-    /// - Returns: the time from which the cluster's rows have to be read again for this line; `max`: from none.
-    func takeEarliest(_ line: Line) -> Int64 {
-        defer { earliest[line] = .max }
-        return earliest[line] ?? .max
+    /// Returns and resets the timestamp from which the cluster's rows must be reread for this pair. It is `max` if none
+    /// must be.
+    func takeEarliest(_ pair: Line) -> Int64 {
+        defer { earliest[pair] = .max }
+        return earliest[pair] ?? .max
     }
 }

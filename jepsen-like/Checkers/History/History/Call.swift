@@ -1,33 +1,35 @@
 import JSON
 
-/// An operation as a whole: an invocation and its end, if that was seen.
+/// One client operation: an invocation paired with its completion, if there is one.
 ///
-/// Events are paired only within one process. An operation without an end is kept.
+/// Events are paired only within one process. An operation that never completes is kept, with an unknown outcome.
 public struct Call: Hashable, Sendable {
+    /// Whether an operation took effect.
     public enum Outcome: Hashable, Sendable {
         case ok
-        /// It did not and will not happen.
+        /// The operation did not take effect and never will.
         case fail
-        /// It may have happened, or may happen still.
+        /// The operation is indeterminate: it may have taken effect, or may still do so.
         case unknown
     }
     public var process: Int
     public var function: String
     public var key: String?
-    /// What was asked for.
+    /// The value of the invocation.
     public var input: JSONValue
-    /// What was answered; `null` unless `outcome` is `ok`.
+    /// The value of the completion; `null` unless `outcome` is `ok`.
     public var output: JSONValue
     public var outcome: Outcome
-    /// Places in the history. `completed` is `Int.max` for an unknown outcome: it may take effect at any later time.
+    /// `invoked` and `completed` are positions in the history. `completed` is `Int.max` for an unknown outcome, because
+    /// the operation may take effect at any later time.
     public var invoked: Int
     public var completed: Int
     public var invokedNanoseconds: Int64
-    /// When its end, known or not, was noted; nil when the history ends before.
+    /// The time of the completion event, including an `info` event; nil if the history ends first.
     public var endedNanoseconds: Int64?
     public var node: String?
     public var error: String?
-    /// The log index that the node says it was decided at.
+    /// The log index that the node reported for the operation.
     public var index: UInt64?
 
     public init(
@@ -50,41 +52,47 @@ public struct Call: Hashable, Sendable {
         self.index = index
     }
 
-    /// One that has begun, and of whose end nothing is known yet.
-    init(begun event: Event, at place: Int) {
+    /// Creates a call from its invocation. The outcome is unknown until a completion is recorded.
+    init(begun event: Event, at position: Int) {
         self.init(
             process: event.process, function: event.function, key: event.key, input: event.value, outcome: .unknown,
-            invoked: place, completed: .max, invokedNanoseconds: event.nanoseconds, node: event.node)
+            invoked: position, completed: .max, invokedNanoseconds: event.nanoseconds, node: event.node)
     }
 
-    /// The calls of clients, ascending by invocation.
-    /// - Throws: when a process begins a second operation before the first has ended, or ends one it never began. For
-    /// histories of others, see `ForeignCalls`.
+    /// Pairs client invocations with their completions, and returns the calls in invocation order.
+    /// - Throws: if a process invokes a second operation before the first completes, or completes one that it never
+    ///   invoked. `ForeignCalls` tolerates both, for histories from other harnesses.
     public static func pair(_ events: [Event]) throws(HistoryError) -> [Call] {
         var calls: [Call] = []
         var open: [Int: Int] = [:]
-        for (place, event) in events.enumerated() where event.process != Event.nemesis {
+        for (position, event) in events.enumerated() where event.process != Event.nemesis {
             if event.kind == .invoke {
                 guard open.updateValue(calls.count, forKey: event.process) == nil else {
                     throw HistoryError(
-                        "event \(place): process \(event.process) begins before its last operation ended")
+                        """
+                        event \(position): process \(event.process) invokes an operation before its previous one \
+                        completed
+                        """
+                    )
                 }
-                calls.append(Call(begun: event, at: place))
+                calls.append(Call(begun: event, at: position))
                 continue
             }
             guard let number = open.removeValue(forKey: event.process) else {
-                throw HistoryError("event \(place): process \(event.process) ends an operation that it never began")
+                throw HistoryError(
+                    "event \(position): process \(event.process) completes an operation that it never invoked")
             }
             guard calls[number].function == event.function else {
                 throw HistoryError(
-                    "event \(place): process \(event.process) began \(calls[number].function), not \(event.function)")
+                    "event \(position): process \(event.process) began \(calls[number].function), not \(event.function)"
+                )
             }
-            calls[number].end(with: event, at: place)
+            calls[number].end(with: event, at: position)
         }
         return calls
     }
 
-    mutating func end(with event: Event, at place: Int) {
+    mutating func end(with event: Event, at position: Int) {
         endedNanoseconds = event.nanoseconds
         error = event.error
         node = event.node ?? node
@@ -96,12 +104,12 @@ public struct Call: Hashable, Sendable {
             output = event.value
         case .fail: outcome = .fail
         }
-        completed = place
+        completed = position
     }
 }
 
 extension Call: CustomStringConvertible {
-    /// One line for people: who, what, when, and how it ended.
+    /// A one-line summary for reports: process, operation, times and outcome.
     public var description: String {
         var text = "process \(process) \(function)"
         if let key { text += " \(key)" }

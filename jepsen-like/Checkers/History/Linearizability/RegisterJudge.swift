@@ -1,27 +1,29 @@
 import JSON
 
-/// Whether every register of a history was linearizable, each by itself (locality: Herlihy and Wing 1990).
+/// Checks that every register of a history is linearizable. Each is checked separately, because linearizability is a
+/// local property (Herlihy and Wing 1990).
 ///
-/// The check ignores log indexes and anything else that a node says about order.
+/// The check ignores log indexes and any other ordering information from the nodes.
 public enum RegisterJudge {
-    /// More undecided keys than one in so many make a run inconclusive as a whole.
+    /// The whole run is reported as inconclusive if more than one key in this many is undecided.
     private static let keysPerUndecidedMin = 100
     private static let evidenceMax = 6
 
+    /// Searches for a linearization of each register. A register that exceeds `limits` makes the result unknown.
     /// - Parameters:
-    ///   - calls: `read`, `write` and `cas`; see `RegisterHistory`.
-    ///   - initialValue: of a register that was never written.
+    ///   - calls: `read`, `write` and `cas` operations; see `RegisterHistory`.
+    ///   - initialValue: the value of a register that was never written.
     public static func judge(
         _ calls: [Call], limits: LinearizabilityLimits = LinearizabilityLimits(), initialValue: JSONValue = .null
     ) -> Judgement {
-        var judgement = Judgement("registers")
+        var result = Judgement("registers")
         let history = RegisterHistory(calls, initialValue: initialValue)
         for number in history.unreadable {
-            judgement.doubt("\(calls[number]) is no operation on a register", events: calls[number].places)
+            result.doubt("\(calls[number]) is not a register operation", events: calls[number].places)
         }
-        if history.completedReadCount == 0 { judgement.doubt("no read was answered, so nothing was seen") }
+        if history.completedReadCount == 0 { result.doubt("no read succeeded, so nothing was observed") }
         if history.completedChangeCount == 0 {
-            judgement.doubt("no write was acknowledged, so there was nothing to see")
+            result.doubt("no write was acknowledged, so there was nothing to observe")
         }
         var undecidedCount = 0
         var stepsLeft = limits.stepsMax
@@ -31,34 +33,34 @@ public enum RegisterJudge {
                 TimedOperation(
                     step.operation, invoked: calls[step.call].invoked, completed: calls[step.call].completed)
             }
-            let (result, stepCount) = LinearizabilityCheck.run(
+            let (outcome, stepCount) = LinearizabilityCheck.run(
                 RegisterModel(), timed, stepsMax: min(limits.stepsPerKeyMax, stepsLeft),
                 cacheBytesMax: limits.cacheBytesMax)
             stepsLeft -= stepCount
-            switch result {
+            switch outcome {
             case .linearizable: break
-            case .stuck(let failure): explain(failure, key, steps, history, calls, &judgement)
+            case .stuck(let failure): explain(failure, key, steps, history, calls, &result)
             case .tooHard:
                 undecidedCount += 1
-                judgement.doubt("\(key.title): \(steps.count) operations were too many to search")
+                result.doubt("\(key.title): \(steps.count) operations were too many to search")
             }
         }
         if undecidedCount * keysPerUndecidedMin > history.keys.count {
-            judgement.doubt("\(undecidedCount) of \(history.keys.count) keys are undecided: the run is inconclusive")
+            result.doubt("\(undecidedCount) of \(history.keys.count) keys are undecided: the run is inconclusive")
         }
-        judgement.fact("keys", history.keys.count)
-        judgement.fact("calls", calls.count)
-        judgement.fact("undecided_keys", undecidedCount)
-        return judgement
+        result.fact("keys", history.keys.count)
+        result.fact("calls", calls.count)
+        result.fact("undecided_keys", undecidedCount)
+        return result
     }
 
-    /// Leaves out what has no known end and writes a value that nothing needs: nobody read it and no swap found it.
+    /// Drops the indeterminate writes whose value no read returned and no compare-and-set expected.
     static func relevant(_ steps: [RegisterHistory.Step]) -> [RegisterHistory.Step] {
         var needed: Set<Int32> = []
         for step in steps where !step.isUnknown && step.operation.kind != .write {
             needed.insert(step.operation.kind == .read ? step.operation.value : step.operation.expected)
         }
-        // A swap that is needed itself needs what it expects.
+        // If the value of an indeterminate compare-and-set is needed, so is the value that it expects.
         var expectations: [Int32: Set<Int32>] = [:]
         for step in steps where step.isUnknown && step.operation.kind == .swap {
             expectations[step.operation.value, default: []].insert(step.operation.expected)
@@ -70,17 +72,21 @@ public enum RegisterJudge {
         return steps.filter { !$0.isUnknown || needed.contains($0.operation.value) }
     }
 
-    // MARK: words
+    // MARK: explanations
 
     private static func explain(
         _ failure: LinearizabilityFailure<Int32>, _ key: RegisterHistory.Key, _ steps: [RegisterHistory.Step],
-        _ history: RegisterHistory, _ calls: [Call], _ judgement: inout Judgement
+        _ history: RegisterHistory, _ calls: [Call], _ result: inout Judgement
     ) {
         let blocked = calls[steps[failure.blocked].call]
         let values = failure.states.map { history.values[Int($0)].text }.sorted().joined(separator: " or ")
-        var text = "\(key.title) is not linearizable: \(blocked) has no place; it can only have held \(values) then"
+        var text =
+            """
+            \(key.title) is not linearizable: \(blocked) cannot be linearized; the register could only hold \(values) \
+            at that point
+            """
         let placed = Set(failure.longestPrefix)
-        text += "\n\(placed.count) of \(steps.count) operations have an order that fits, which ends with"
+        text += "\n\(placed.count) of \(steps.count) operations can be linearized, ending with"
         var shown = [steps[failure.blocked].call]
         for number in failure.longestPrefix.suffix(evidenceMax) {
             text += "\n    \(calls[steps[number].call])"
@@ -90,11 +96,11 @@ public enum RegisterJudge {
             number != failure.blocked && !placed.contains(number)
                 && calls[steps[number].call].invoked < blocked.completed
         }
-        if !beside.isEmpty { text += "\nand these had begun, but do not help" }
+        if !beside.isEmpty { text += "\nthese concurrent operations do not explain it either" }
         for number in beside.suffix(evidenceMax) {
             text += "\n    \(calls[steps[number].call])"
             shown.append(steps[number].call)
         }
-        judgement.violated(text, events: shown.flatMap { calls[$0].places })
+        result.violated(text, events: shown.flatMap { calls[$0].places })
     }
 }

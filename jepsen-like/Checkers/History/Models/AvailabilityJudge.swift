@@ -1,23 +1,23 @@
-// Measures how long clients waited after each fault, and judges faults that they should not have noticed.
+// Measures how long clients waited after each fault, and checks the faults that the cluster must mask.
 //
-// Every event of the fault injector counts as an injection of the kind that its function names, at the moment when it
-// took effect; healing is a kind as well.
+// Every nemesis event counts as one injection, at the time when it took effect. The event's function names the kind of
+// fault; healing is also a kind.
 //
-// Time in which nobody asked for anything does not count as waiting. A kind of fault is judged only if the caller gave
-// a limit for it.
+// Time without client requests does not count as waiting. A kind of fault is checked only if the caller gives a limit
+// for it.
 
 import JSON
 
-/// How clients fared after one kind of fault. A quantity has fewer samples than there were injections when it was not
-/// seen to happen before the history ended.
+/// Recovery times after one kind of fault. A measure has fewer samples than there were injections if the history ended
+/// before a recovery was observed.
 public struct FaultRecovery: Hashable, Sendable {
     public var kind: String
     public var injections = 0
-    /// From the injection to the end of the first successful call that began after it.
+    /// The time from the injection to the completion of the first successful call invoked after it.
     public var firstSuccess = DurationQuantiles()
-    /// From the injection to the first second with at least 80 % of the successes per second that there were before it.
+    /// The time from the injection to the first second with at least 80 % of the previous success rate.
     public var fullRate = DurationQuantiles()
-    /// The longest time until the next fault in which clients asked and none had success.
+    /// The longest period before the next fault in which clients sent requests and none succeeded.
     public var longestGap = DurationQuantiles()
 
     var json: JSONValue {
@@ -28,20 +28,23 @@ public struct FaultRecovery: Hashable, Sendable {
     }
 }
 
+/// Checks that clients were not without a successful call for longer than each kind of fault allows.
 public enum AvailabilityJudge {
+    /// Measures the recovery from every fault and compares the gaps in service with their limits.
     /// - Parameters:
-    ///   - events: the whole history, so that places mean the same everywhere.
-    ///   - gapLimitsNanoseconds: by kind, for faults that must be masked: how long clients may be without success.
-    ///   - ignoredKinds: what the fault injector noted that is no fault, such as a look at the nodes.
-    /// - Returns: the recoveries by kind, in alphabetical order.
+    ///   - events: the whole history, so that event positions match those of other checkers.
+    ///   - gapLimitsNanoseconds: for each kind of fault that must be masked, the longest time allowed without a
+    ///     successful call.
+    ///   - ignoredKinds: nemesis events that are not faults, such as status polls of the nodes.
+    /// - Returns: the result, and the recoveries sorted by kind.
     public static func judge(
         _ events: [Event], gapLimitsNanoseconds: [String: Int64] = [:], ignoredKinds: Set<String> = []
-    ) -> (judgement: Judgement, recoveries: [FaultRecovery]) {
-        var judgement = Judgement("availability")
+    ) -> (result: Judgement, recoveries: [FaultRecovery]) {
+        var result = Judgement("availability")
         let calls: [Call]
         do throws(HistoryError) { calls = try Call.pair(events) } catch {
-            judgement.doubt(error.description)
-            return (judgement, [])
+            result.doubt(error.description)
+            return (result, [])
         }
         let requests = calls.filter { $0.function != WatchJudge.eventFunction }
         let timeline = SuccessTimeline(events, requests)
@@ -49,27 +52,30 @@ public enum AvailabilityJudge {
             events[$0].process == Event.nemesis && !ignoredKinds.contains(events[$0].function)
         }
         var samples: [String: [Sample]] = [:]
-        for (number, place) in faults.enumerated() {
-            let (fault, next) = (events[place], number + 1 < faults.count ? events[faults[number + 1]] : nil)
+        for (number, position) in faults.enumerated() {
+            let (fault, next) = (events[position], number + 1 < faults.count ? events[faults[number + 1]] : nil)
             let sample = Sample(
-                firstSuccess: timeline.firstSuccess(after: place, fault.nanoseconds),
+                firstSuccess: timeline.firstSuccess(after: position, fault.nanoseconds),
                 fullRate: timeline.fullRate(after: fault.nanoseconds),
                 longestGap: timeline.longestGap(from: fault.nanoseconds, until: next?.nanoseconds ?? .max))
             samples[fault.function, default: []].append(sample)
             guard let limit = gapLimitsNanoseconds[fault.function], let gap = sample.longestGap,
                 gap.nanoseconds > limit
             else { continue }
-            judgement.violated(
-                "no call succeeded for \(gap.nanoseconds / 1_000_000) ms after \(fault.function), which clients may "
-                    + "notice for \(limit / 1_000_000) ms at most", events: [place, gap.endPlace])
+            result.violated(
+                """
+                no operation succeeded for \(gap.nanoseconds / 1_000_000) ms after \(fault.function); the limit is \
+                \(limit / 1_000_000) ms
+                """,
+                events: [position, gap.endPlace])
         }
         for kind in gapLimitsNanoseconds.keys.sorted() where samples[kind] == nil {
-            judgement.doubt("\(kind) has a limit, but never happened")
+            result.doubt("\(kind) has a recovery time limit, but was never injected")
         }
         let recoveries = samples.keys.sorted().map { recovery($0, samples[$0] ?? []) }
-        judgement.need(requests.count { $0.outcome == .ok }, "successful call")
-        addFacts(requests, recoveries, &judgement)
-        return (judgement, recoveries)
+        result.need(requests.count { $0.outcome == .ok }, "successful call")
+        addFacts(requests, recoveries, &result)
+        return (result, recoveries)
     }
 
     private struct Sample {
@@ -86,16 +92,16 @@ public enum AvailabilityJudge {
             longestGap: DurationQuantiles(samples.compactMap { $0.longestGap?.nanoseconds }))
     }
 
-    private static func addFacts(_ calls: [Call], _ recoveries: [FaultRecovery], _ judgement: inout Judgement) {
+    private static func addFacts(_ calls: [Call], _ recoveries: [FaultRecovery], _ result: inout Judgement) {
         let functions = Dictionary(grouping: calls, by: \.function).mapValues { calls -> JSONValue in
             let count = { (outcome: Call.Outcome) in JSONValue.integer(Int64(calls.count { $0.outcome == outcome })) }
             return ["ok": count(.ok), "fail": count(.fail), "unknown": count(.unknown)]
         }
-        judgement.facts.append(("operations", .object(JSONObject(functions.map { ($0.key, $0.value) }))))
+        result.facts.append(("operations", .object(JSONObject(functions.map { ($0.key, $0.value) }))))
         let latencies = calls.filter { $0.outcome == .ok }.compactMap { call in
             call.endedNanoseconds.map { $0 - call.invokedNanoseconds }
         }
-        judgement.facts.append(("latency_ms", DurationQuantiles(latencies).json))
-        judgement.facts.append(("faults", .object(JSONObject(recoveries.map { ($0.kind, $0.json) }))))
+        result.facts.append(("latency_ms", DurationQuantiles(latencies).json))
+        result.facts.append(("faults", .object(JSONObject(recoveries.map { ($0.kind, $0.json) }))))
     }
 }

@@ -1,13 +1,13 @@
 import JSON
 
-/// Judges accounts between which money is moved.
+/// Checks the bank workload, which transfers money between accounts.
 ///
-/// Functions: `transfer` with `{"from": account, "to": account, "amount": n}`, n above zero, which may fail for lack of
-/// money; and `read`, which answers `{account: balance}` for all accounts at one moment.
+/// `transfer` takes `{"from": account, "to": account, "amount": n}` with n above zero, and may fail for insufficient
+/// funds. `read` returns `{account: balance}` for all accounts at one point in time.
 ///
-/// There are two rules. Every read has all accounts, the right total, and no balance below zero. A read that began
-/// after the last transfer was acknowledged has the first balances, moved once by each acknowledged transfer and by
-/// some of the unknown ones. A transfer of unknown outcome is never assumed to be done or not done.
+/// There are two invariants. Every read has all accounts, the correct total, and no negative balance. A read invoked
+/// after the last transfer was acknowledged shows the initial balances with every acknowledged transfer and some subset
+/// of the indeterminate transfers applied once. An indeterminate transfer is never assumed to have succeeded or failed.
 public enum BankJudge {
     struct Transfer: Hashable {
         var from: Int
@@ -15,40 +15,41 @@ public enum BankJudge {
         var amount: Int
     }
     private static let amountMax = 1 << 31
-    /// Keeps sums of balances from overflowing, whatever a broken node answers.
+    /// Prevents a sum of balances from overflowing, whatever a faulty node returns.
     private static let balanceMax = 1 << 50
 
+    /// Checks the total of every read, and the balances of the reads that follow the last transfer.
     /// - Parameters:
-    ///   - calls: ascending by invocation.
-    ///   - initial: what the accounts held before the first call. Their sum is the total.
+    ///   - calls: the calls in invocation order.
+    ///   - initial: the balances before the first call. Their sum is the expected total.
     public static func judge(
         _ calls: [Call], initial: [String: Int], allowsNegativeBalances: Bool = false
     ) -> Judgement {
-        var judgement = Judgement("bank")
+        var result = Judgement("bank")
         var bank = Bank(initial: initial, allowsNegativeBalances: allowsNegativeBalances)
         let transfers = calls.filter { $0.function == "transfer" }
         let reads = calls.filter { $0.function == "read" && $0.outcome == .ok }
         let lastEnd = transfers.filter { $0.outcome == .ok }.map(\.completed).max() ?? -1
         var last: [(call: Call, balances: [Int])] = []
         for read in reads {
-            guard let balances = bank.balances(read, &judgement) else { continue }
+            guard let balances = bank.balances(read, &result) else { continue }
             if read.invoked > lastEnd { last.append((read, balances)) }
         }
-        let isReadable = bank.take(transfers, &judgement)
+        let isReadable = bank.take(transfers, &result)
         if isReadable {
-            for read in last { bank.judgeLast(read.call, read.balances, &judgement) }
+            for read in last { bank.judgeLast(read.call, read.balances, &result) }
         }
-        judgement.need(transfers.count { $0.outcome == .ok }, "acknowledged transfer")
-        judgement.need(reads.count, "successful read")
-        if !reads.isEmpty { judgement.need(last.count, "read after the last transfer") }
-        judgement.fact("accounts", initial.count)
-        judgement.fact("transfers", transfers.count { $0.outcome == .ok })
-        judgement.fact("failed_transfers", transfers.count { $0.outcome == .fail })
-        judgement.fact("unknown_transfers", transfers.count { $0.outcome == .unknown })
-        judgement.fact("reads", reads.count)
-        judgement.fact("last_reads", last.count)
-        judgement.facts.append(("unknown_transfers_decided", .string(bank.isExact ? "exactly" : "by bounds")))
-        return judgement
+        result.need(transfers.count { $0.outcome == .ok }, "acknowledged transfer")
+        result.need(reads.count, "successful read")
+        if !reads.isEmpty { result.need(last.count, "read after the last transfer") }
+        result.fact("accounts", initial.count)
+        result.fact("transfers", transfers.count { $0.outcome == .ok })
+        result.fact("failed_transfers", transfers.count { $0.outcome == .fail })
+        result.fact("unknown_transfers", transfers.count { $0.outcome == .unknown })
+        result.fact("reads", reads.count)
+        result.fact("last_reads", last.count)
+        result.facts.append(("unknown_transfers_decided", .string(bank.isExact ? "exactly" : "by bounds")))
+        return result
     }
 
     private struct Bank {
@@ -56,12 +57,13 @@ public enum BankJudge {
         let numbers: [String: Int]
         let total: Int
         let allowsNegativeBalances: Bool
-        /// The first balances moved by every acknowledged transfer.
+        /// The initial balances with every acknowledged transfer applied.
         var expected: [Int]
-        /// Unknown transfers, ascending by invocation.
+        /// The indeterminate transfers in invocation order.
         var open: [(invoked: Int, transfer: Transfer)] = []
         var isExact = true
-        /// Answers for differences seen before: the last reads mostly agree. The count says which transfers were open.
+        /// Cached subset searches, because the final reads usually agree. The key is the balance differences followed
+        /// by the number of candidate transfers.
         var decided: [[Int]: TransferSubset.Answer] = [:]
 
         init(initial: [String: Int], allowsNegativeBalances: Bool) {
@@ -73,41 +75,43 @@ public enum BankJudge {
             self.allowsNegativeBalances = allowsNegativeBalances
         }
 
-        /// - Returns: the balances in the order of `names`, when they are all there.
-        func balances(_ read: Call, _ judgement: inout Judgement) -> [Int]? {
+        /// Validates one read.
+        /// - Returns: the balances in the order of `names`, or nil if the set of accounts or the total is wrong.
+        func balances(_ read: Call, _ result: inout Judgement) -> [Int]? {
             let members = read.output.objectValue?.members ?? []
             var balances: [Int] = []
             for name in names {
                 guard let balance = read.output[name]?.integerValue, (-balanceMax...balanceMax).contains(balance)
                 else {
-                    judgement.violated("a read has no usable balance of account \(name)", by: [read])
+                    result.violated("a read has no valid balance for account \(name)", by: [read])
                     return nil
                 }
                 if balance < 0, !allowsNegativeBalances {
-                    judgement.violated("account \(name) has \(balance)", by: [read])
+                    result.violated("account \(name) has \(balance)", by: [read])
                 }
                 balances.append(balance)
             }
             if members.count > names.count {
-                judgement.violated("a read has accounts that do not exist", by: [read])
+                result.violated("a read has accounts that do not exist", by: [read])
                 return nil
             }
             let sum = balances.reduce(0, +)
             if sum != total {
-                judgement.violated("the balances make \(sum), not \(total)", by: [read])
+                result.violated("the balances sum to \(sum), not \(total)", by: [read])
                 return nil
             }
             return balances
         }
 
-        /// - Returns: false when one cannot be read, so that nobody can say what should be left.
-        mutating func take(_ transfers: [Call], _ judgement: inout Judgement) -> Bool {
+        /// Applies the acknowledged transfers and collects the indeterminate ones.
+        /// - Returns: false if a transfer is malformed, so that the final balances cannot be predicted.
+        mutating func take(_ transfers: [Call], _ result: inout Judgement) -> Bool {
             for call in transfers where call.outcome != .fail {
                 guard let from = call.input["from"]?.stringValue.flatMap({ numbers[$0] }),
                     let to = call.input["to"]?.stringValue.flatMap({ numbers[$0] }),
                     let amount = call.input["amount"]?.integerValue, (1...amountMax).contains(amount)
                 else {
-                    judgement.doubt("a transfer cannot be understood: the last balances are not judged", about: [call])
+                    result.doubt("a transfer is malformed, so the final balances are not checked", about: [call])
                     return false
                 }
                 if call.outcome == .ok {
@@ -120,25 +124,29 @@ public enum BankJudge {
             return true
         }
 
-        mutating func judgeLast(_ read: Call, _ balances: [Int], _ judgement: inout Judgement) {
+        mutating func judgeLast(_ read: Call, _ balances: [Int], _ result: inout Judgement) {
             let candidates = open.prefix { $0.invoked < read.completed }.map(\.transfer)
             let changes = zip(balances, expected).map { $0 - $1 }
-            let answer = decided[changes + [candidates.count]] ?? TransferSubset.decide(changes, from: candidates)
-            decided[changes + [candidates.count]] = answer
-            switch answer {
+            let decision = decided[changes + [candidates.count]] ?? TransferSubset.decide(changes, from: candidates)
+            decided[changes + [candidates.count]] = decision
+            switch decision {
             case .possible: break
             case .impossible:
                 let wrong = changes.indices.filter { changes[$0] != 0 }
                     .map { "\(names[$0]) has \(balances[$0]) instead of \(expected[$0])" }
-                judgement.violated(
-                    "the last balances are not those of every acknowledged transfer once: "
+                result.violated(
+                    "the final balances do not match applying each acknowledged transfer once: "
                         + wrong.joined(separator: ", ")
-                        + "; no choice among \(candidates.count) unknown transfers explains that", by: [read])
+                        + "; no subset of the \(candidates.count) indeterminate transfers explains the difference",
+                    by: [read])
             case .undecided:
                 isExact = false
-                judgement.doubt(
-                    "the last balances are within the bounds of \(candidates.count) unknown transfers; whether some of "
-                        + "them explain the difference exactly was not decided", about: [read])
+                result.doubt(
+                    """
+                    the final balances are within the bounds of \(candidates.count) indeterminate transfers, but the \
+                    checker could not decide whether a subset of them explains the difference exactly
+                    """,
+                    about: [read])
             }
         }
     }

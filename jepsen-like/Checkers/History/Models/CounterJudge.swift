@@ -1,29 +1,28 @@
 import JSON
 
-/// Judges a counter that is only added to, by bounds.
+/// Checks the reads of a grow-only counter against lower and upper bounds.
 ///
-/// Functions: `add` with a whole number above zero, and `read`, which answers the sum. Calls with different keys are
-/// about different counters. Reads are linearizable.
+/// `add` takes a positive integer, and `read` returns the sum. Each key is a separate counter. Reads are linearizable.
 ///
-/// A read has three lower bounds: what was acknowledged before it began, what an earlier read answered, and that answer
-/// plus everything added wholly between the two. Its upper bound is what was begun before it ended and had not failed.
-/// A correct history always passes. Some incorrect ones do too, because the judge does not ask which subsets of the
-/// unknown adds give which sums.
+/// A read has three lower bounds: the adds acknowledged before its invocation, the result of an earlier read, and that
+/// result plus the adds that lie entirely between the two reads. Its upper bound is the sum of the adds that were
+/// invoked before it completed and did not fail. A correct history always passes. Some incorrect ones do too, because
+/// the checker does not test which sums the subsets of indeterminate adds can produce.
 public enum CounterJudge {
-    /// Far above what a workload adds, far below what would overflow a sum.
+    /// The largest valid increment. It is far above those of any workload and far too small to overflow a sum.
     private static let amountMax = 1 << 31
 
-    /// - Parameter calls: ascending by invocation.
+    /// Checks every read among the calls, given in invocation order, against its bounds.
     public static func judge(_ calls: [Call]) -> Judgement {
-        var judgement = Judgement("counter")
+        var result = Judgement("counter")
         var (adds, unknownAdds, reads) = (0, 0, 0)
         let counters = Dictionary(grouping: calls, by: \.key)
         for key in counters.keys.sorted(by: { ($0 ?? "") < ($1 ?? "") }) {
             var usable: [Call] = []
             for call in counters[key] ?? [] {
                 if call.function == "add", !(1...amountMax).contains(call.input.integerValue ?? 0) {
-                    judgement.doubt(
-                        "an add is not of a whole number above zero: its counter is not judged", about: [call])
+                    result.doubt(
+                        "an add is not a positive integer, so its counter is not checked", about: [call])
                     usable = []
                     break
                 }
@@ -31,30 +30,31 @@ public enum CounterJudge {
             }
             adds += usable.count { $0.function == "add" && $0.outcome == .ok }
             unknownAdds += usable.count { $0.function == "add" && $0.outcome == .unknown }
-            reads += judgeReads(usable, &judgement)
+            reads += judgeReads(usable, &result)
         }
-        judgement.need(adds, "acknowledged add")
-        judgement.need(reads, "successful read")
-        judgement.fact("counters", counters.count)
-        judgement.fact("acknowledged_adds", adds)
-        judgement.fact("unknown_adds", unknownAdds)
-        judgement.fact("reads", reads)
-        return judgement
+        result.need(adds, "acknowledged add")
+        result.need(reads, "successful read")
+        result.fact("counters", counters.count)
+        result.fact("acknowledged_adds", adds)
+        result.fact("unknown_adds", unknownAdds)
+        result.fact("reads", reads)
+        return result
     }
 
-    /// A read that was right by itself.
+    /// A read whose value is within its own bounds.
     private struct Sample {
-        /// Place among the calls.
+        /// The index of the read in the array of calls.
         var number: Int
         var invoked: Int
         var completed: Int
         var value: Int
-        /// What it had beyond all acknowledged adds begun before it ended: the least that came from unknown ones.
+        /// The value minus all acknowledged adds invoked before the read completed. At least this much came from
+        /// indeterminate adds.
         var surplus: Int
     }
 
-    /// - Returns: how many reads there were.
-    private static func judgeReads(_ calls: [Call], _ judgement: inout Judgement) -> Int {
+    /// - Returns: the number of successful reads.
+    private static func judgeReads(_ calls: [Call], _ result: inout Judgement) -> Int {
         var (byEnd, byStart, possibleByStart) = ([RunningSum.Add](), [RunningSum.Add](), [RunningSum.Add]())
         for call in calls where call.function == "add" && call.outcome != .fail {
             let amount = call.input.integerValue ?? 0
@@ -71,14 +71,14 @@ public enum CounterJudge {
         for (number, call) in calls.enumerated() where call.function == "read" && call.outcome == .ok {
             reads += 1
             guard let value = call.output.integerValue else {
-                judgement.violated("a read of a counter answered no whole number", by: [call])
+                result.violated("a counter read did not return an integer", by: [call])
                 continue
             }
             let (least, most) = (acknowledgedByEnd.before(call.invoked), possible.before(call.completed))
             if value < least {
-                judgement.violated("a read answered \(value), but \(least) had been acknowledged before it", by: [call])
+                result.violated("a read returned \(value), but \(least) had been acknowledged before it", by: [call])
             } else if value > most {
-                judgement.violated("a read answered \(value), but at most \(most) can have been added", by: [call])
+                result.violated("a read returned \(value), but at most \(most) can have been added", by: [call])
             } else {
                 samples.append(
                     Sample(
@@ -86,13 +86,13 @@ public enum CounterJudge {
                         surplus: value - acknowledgedByStart.before(call.completed)))
             }
         }
-        judgeGrowth(samples, calls, acknowledgedByEnd, &judgement)
+        judgeGrowth(samples, calls, acknowledgedByEnd, &result)
         return reads
     }
 
-    /// Compares each read with those that had ended when it began.
+    /// Compares each read with the reads that completed before its invocation.
     private static func judgeGrowth(
-        _ samples: [Sample], _ calls: [Call], _ acknowledgedByEnd: RunningSum, _ judgement: inout Judgement
+        _ samples: [Sample], _ calls: [Call], _ acknowledgedByEnd: RunningSum, _ result: inout Judgement
     ) {
         let ended = samples.sorted { $0.completed < $1.completed }
         var next = 0
@@ -105,15 +105,17 @@ public enum CounterJudge {
                 next += 1
             }
             if let highest, sample.value < highest.value {
-                judgement.violated(
+                result.violated(
                     "the counter went back from \(highest.value) to \(sample.value)",
                     by: [calls[highest.number], calls[sample.number]])
             } else if let richest {
                 let least = richest.surplus + acknowledgedByEnd.before(sample.invoked)
                 if sample.value < least {
-                    judgement.violated(
-                        "a read answered \(sample.value), but an earlier one answered \(richest.value), which with the "
-                            + "adds acknowledged since makes \(least)",
+                    result.violated(
+                        """
+                        a read returned \(sample.value), but an earlier read returned \(richest.value), so with the \
+                        adds acknowledged since then it must be at least \(least)
+                        """,
                         by: [calls[richest.number], calls[sample.number]])
                 }
             }
@@ -121,25 +123,25 @@ public enum CounterJudge {
     }
 }
 
-/// How much had been added by any place of the history.
+/// Prefix sums of the added amounts, by position in the history.
 private struct RunningSum {
-    typealias Add = (place: Int, amount: Int)
-    private var places: [Int] = []
-    /// `sums[n]`: of the first n.
+    typealias Add = (position: Int, amount: Int)
+    private var positions: [Int] = []
+    /// `sums[n]` is the sum of the first n adds.
     private var sums = [0]
 
     init(_ adds: [Add]) {
-        for add in adds.sorted(by: { $0.place < $1.place }) {
-            places.append(add.place)
+        for add in adds.sorted(by: { $0.position < $1.position }) {
+            positions.append(add.position)
             sums.append((sums.last ?? 0) + add.amount)
         }
     }
 
-    func before(_ place: Int) -> Int {
-        var (low, high) = (0, places.count)
+    func before(_ position: Int) -> Int {
+        var (low, high) = (0, positions.count)
         while low < high {
             let middle = (low + high) / 2
-            if places[middle] < place { low = middle + 1 } else { high = middle }
+            if positions[middle] < position { low = middle + 1 } else { high = middle }
         }
         return sums[low]
     }

@@ -1,20 +1,21 @@
 import JSON
 
-/// The vocabulary of the governance workload: what its calls look like in a history. The only place that knows it.
+/// A parsed call of the governance workload. Only this type knows how those calls appear in a history.
 ///
-/// | function | asked | answered |
+/// | function | input | output |
 /// |---|---|---|
 /// | `propose` | `{"title", …}` | `{"pending": id}` |
 /// | `approve` | `{"pending": id, "agent": name}` | `{"status": "pending" \| "approved" \| "executed", "memory"?}` |
 /// | `reject` | `{"pending": id, "agent": name}` | anything |
 /// | `final` | anything | `{pending id: {"status", "approvals": [agent], "executed": count}}` |
 ///
-/// `pending`: the vote counts, more are needed. `approved`: decided, not yet carried out. `executed`: decided and
-/// carried out; a system that does both at once says this, and to one vote alone. At the end there is `rejected` as
-/// well. `executed` counts the effects that can be seen, such as memories with the proposal's title. A refused vote
-/// (already decided, not allowed to vote) is a `fail`; its `error` has the words `pending action not found` when there
-/// is no such proposal, and `already decided` when it may be that. `final` is read from every node after the last
-/// decision.
+/// The status `pending` means that the vote counted and more are needed, `approved` that the proposal is decided but
+/// not yet executed, and `executed` that it is both. A system that decides and executes in one step returns `executed`
+/// to exactly one vote. `final` may also report `rejected`, and its `executed` field counts the visible effects, such
+/// as memories with the proposal's title. `final` is read from every node after the last decision.
+///
+/// A refused vote (already decided, or not allowed to vote) is a `fail`. Its `error` contains `pending action not
+/// found` if the proposal does not exist, and `already decided` if it may have been decided.
 struct GovernanceCall {
     enum Status: String {
         case pending, approved, executed, rejected
@@ -22,20 +23,21 @@ struct GovernanceCall {
         /// Approved and executed are two steps of one decision.
         var isApproval: Bool { self == .approved || self == .executed }
     }
-    /// How a proposal was found at the end.
+    /// The state of a proposal in a final read.
     struct Entry {
         var status: Status
-        /// Each agent once.
+        /// The distinct agents that approved.
         var approvals: Set<String>
         var executed: Int
     }
     enum Content {
-        /// The id; nil when the outcome is unknown.
+        /// Carries the proposal's id, or nil if the outcome is unknown.
         case propose(String?)
-        /// The status; nil when the outcome is unknown.
+        /// Carries the proposal's id, the agent, and the resulting status (nil if the outcome is unknown).
         case approve(String, agent: String, Status?)
         case reject(String, agent: String)
-        /// A vote that failed for want of an open proposal. `mayBeDecided`: it does not say that there is none at all.
+        /// A vote that failed because it found no open proposal. `mayBeDecided` is true if the error leaves open that
+        /// the proposal exists and is decided.
         case refused(String, mayBeDecided: Bool)
         case final([String: Entry])
     }
@@ -43,8 +45,9 @@ struct GovernanceCall {
     var call: Call
     var content: Content
 
-    /// - Returns: nil for other functions, for what failed otherwise, and for final reads without an answer.
-    /// - Throws: what is missing.
+    /// - Returns: nil for other functions, for failures other than a refused vote, and for final reads without a
+    ///   response.
+    /// - Throws: an error that names the missing field.
     init?(_ call: Call) throws(HistoryError) {
         if call.outcome == .fail {
             guard let refusal = GovernanceCall.refusal(call) else { return nil }
@@ -52,27 +55,27 @@ struct GovernanceCall {
             content = refusal
             return
         }
-        let isAnswered = call.outcome == .ok
+        let isOK = call.outcome == .ok
         switch call.function {
         case "propose":
             let id = call.output["pending"]?.stringValue
-            if isAnswered, id == nil { throw HistoryError("a proposal was acknowledged without an id") }
+            if isOK, id == nil { throw HistoryError("a proposal was acknowledged without an id") }
             content = .propose(id)
         case "approve", "reject":
             guard let pending = call.input["pending"]?.stringValue, let agent = call.input["agent"]?.stringValue else {
-                throw HistoryError("a vote does not say on what or whose it is")
+                throw HistoryError("a vote lacks its proposal id or its agent")
             }
             if call.function == "reject" {
                 content = .reject(pending, agent: agent)
                 break
             }
             let status = call.output["status"]?.stringValue.flatMap(Status.init)
-            if isAnswered, status == nil || status == .rejected {
-                throw HistoryError("an approval was answered without a status that it can lead to")
+            if isOK, status == nil || status == .rejected {
+                throw HistoryError("an approval returned a missing or impossible status")
             }
             content = .approve(pending, agent: agent, status)
         case "final":
-            guard isAnswered else { return nil }
+            guard isOK else { return nil }
             content = .final(try GovernanceCall.entries(call.output))
         default: return nil
         }
@@ -88,14 +91,18 @@ struct GovernanceCall {
         return .refused(pending, mayBeDecided: mayBeDecided)
     }
 
-    private static func entries(_ answer: JSONValue) throws(HistoryError) -> [String: Entry] {
-        guard let members = answer.objectValue?.members else { throw HistoryError("a final read answered no object") }
+    private static func entries(_ output: JSONValue) throws(HistoryError) -> [String: Entry] {
+        guard let members = output.objectValue?.members else {
+            throw HistoryError("a final read did not return an object")
+        }
         var entries: [String: Entry] = [:]
         for member in members {
             guard let status = member.value["status"]?.stringValue.flatMap(Status.init),
                 let executed = member.value["executed"]?.integerValue,
                 let approvals = member.value["approvals"]?.arrayValue
-            else { throw HistoryError("proposal \(member.key) has no usable status, approvals or count at the end") }
+            else {
+                throw HistoryError("proposal \(member.key) has no valid status, approvals or count in a final read")
+            }
             entries[member.key] = Entry(
                 status: status, approvals: Set(approvals.compactMap(\.stringValue)), executed: executed)
         }

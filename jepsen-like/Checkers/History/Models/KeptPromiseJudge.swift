@@ -1,32 +1,33 @@
 import JSON
 
-/// Judges what single clients were promised: a call says itself what has to be found, because its client is the only
-/// one that changes the thing, or because nothing that anybody does may take it away.
+/// Checks expectations that calls carry in their own input. A client can state the expected result because it is the
+/// only writer of the object, or because no other operation may remove the object.
 ///
-/// Input: `promise` names it; `expects` has what the answer has to have; `least` has numbers that it may not fall
-/// below, where null in the answer stands for "no end". Calls without `promise` are steps on the way, and not judged. A
-/// call that got no answer is not judged either.
+/// In the input, `promise` names the guarantee, `expects` holds the fields that the response must have, and `least`
+/// holds lower bounds for numeric fields, where null in the response means "no expiry". Calls without `promise` are
+/// setup steps and are not checked. Neither are calls that did not succeed.
 public enum KeptPromiseJudge {
+    /// Compares each response with the expectations in its call's input.
     /// - Parameters:
-    ///   - calls: ascending by invocation.
-    ///   - promises: each has to have been put to the test.
+    ///   - calls: the calls in invocation order.
+    ///   - promises: the guarantees that must each be tested at least once.
     public static func judge(_ calls: [Call], promises: [String]) -> Judgement {
-        var judgement = Judgement("promises")
+        var result = Judgement("promises")
         var kept = Dictionary(uniqueKeysWithValues: promises.map { ($0, 0) })
         for call in calls where call.outcome == .ok {
             guard let promise = call.input["promise"]?.stringValue else { continue }
             if let problem = problem(call) {
-                judgement.violated("promise '\(promise)' was broken: \(problem)", by: [call])
+                result.violated("promise '\(promise)' was broken: \(problem)", by: [call])
             } else {
                 kept[promise, default: 0] += 1
             }
         }
         for promise in kept.keys.sorted() {
             let count = kept[promise] ?? 0
-            if judgement.violationCount == 0 { judgement.need(count, "test of the promise '\(promise)'") }
-            judgement.fact("kept_\(promise)", count)
+            if result.violationCount == 0 { result.need(count, "test of the guarantee '\(promise)'") }
+            result.fact("kept_\(promise)", count)
         }
-        return judgement
+        return result
     }
 
     private static func problem(_ call: Call) -> String? {
@@ -35,12 +36,12 @@ public enum KeptPromiseJudge {
             if found != member.value { return "\(member.key) is \(found.text), not \(member.value.text)" }
         }
         for member in call.input["least"]?.objectValue?.members ?? [] {
-            // Whoever expects an end has seen one, or was told one; a memory may have got rid of it since.
+            // The client observed an expiry earlier, but the memory may have lost its expiry since, which is allowed.
             guard let found = call.output[member.key]?.integerValue else { continue }
             if let least = member.value.integerValue, found < least {
-                return "\(member.key) is \(found), and was to be \(least) at least"
+                return "\(member.key) is \(found), expected at least \(least)"
             }
-            if member.value.isNull { return "\(member.key) is \(found), and there was to be none" }
+            if member.value.isNull { return "\(member.key) is \(found), expected null" }
         }
         return nil
     }

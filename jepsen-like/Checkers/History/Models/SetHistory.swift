@@ -1,33 +1,35 @@
 import JSON
 
-/// One growing set as its clients saw it.
+/// The history of one grow-only set, as its clients observed it.
 ///
-/// It works out since when each element is known and which reads had or lacked it, in time linear in the size of the
-/// reads. An add of unknown outcome may show up or not.
+/// It determines when each element became known and which reads contained or lacked it, in time linear in the total
+/// size of the reads. An indeterminate add may or may not become visible.
 struct SetHistory {
     struct Element {
         var value: JSONValue
         var add: Call?
-        /// Wrong or ambiguous already; nothing more is said of it.
+        /// Whether the element was already reported as invalid or ambiguous, and is excluded from further checks.
         var isLeftOut = false
-        /// Place from which on every read must have it.
+        /// The history position after which every newly invoked read must contain the element.
         var knownPlace = Int.max
         var knownNanoseconds: Int64 = 0
-        /// Numbers of reads, the latest by invocation. Only absences after the element was known count.
+        /// The indexes of the last-invoked reads that contained and that lacked the element. An absence counts only
+        /// after the element was known.
         var lastPresent: Int?
         var lastAbsent: Int?
     }
     struct Read {
         var call: Call
-        /// Numbers of elements, each once.
+        /// The indexes of the returned elements, without duplicates.
         var elements: [Int32]
     }
 
     private(set) var elements: [Element] = []
-    /// Ascending by invocation.
+    /// The successful reads in invocation order.
     private(set) var reads: [Read] = []
     private var numbers: [JSONValue: Int] = [:]
-    /// By element: from which place on a read may have it. Apart, because every element of every read asks for it.
+    /// For each element, the first history position at which a read may contain it. It is a separate array because it
+    /// is accessed for every element of every read.
     private var earliestPlaces: [Int] = []
 
     private mutating func number(of value: JSONValue) -> Int {
@@ -38,12 +40,12 @@ struct SetHistory {
         return elements.count - 1
     }
 
-    mutating func takeAdds(_ calls: [Call], _ judgement: inout Judgement) {
+    mutating func takeAdds(_ calls: [Call], _ result: inout Judgement) {
         for call in calls where call.function == "add" {
             let number = number(of: call.input)
             if let other = elements[number].add {
-                judgement.doubt(
-                    "element \(call.input.text) was added more than once and cannot be judged", about: [other, call])
+                result.doubt(
+                    "element \(call.input.text) was added more than once and cannot be checked", about: [other, call])
                 elements[number].isLeftOut = true
                 continue
             }
@@ -59,12 +61,12 @@ struct SetHistory {
         elements[number].knownNanoseconds = call.endedNanoseconds ?? call.invokedNanoseconds
     }
 
-    mutating func takeReads(_ calls: [Call], _ judgement: inout Judgement) {
-        // By element: the last read that had it.
+    mutating func takeReads(_ calls: [Call], _ result: inout Judgement) {
+        // For each element, the last read that contained it.
         var marks = [Int](repeating: -1, count: elements.count)
         for call in calls where call.function == "read" && call.outcome == .ok {
             guard let values = call.output.arrayValue else {
-                judgement.violated("a read of a set answered something else", by: [call])
+                result.violated("a set read did not return a list", by: [call])
                 continue
             }
             var read = Read(call: call, elements: [])
@@ -73,11 +75,11 @@ struct SetHistory {
                 let number = number(of: value)
                 if number == marks.count { marks.append(-1) }
                 if marks[number] == reads.count {
-                    judgement.violated("element \(value.text) is in one read twice", by: [call])
+                    result.violated("element \(value.text) appears twice in one read", by: [call])
                     continue
                 }
                 marks[number] = reads.count
-                if earliestPlaces[number] > call.completed { judgeOrigin(number, call, &judgement) }
+                if earliestPlaces[number] > call.completed { judgeOrigin(number, call, &result) }
                 if elements[number].isLeftOut { continue }
                 read.elements.append(Int32(number))
                 elements[number].lastPresent = reads.count
@@ -87,25 +89,25 @@ struct SetHistory {
         }
     }
 
-    /// Says why an element cannot have been there when it was read.
-    private mutating func judgeOrigin(_ number: Int, _ read: Call, _ judgement: inout Judgement) {
+    /// Reports an element that was read although its add failed, came later, or does not exist.
+    private mutating func judgeOrigin(_ number: Int, _ read: Call, _ result: inout Judgement) {
         let element = elements[number]
         if element.isLeftOut { return }
         let name = element.value.text
         if let add = element.add {
-            judgement.violated(
+            result.violated(
                 add.outcome == .fail
                     ? "element \(name) was read, but adding it had failed"
-                    : "element \(name) was read before anybody added it",
+                    : "element \(name) was read before it was added",
                 by: [add, read])
         } else {
-            judgement.violated("element \(name) was read, but nobody added it", by: [read])
+            result.violated("element \(name) was read, but was never added", by: [read])
         }
         elements[number].isLeftOut = true
     }
 
-    /// Looks for known elements that a later read lacks. Counts first: a read that lacks nothing costs no more than its
-    /// length.
+    /// Finds known elements that a later read lacks. It compares counts first, so a complete read costs time
+    /// proportional only to its length.
     mutating func findAbsences() {
         let known = elements.indices
             .filter { !elements[$0].isLeftOut && elements[$0].knownPlace < .max }
@@ -126,14 +128,14 @@ struct SetHistory {
         }
     }
 
-    func judgeElements(_ judgement: inout Judgement, _ tally: inout SetJudge.Tally) {
+    func judgeElements(_ result: inout Judgement, _ tally: inout SetJudge.Tally) {
         tally.reads += reads.count
         for element in elements {
             if let add = element.add {
                 tally.adds += 1
                 if add.outcome == .ok { tally.acknowledged += 1 }
             }
-            // Left out, or an add that nobody ever saw the end or the effect of.
+            // Skip excluded elements, and adds that were neither acknowledged nor observed.
             if element.isLeftOut || element.knownPlace == .max { continue }
             let (present, absent) = (element.lastPresent, element.lastAbsent)
             guard let absent else {
@@ -151,15 +153,20 @@ struct SetHistory {
                 tally.stale += 1
                 tally.staleNanoseconds.append(
                     max(0, reads[absent].call.invokedNanoseconds - element.knownNanoseconds))
-                judgement.violated(
-                    "element \(name) was known when a read began that lacks it; a later read has it again", by: evidence
+                result.violated(
+                    """
+                    element \(name) is missing from a stale read: it was acknowledged or observed before that read \
+                    began, and a later read contains it
+                    """,
+                    by: evidence
                 )
             } else {
                 tally.lost += 1
-                judgement.violated(
+                result.violated(
                     present == nil
-                        ? "element \(name) is lost: its add was acknowledged, and no read ever had it"
-                        : "element \(name) is lost: it was known, and the last reads lack it", by: evidence)
+                        ? "element \(name) is lost: its add was acknowledged, and no read ever contained it"
+                        : "element \(name) is lost: it was acknowledged or observed, but the final reads lack it",
+                    by: evidence)
             }
         }
     }

@@ -1,23 +1,23 @@
 import JSON
 
-/// Judges whether a history is worth judging.
+/// Checks that a history has enough successful and varied operations to be meaningful.
 ///
-/// A run is inconclusive if a function never succeeds, if it has only reads, only changes or a single key, or if one
-/// process has two operations at once. An end before its beginning is a contradiction. The judge looks at how
-/// operations ended, not at what they answered.
+/// A run is inconclusive if a function never succeeds, if it has only reads, only writes or a single key, or if one
+/// process has two concurrent operations. A completion before its invocation is a violation. The checker examines the
+/// outcomes of operations, not their values.
 public enum StatisticsJudge {
-    /// Functions that only look. Being told of an event is looking, too.
+    /// The read-only functions. Receiving a watch event counts as a read.
     public static let readFunctions: Set<String> = [
         "read", "get", "list", "look", "search", "recall", "final", WatchJudge.eventFunction,
     ]
 
-    /// - Parameter calls: ascending by invocation.
+    /// Checks the mix of operations and the timestamps of the calls, given in invocation order.
     public static func judge(_ calls: [Call], readFunctions: Set<String> = readFunctions) -> Judgement {
-        var judgement = Judgement("statistics")
+        var result = Judgement("statistics")
         let functions = Dictionary(grouping: calls, by: \.function)
         for (function, calls) in functions.sorted(by: { $0.key < $1.key })
         where !calls.contains(where: { $0.outcome == .ok }) {
-            judgement.doubt("none of \(calls.count) calls of \(function) succeeded", about: Array(calls.prefix(3)))
+            result.doubt("none of \(calls.count) calls of \(function) succeeded", about: Array(calls.prefix(3)))
         }
         var (reads, changes) = (0, 0)
         for call in calls where call.outcome == .ok {
@@ -25,22 +25,23 @@ public enum StatisticsJudge {
             reads += kinds.reads ? 1 : 0
             changes += kinds.changes ? 1 : 0
         }
-        judgement.need(reads, "successful read")
-        judgement.need(changes, "successful change")
+        result.need(reads, "successful read")
+        result.need(changes, "successful change")
         let keys = Set(calls.compactMap(\.key))
-        if keys.count == 1 { judgement.doubt("all calls with a key have the same one") }
-        judgeProcesses(calls, &judgement)
-        judgeStamps(calls, &judgement)
+        if keys.count == 1 { result.doubt("all operations that have a key use the same key") }
+        judgeProcesses(calls, &result)
+        judgeStamps(calls, &result)
 
-        judgement.fact("calls", calls.count)
-        judgement.fact("reads", reads)
-        judgement.fact("changes", changes)
-        judgement.fact("keys", keys.count)
-        judgement.fact("processes", Set(calls.map(\.process)).count)
-        return judgement
+        result.fact("calls", calls.count)
+        result.fact("reads", reads)
+        result.fact("changes", changes)
+        result.fact("keys", keys.count)
+        result.fact("processes", Set(calls.map(\.process)).count)
+        return result
     }
 
-    /// A transaction is a list of steps, `[function, key, value]` each, and may do both; `r` is a read there.
+    /// Classifies a call as a read, a write or both. A transaction is a list of `[function, key, value]`
+    /// micro-operations, in which `r` is a read.
     private static func kinds(_ call: Call, _ readFunctions: Set<String>) -> (reads: Bool, changes: Bool) {
         guard call.function == "txn" else {
             let isRead = readFunctions.contains(call.function)
@@ -51,24 +52,25 @@ public enum StatisticsJudge {
         return (steps.contains(where: isRead), !steps.allSatisfy(isRead))
     }
 
-    /// Checkers that go by process rely on one operation at a time, and on none after an unknown end.
-    private static func judgeProcesses(_ calls: [Call], _ judgement: inout Judgement) {
+    /// Checks that each process runs one operation at a time and none after an unknown outcome. Checkers that use
+    /// process order rely on this.
+    private static func judgeProcesses(_ calls: [Call], _ result: inout Judgement) {
         var last: [Int: Call] = [:]
         for call in calls {
             guard let before = last.updateValue(call, forKey: call.process), before.completed > call.invoked else {
                 continue
             }
-            judgement.doubt(
+            result.doubt(
                 before.outcome == .unknown
-                    ? "process \(call.process) went on after an operation of unknown outcome"
+                    ? "process \(call.process) continued after an operation of unknown outcome"
                     : "process \(call.process) had two operations at the same time", about: [before, call])
         }
     }
 
-    private static func judgeStamps(_ calls: [Call], _ judgement: inout Judgement) {
+    private static func judgeStamps(_ calls: [Call], _ result: inout Judgement) {
         for call in calls {
             if call.completed <= call.invoked || call.endedNanoseconds ?? .max < call.invokedNanoseconds {
-                judgement.violated("an operation ended before it began", by: [call])
+                result.violated("an operation completed before it was invoked", by: [call])
             }
         }
     }
