@@ -1,4 +1,4 @@
-// Runs the API key commands of docs/security.md against real nodes.
+// Runs the API key commands of docs/operations/authentication.md against real nodes.
 
 import Client
 import ClusterTools

@@ -1,7 +1,7 @@
 import MnemeClient
 import Testing
 
-/// The API in docs/client.md works as documented, with `MnemeClient` as the only import.
+/// The API in docs/guide/swift-client.md works as documented, with `MnemeClient` as the only import.
 struct LibraryTests {
     @Test func `a program stores, changes, links, recalls and deletes`() async throws {
         try await RealCluster.run(nodes: 1) { cluster in

@@ -57,7 +57,8 @@ import Testing
 
     // MARK: log corruption
 
-    /// Builds a log segment with one record for each given type and body length. It follows docs/disk-format.md, but
+    /// Builds a log segment with one record for each given type and body length. It follows
+    /// docs/internals/disk-format.md, but
     /// has no checksums.
     private static func segment(_ bodies: [(type: UInt8, bytes: Int)]) -> Data {
         var bytes = [UInt8](repeating: 0, count: 4_096)

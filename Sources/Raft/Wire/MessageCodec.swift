@@ -1,4 +1,5 @@
-/// The binary encoding of `Message`, which is the body of every frame after the handshake. See `docs/wire-format.md`.
+/// The binary encoding of `Message`, which is the body of every frame after the handshake. See
+/// `docs/internals/wire-format.md`.
 ///
 /// Fields are little-endian and fixed-width, so the size is known before encoding and payloads are copied once. The
 /// codec leaves semantic checks (contiguity, terms) to the core. It accepts only one encoding of each value and must

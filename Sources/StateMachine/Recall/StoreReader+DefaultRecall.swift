@@ -3,7 +3,8 @@ import Glibc
 /// The default ranking, which blends lexical (BM25) and semantic scores and gives a bonus to the neighbours of good
 /// matches.
 ///
-/// docs/ranking.md explains how the candidates and weights were chosen. Values that change with use are ignored,
+/// docs/internals/ranking.md explains how the candidates and weights were chosen. Values that change with use are
+/// ignored,
 /// because recalling a memory does not make it more relevant. The number of rows scored is bounded however common the
 /// terms are, but the result is never empty if a row that passes the filters contains one of them.
 extension StoreReader {

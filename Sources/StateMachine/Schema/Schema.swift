@@ -1,7 +1,7 @@
 /// The schema versions, and the creation and verification of a store's database.
 ///
 /// The schema must not use triggers, because they make FTS5 flush its pending terms for every row
-/// (docs/decisions/002-sqlite-c-api.md).
+/// (docs/internals/decisions/002-sqlite-c-api.md).
 enum Schema {
     /// The lowest supported version. The version is stored in `meta`, and a database outside `versionMin...version` is
     /// refused. A new store starts at this version and is migrated by the log (`Migration`).
@@ -121,7 +121,8 @@ struct Meta: Hashable {
     /// Whether the apply rules of feature level 8 (`FeatureLevel.mergeAndAuthFixes`) are in force.
     var hasIntegrityRules: Bool { schemaVersion >= Schema.integrityVersion }
     /// Whether the apply rules of feature level 3 are in force. They preserve TTLs, version conditions and policies in
-    /// cases where v0.6.3 and lower levels lose them (docs/state-machine.md). Earlier log entries must still replay to
+    /// cases where v0.6.3 and lower levels lose them (docs/internals/state-machine.md). Earlier log entries must still
+    /// replay to
     /// the same rows.
     var keepsPromises: Bool { hasChanges }
     /// The highest feature level whose commands can be applied with this schema.
@@ -161,7 +162,7 @@ struct Meta: Hashable {
 public struct AppliedState: Hashable, Sendable {
     public var index: UInt64
     public var term: UInt64
-    /// Rolling SHA-256 of everything applied (docs/decisions/006-digest.md).
+    /// Rolling SHA-256 of everything applied (docs/internals/decisions/006-digest.md).
     public var digest: [UInt8]
     /// The state machine's time in nanoseconds since 1970: the agreed time or, before the first agreement, the largest
     /// command time so far.

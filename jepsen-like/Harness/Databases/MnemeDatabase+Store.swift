@@ -85,7 +85,7 @@ extension MnemeDatabase {
         }
     }
 
-    /// Sends a write and classifies its outcome (docs/consistency.md, "Writes").
+    /// Sends a write and classifies its outcome (docs/reference/consistency.md, "Writes").
     public static func send(_ request: ClientRequest, on connection: NodeConnection) async -> Answer {
         switch await exchange(request, on: connection) {
         case .lost(let error):

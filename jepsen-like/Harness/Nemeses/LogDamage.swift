@@ -5,7 +5,8 @@ import JSON
 ///
 /// Such damage cannot be a torn write, because a record is written only after the previous one is durable. A node that
 /// mistakes it for a torn write discards the later records, which it may have acknowledged. Records are located through
-/// the fixed part of the disk format (docs/disk-format.md). The very last records are left intact, because a node may
+/// the fixed part of the disk format (docs/internals/disk-format.md). The very last records are left intact, because a
+/// node may
 /// legitimately treat damage there as a torn write.
 enum LogDamage {
     struct Record: Hashable {

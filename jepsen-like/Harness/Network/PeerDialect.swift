@@ -5,7 +5,8 @@ import NIOCore
 /// Unless each pair of nodes has its own port, the first bytes of a connection must identify the sender.
 public enum PeerDialect: Sendable {
     /// Frames of length, checksum and body. The first frame contains the sender's advertised address
-    /// (docs/wire-format.md), which is a port of the proxy. `nodesByPort` maps these ports to node indices. Node ids
+    /// (docs/internals/wire-format.md), which is a port of the proxy. `nodesByPort` maps these ports to node indices.
+    /// Node ids
     /// would not work, because a replaced node gets a new one.
     case mneme(places: [Int: Int])
     /// TLS records, which are forwarded unread. They do not identify the sender, so every pair of nodes needs its own

@@ -3,7 +3,8 @@ import NIOCore
 /// Checks two Raft invariants on the wire that clients cannot see: each term has at most one leader, and terms never
 /// decrease.
 ///
-/// Only the fixed header of a message is decoded (docs/wire-format.md), so that the proxy also works with other builds.
+/// Only the fixed header of a message is decoded (docs/internals/wire-format.md), so that the proxy also works with
+/// other builds.
 struct WireWatch {
     /// The state of one connection. Its sender is a single process that sends in order, so its terms must not decrease.
     struct Connection {

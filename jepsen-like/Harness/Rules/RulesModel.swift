@@ -1,4 +1,4 @@
-/// An executable model of docs/rules.md: visibility, permissions, expiry and the relations between memories.
+/// An executable model of docs/guide/policies.md: visibility, permissions, expiry and the relations between memories.
 ///
 /// It shares no code with the product. Each request updates the model and returns the HTTP status that a node must
 /// return.

@@ -101,7 +101,8 @@ extension Simulation {
     }
 
     /// Restores a node from a copy, but only if every other node has seen a later run of it. Otherwise that node and
-    /// the copy could form a quorum that is indistinguishable from an old, legitimate one (docs/consistency.md).
+    /// the copy could form a quorum that is indistinguishable from an old, legitimate one
+    /// (docs/reference/consistency.md).
     private func putBack(_ id: NodeID, _ copy: DirectoryCopy, _ seed: UInt64) {
         let node = cluster.node(id)
         guard newestCommitted?.learners.contains(id) != true,

@@ -1,6 +1,6 @@
 // The second stage of recall: a reranker scores the best candidates, and its output is added to their scores.
 //
-// The reranker sees only memories that are visible to the caller. docs/ranking.md gives the formula.
+// The reranker sees only memories that are visible to the caller. docs/internals/ranking.md gives the formula.
 
 import Embedding
 

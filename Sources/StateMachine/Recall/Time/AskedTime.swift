@@ -1,6 +1,7 @@
 /// The time that a query asks about.
 ///
-/// docs/recall.md lists the supported expressions, and docs/ranking.md describes how memories are scored against them.
+/// docs/guide/recall.md lists the supported expressions, and docs/internals/ranking.md describes how memories are
+/// scored against them.
 enum AskedTime: Hashable {
     /// Any of these periods, in days since 1970.
     case within([ClosedRange<Int>])
