@@ -65,7 +65,7 @@ struct BackupFileTests {
             damaged[offset] ^= 1 << (random.next() % 8)
             #expect(throws: BackupError.self, "byte \(offset)") { try decode(damaged) }
         }
-        #expect(throws: BackupError.damaged("it goes on after its end at byte \(bytes.count)")) {
+        #expect(throws: BackupError.damaged("it has extra data after its end at byte \(bytes.count)")) {
             try decode(bytes + [0])
         }
     }
@@ -85,7 +85,7 @@ struct BackupFileTests {
     @Test func `other file types are recognized, and the error suggests what to do with them`() {
         let files: [([UInt8], String)] = [
             ([0x1f, 0x8b, 8], "gzip -dc"), (Array("SQLite format 3\0".utf8), "mneme import"),
-            (Array(#"{"memories":[]}"#.utf8), "mneme import"), (Array(#"{"error":"no"}"#.utf8), "error message"),
+            (Array(#"{"memories":[]}"#.utf8), "mneme import"), (Array(#"{"error":"no"}"#.utf8), "error response"),
             (TarHeader.encode(name: "log/meta", bytes: 0, seconds: 0), "unpack it"),
         ]
         for (bytes, advice) in files {

@@ -110,7 +110,7 @@ struct MemoryClientTests {
         defer { for node in [silent, healthy] { node.stop() } }
         let client = client([silent.endpoint, healthy.endpoint], callMilliseconds: 30)
         let error = await #expect(throws: ClientError.self) { try await client.list(MemoryFilter()) }
-        #expect(error?.description.contains("\(healthy.endpoint): not asked, the time was up") == true)
+        #expect(error?.description.contains("\(healthy.endpoint): not tried before the call timed out") == true)
         #expect(healthy.requests.isEmpty)
     }
 
@@ -186,7 +186,7 @@ struct MemoryClientTests {
                     _ = try await client.list(MemoryFilter())
                 }
             }
-            #expect(error?.description.contains("answered out of contract") == true)
+            #expect(error?.description.contains("unexpected response from \(node.endpoint)") == true)
         }
     }
 

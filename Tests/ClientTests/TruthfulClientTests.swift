@@ -52,7 +52,8 @@ import Testing
         let other = try ScriptedNode { _ in Self.foreign(404) }
         defer { other.stop() }
         let error = await #expect(throws: ClientError.self) { try await client([other]).memory(id: "a") }
-        #expect(error?.description.contains("\(other.endpoint): HTTP status 404 from something that is not") == true)
+        #expect(
+            error?.description.contains("\(other.endpoint): HTTP status 404 from a proxy or another server") == true)
         #expect(other.requests.count == 1)
     }
 
@@ -76,7 +77,7 @@ import Testing
         let error = await #expect(throws: ClientError.self) {
             try await client([node], milliseconds: 1_000).removeMember(2, waitMilliseconds: 600_000)
         }
-        #expect(error?.description.contains("may or may not have taken effect") == true)
+        #expect(error?.description.contains("may have taken effect, or may still do so") == true)
         #expect(node.requests.count { $0.method == "DELETE" } == 1)
     }
 

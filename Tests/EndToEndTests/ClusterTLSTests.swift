@@ -47,7 +47,7 @@ import Testing
             }
             for node in 1...3 { try await restart(node, "") }
             let table = try await run(status, fixture)
-            #expect(table.contains("required  required  364") && table.contains("nobody"))
+            #expect(table.contains("required  required  364") && table.contains("  none"))
             let plain = try await run("store -T t -c c --endpoints \(fixture.http(1))", fixture, code: 1)
             #expect(plain.contains("https://") && !plain.contains("may or may not"))
         }
@@ -80,7 +80,7 @@ import Testing
             #expect(try await curl(bare, fixture).status != 0)
             let refused = try await run(
                 "store -T t -c c --certs mneme-certs --endpoints \(fixture.http(1))", fixture, code: 1)
-            #expect(refused.contains("wants to see a certificate") && !refused.contains("may or may not"))
+            #expect(refused.contains("requires a client certificate") && !refused.contains("may or may not"))
             func metric(_ name: String, is value: Int) async throws {
                 let own = "--cert mneme-certs/client-admin/tls.crt --key mneme-certs/client-admin/tls.key"
                 try await fixture.until("\(name) is \(value)") {
@@ -95,7 +95,9 @@ import Testing
             try await metric("expiry_days", is: 4_999)
             try FileManager.default.removeItem(atPath: fixture.path + "/mneme-certs/node-1/tls.key")
             try await metric("files_refused", is: 1)
-            try await fixture.until("a warning") { first.text.contains("that it had: failed to read TLS key from") }
+            try await fixture.until("a warning") {
+                first.text.contains("the previous TLS files: failed to read TLS key from")
+            }
             _ = try await client(2, fixture).store(note)
             #expect(!first.text.contains("lost the connection"))
             first.child.send(SIGTERM)
@@ -128,7 +130,7 @@ import Testing
             #expect(try await run("certs create --nodes a,b:9077", fixture, code: 1).contains("'b:9077'"))
             #expect(!FileManager.default.fileExists(atPath: fixture.path + "/mneme-certs"))
             try await run("certs create --nodes 'a.example+[fd00::1], b'", fixture)
-            #expect(try await run("certs create --nodes c", fixture, code: 1).contains("exists already"))
+            #expect(try await run("certs create --nodes c", fixture, code: 1).contains("already exists"))
             try await run("certs renew node-1", fixture)
             let check =
                 "verify -x509_strict -verify_hostname a.example -verify_ip fd00::1 -CAfile ca.crt node-1/tls.crt"

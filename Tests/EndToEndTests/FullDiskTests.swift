@@ -134,11 +134,11 @@ struct SmallDisk {
                 reply = try await put([1], node)
             }
             let output = String(decoding: Array(reply.body.readableBytesView), as: UTF8.self)
-            let requirement = /[0-9]+ MiB free, (13|17|21) MiB wanted/
+            let requirement = /[0-9]+ MiB free, (13|17|21) MiB needed/
             #expect(reply.status == 503 && output.contains(requirement), "\(reply.status) \(output)")
             await node.stop()
             let log = try String(contentsOfFile: node.output, encoding: .utf8)
-            #expect(log.contains("/data/log has too little room for new writes: "), "\(log)")
+            #expect(log.contains("/data/log has too little free space for new writes: "), "\(log)")
             #expect(log.contains(requirement), "\(log)")
         }
     }
@@ -171,7 +171,7 @@ struct SmallDisk {
             for round in 0..<2 {
                 let refused = try await SingleNode.refused(data: data, output: outputs + "/refused-\(round).log", words)
                 #expect(refused.exit == .code(1))
-                #expect(refused.text.contains("no room for log file \(data)/log/"), "\(refused.text)")
+                #expect(refused.text.contains("not enough disk space for log file \(data)/log/"), "\(refused.text)")
                 #expect(refused.text.contains("4210688 bytes are needed"))
             }
             try disk.resize(mebibytes: 200)

@@ -41,7 +41,7 @@ extension Yard {
                 export MNEME_ENDPOINTS=\(fixture.http(2))
                 fails 'invalid API key' mneme list --api-key ''
                 mneme store -n ops -T t -c c --api-key " $key "
-                fails "no right 'write' in 'hr', but has it in 'ops/" mneme store -n hr -T t -c c --api-key $key
+                fails "lacks the permission 'write' in 'hr', but has it in 'ops/" mneme store -n hr -T t -c c --api-key $key
                 mneme audit --agent ai:planner | grep '127.0.0.1 *stored'
                 next=$(mneme keys rotate $key --endpoints \(fixture.http(1)))
                 fails 'invalid API key' mneme list --api-key $key
@@ -96,13 +96,13 @@ extension Yard {
                 fails 'invalid API key' mneme list --certs $planner
                 mneme keys create --agent ai:planner --may write --in ops --certificate $planner/tls.crt
                 mneme store --certs $planner -n ops -T t -c c
-                fails 'no right' mneme store --certs $planner -n hr -T t -c c
+                fails 'lacks the permission' mneme store --certs $planner -n hr -T t -c c
                 mneme certs renew client-admin client-planner
                 fails 'invalid API key' mneme list --certs $planner
                 mneme audit -n ops | grep ai:planner
                 echo '{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"memory_list"}}' > call
                 mneme mcp --api-key mneme_wrong < call | grep 'set MNEME_API_KEY'
-                mneme mcp --endpoints http://$MNEME_ENDPOINTS < call | grep 'speaks TLS only'
+                mneme mcp --endpoints http://$MNEME_ENDPOINTS < call | grep 'the server requires TLS'
                 mneme mcp install --client codex --file entry --yes --api-key ' mneme_own '
                 grep 'MNEME_API_KEY = "mneme_own"' entry
                 """)
@@ -116,7 +116,7 @@ extension Yard {
             try await fixture.store(through: 1)
             try await fixture.shell(
                 """
-                fails 'is no role' mneme keys create --agent ai:planner --may wirte
+                fails 'unknown role' mneme keys create --agent ai:planner --may wirte
                 : > file
                 (XDG_CONFIG_HOME="$PWD/file"; fails 'No key was made' mneme keys create --agent a \(words))
                 mneme keys list | grep 'mode: open'

@@ -262,7 +262,7 @@ import Testing
                         headers: [.init("X-Consistency", "stale"), .init("X-Max-Staleness-Ms", "100")]), to: leader,
                     timeoutMilliseconds: 10_000)
                 guard reply.response.status == 503 else { return false }
-                #expect(reply.response.bodyText.contains("X-Max-Staleness-Ms asked for at most 100 ms"))
+                #expect(reply.response.bodyText.contains("X-Max-Staleness-Ms allows at most 100 ms"))
                 #expect((reply.response.header("X-Mneme-Age-Ms").flatMap { Int($0) } ?? 0) > 100)
                 return true
             }

@@ -58,7 +58,7 @@ import Testing
             #expect(await other.ended() == .code(0))
             let recovery = try fixture.mneme("recover --data-dir n0 --from-peers \(fixture.http(1))")
             #expect(await recovery.ended() == .code(1))
-            #expect(recovery.text.contains("may be another cluster"))
+            #expect(recovery.text.contains("may be a different cluster"))
         }
     }
 
@@ -70,7 +70,7 @@ import Testing
             let body = Array(#"{"title":"t","content":"c"}"#.utf8)
             let request = ClientRequest(method: "POST", target: "/api/v1/memories", body: body)
             let text = try await fixture.client(0).sendOnce(request, to: 0).response.bodyText
-            #expect(text.contains("all its founders") && text.contains(fixture.raft(2)), "\(text)")
+            #expect(text.contains("all its initial members") && text.contains(fixture.raft(2)), "\(text)")
         }
     }
 
@@ -116,7 +116,7 @@ import Testing
             #expect(await ours[1].ended() == .code(0))
             let recovery = try fixture.mneme("recover --data-dir n1 --from-peers \(fixture.http(2))")
             #expect(await recovery.ended() == .code(1))
-            #expect(recovery.text.contains("no member that this directory has met"), "\(recovery.text)")
+            #expect(recovery.text.contains("no member that is recorded in this directory"), "\(recovery.text)")
             #expect(try await fixture.client(2).members().members.count == 1)
         }
     }

@@ -71,7 +71,7 @@ import Testing
             #expect(members.exit == .code(1))
             // The flags are checked against the initial member list or, once the node has recorded its own directory,
             // against the replicated configuration.
-            #expect(members.text.contains("--peer names node"))
+            #expect(members.text.contains("--peer lists node"))
         }
     }
 
@@ -121,7 +121,7 @@ import Testing
                 ], outputPath: root + "/few.log")
             #expect(await few.exited(within: .seconds(30)) == .code(1))
             let text = try String(contentsOfFile: root + "/few.log", encoding: .utf8)
-            #expect(text.contains("the limit of open files is 200"), "\(text)")
+            #expect(text.contains("the open file limit is 200"), "\(text)")
         }
     }
 

@@ -146,7 +146,7 @@ import Testing
             try bytes.write(to: URL(fileURLWithPath: path))
             try #require(utimensat(AT_FDCWD, path, [status.st_atim, status.st_mtim], 0) == 0)
             let restore = try fixture.mneme("restore --from n1 --data-dir n2 --segment-bytes 9437184")
-            await expectEnd(restore, code: 1, saying: "changed a page since it was written: page ")
+            await expectEnd(restore, code: 1, saying: "page checksum mismatch: page ")
             #expect(!FileManager.default.fileExists(atPath: fixture.path + "/n2"))
         }
     }

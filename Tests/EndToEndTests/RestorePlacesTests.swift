@@ -43,7 +43,7 @@ import Testing
             #expect(try files.destinationOfSymbolicLink(atPath: link) == run.directory + "/large")
 
             let inside = try await RestoreRun.mneme(["restore", "--from", run.data, "--data-dir", run.data + "/new"])
-            #expect(inside.exit == .code(1) && inside.text.contains("only read"), "\(inside.text)")
+            #expect(inside.exit == .code(1) && inside.text.contains("a restore must not modify"), "\(inside.text)")
         }
     }
 
@@ -103,7 +103,9 @@ import Testing
                 let recover = try await RestoreRun.mneme([
                     "recover", "--from-peers", "http://127.0.0.1:1", "--data-dir", disk.path,
                 ])
-                #expect(recover.exit == .code(1) && recover.text.contains("no room for a new log"), "\(recover.text)")
+                #expect(
+                    recover.exit == .code(1) && recover.text.contains("too little free space for a new log"),
+                    "\(recover.text)")
             }
             try await SmallDisk.with(mebibytes: 4) { disk, _ in
                 let full = try await RestoreRun.mneme(
@@ -151,7 +153,7 @@ import Testing
             let target = run.directory + "/new"
             let refused = try await RestoreRun.mneme(
                 ["restore", "--from", mixed, "--data-dir", target] + RestoreRun.words)
-            #expect(refused.exit == .code(1) && refused.text.contains("store/ is the newer part"), "\(refused.text)")
+            #expect(refused.exit == .code(1) && refused.text.contains("store/ is newer"), "\(refused.text)")
             #expect(!refused.text.contains("peers") && !files.fileExists(atPath: target), "\(refused.text)")
 
             try await Task.sleep(for: .seconds(1))

@@ -21,7 +21,7 @@ import Testing
             let running = real.cluster.layout.members[1].dataDirectory
             let target = real.cluster.layout.directory + "/restored"
             let busy = try await mneme(["restore", "--from", running, "--data-dir", target] + Self.words)
-            #expect(busy.exit == .code(1) && busy.text.contains("a node runs on"), "\(busy.text)")
+            #expect(busy.exit == .code(1) && busy.text.contains("a node is running on"), "\(busy.text)")
             #expect(!FileManager.default.fileExists(atPath: target))
 
             try await real.cluster.stop(1, within: .seconds(20))

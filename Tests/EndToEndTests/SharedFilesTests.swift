@@ -84,7 +84,7 @@ import Testing
         }
         try await Storage.until("apply waits") {
             let problems = try await node.client.storage()["problems"]?.text ?? ""
-            return problems.contains("wait for room") && problems.contains("nearly full")
+            return problems.contains("are waiting for disk space") && problems.contains("nearly full")
         }
         faults = disk_shim_faults()
         try #require(disk_shim_faults_write(state, &faults) == 0)

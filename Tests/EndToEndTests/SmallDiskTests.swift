@@ -28,9 +28,10 @@ import Testing
                 try await client.writeLarge(0..<10, to: leader)
             }
             try await real.untilServing([away])
-            try await untilShown("the snapshot for node \(away + 1) waits", "snapshot_out", on: try await real.leader())
+            try await untilShown(
+                "the snapshot for node \(away + 1) is delayed", "snapshot_out", on: try await real.leader())
             for index in 0..<3 where index != away { try disks[index].resize(mebibytes: 90) }
-            try await untilShown("a snapshot was not taken", "snapshot_in", on: away)
+            try await untilShown("a snapshot was rejected", "snapshot_in", on: away)
             try disks[away].resize(mebibytes: 90)
             try await Storage.until("it is installed") { try await client.status(of: away).appliedIndex > 420 }
             try await client.expectLarge(390..<400, from: away)
@@ -59,7 +60,7 @@ import Testing
                 }
             }
             await node.stop()
-            #expect(try Storage.text(node.output).contains("storage budget for 80 MiB of room: database 0 of"))
+            #expect(try Storage.text(node.output).contains("storage budget for 80 MiB of disk space: database 0 of"))
         }
     }
 
@@ -112,12 +113,13 @@ import Testing
                     ["recover", "--from-peers", "http://\(endpoint)", "--data-dir", member.dataDirectory],
                     in: member.directory)
             }
-            #expect(try await recover(from: real.cluster.endpoints[leader]).text.contains("a node runs on"))
+            #expect(try await recover(from: real.cluster.endpoints[leader]).text.contains("a node is running on"))
             #expect(try await real.client.members(first: leader).members.count == 3)
             try await real.cluster.kill(index)
             let other = try await SingleNode.start(
                 data: member.directory + "/other", output: member.directory + "/other.log", Storage.shortLog)
-            #expect(try await recover(from: other.client.endpoints[0]).text.contains("but these nodes are of"))
+            #expect(
+                try await recover(from: other.client.endpoints[0]).text.contains("but these nodes belong to cluster"))
             await other.stop()
             let done = try await recover(from: real.cluster.endpoints[leader])
             try #require(done.exit == .code(0), "\(done.text)")

@@ -60,12 +60,12 @@ import Testing
             try await fixture.real.until("the row is there") { fixture.peer.titles == ["ours"] }
             // The row arrives during a cycle, but the daemon logs only when the cycle ends.
             try await fixture.real.until("the daemon says that the peer works again") {
-                try String(contentsOfFile: output, encoding: .utf8).contains("works again")
+                try String(contentsOfFile: output, encoding: .utf8).contains("sync has recovered")
             }
             child.send(SIGTERM)
             #expect(await child.exited(within: .seconds(10)) == .code(0))
             let text = try String(contentsOfFile: output, encoding: .utf8)
-            #expect(text.contains("\(fixture.peer.url): answered 500"), "\(text)")
+            #expect(text.contains("\(fixture.peer.url): returned status 500"), "\(text)")
             await hung.stop()
         }
         try directory.remove()

@@ -38,7 +38,7 @@ import Testing
             #expect(refused.status != 0 && refused.output.isEmpty)
             await node.stop()
             let log = try String(contentsOfFile: root + "/node.log", encoding: .utf8)
-            #expect(log.contains("the client showed no certificate"), "\(log)")
+            #expect(log.contains("a client certificate is required, but none was presented"), "\(log)")
         }
     }
 
@@ -63,13 +63,13 @@ import Testing
             _ = try await node.store("told to nobody")
             let deadline = ContinuousClock.now + .seconds(30)
             var log = ""
-            while !log.contains("no certificates of authorities, neither in /none nor in /nowhere"),
+            while !log.contains("no CA certificates in /none or /nowhere"),
                 ContinuousClock.now < deadline
             {
                 try await Task.sleep(for: .milliseconds(50))
                 log = try String(contentsOfFile: root + "/node.log", encoding: .utf8)
             }
-            #expect(log.contains("no certificates of authorities, neither in /none nor in /nowhere"), "\(log)")
+            #expect(log.contains("no CA certificates in /none or /nowhere"), "\(log)")
             await node.stop()
             await subscriber.stop()
         }
@@ -81,7 +81,7 @@ import Testing
             let ending = try await SingleNode.refused(
                 data: root + "/data", output: root + "/node.log",
                 ["--tls-cert", made.server.certificate, "--tls-key", made.client.key])
-            #expect(ending.exit == .code(1) && ending.text.contains("does not go with"), "\(ending.text)")
+            #expect(ending.exit == .code(1) && ending.text.contains("does not match TLS cert"), "\(ending.text)")
             #expect(!FileManager.default.fileExists(atPath: root + "/data"))
             let alone = try await SingleNode.refused(
                 data: root + "/data", output: root + "/alone.log", ["--tls-cert", made.server.certificate])

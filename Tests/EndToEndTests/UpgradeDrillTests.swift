@@ -30,7 +30,7 @@ import Testing
             output: directory.path + "/drill.log")
         #expect(ended.exit == .code(0), "\(ended.text)")
         #expect(ended.text.contains("\"passed\":true"), "\(ended.text)")
-        #expect(ended.text.components(separatedBy: "comes back with the new build").count == 4, "\(ended.text)")
+        #expect(ended.text.components(separatedBy: "restarts on the new build").count == 4, "\(ended.text)")
         try directory.remove()
     }
 

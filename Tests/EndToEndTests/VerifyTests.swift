@@ -26,7 +26,7 @@ import Testing
             let few = await #expect(throws: ToolError.self) {
                 try await DigestComparison([real.cluster.endpoints[1]]).run(content: false)
             }
-            #expect(few?.description.contains("3 members and 1 endpoints were named") == true)
+            #expect(few?.description.contains("3 members, but only 1 endpoints were given") == true)
             let whole = try await DigestComparison(real.cluster.endpoints).run(content: true)
             #expect(whole.isEqual && whole.tablesCompared == 42, "\(whole)")
 

@@ -21,7 +21,7 @@ struct EndpointTests {
             ("", "it is empty"), ("localhost", "the port is missing"), (":9077", "the host is missing"),
             ("localhost:", "the port must be a number"), ("localhost:0", "from 1 to 65535"),
             ("localhost:65536", "from 1 to 65535"), ("localhost:+80", "the port must be a number"),
-            ("localhost:9077/api", "must not carry a path"), ("https://localhost", "the port is missing"),
+            ("localhost:9077/api", "must not contain a path"), ("https://localhost", "the port is missing"),
             ("ftp://localhost:1", "unknown scheme"), ("::1:9077", "needs brackets"),
             ("[::1]9077", "the port is missing"),
             ("[::1:9077", "the closing ']'"), ("me@host:1", "user name"), ("a b:1", "characters"),

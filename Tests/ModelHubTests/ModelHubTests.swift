@@ -134,12 +134,14 @@ import TextFormats
     }
 
     @Test(arguments: [
-        (ScriptedNode.Reply.json(200, String(content.reversed())), "another SHA-256", 1),
-        (.json(200, content + "!"), "something else", 1), (.json(200, "<html>log in</html>"), "something else", 1),
-        (.json(404, ""), "404 for revision ffb93f3b; for the main branch", 2), (.json(503, ""), "answers 503", 4),
+        (ScriptedNode.Reply.json(200, String(content.reversed())), "the wrong SHA-256", 1),
+        (.json(200, content + "!"), "does not match the file's size", 1),
+        (.json(200, "<html>log in</html>"), "does not match the file's size", 1),
+        (.json(404, ""), "404 for revision ffb93f3b; for the main branch", 2),
+        (.json(503, ""), "returned status 503", 4),
         (.rawThenClose(""), "closed", 4),
         (.json(302, "", headers: ["Location: /again"]), "more than 8 times", 9),
-        (.json(302, "", headers: ["Location: gopher:nothing"]), "no http or https", 1),
+        (.json(302, "", headers: ["Location: gopher:nothing"]), "without a valid http or https", 1),
     ])
     func `a failure is reported with a remedy, and no file is installed`(
         reply: ScriptedNode.Reply, reason: String, requestCount: Int
@@ -162,7 +164,7 @@ import TextFormats
         } body: { fixture in
             fixture.hub.options.silenceMillisecondsMax = 10
             let failure = await fixture.failure()
-            #expect(failure.contains("no answer within 10 ms"))
+            #expect(failure.contains("no response within 10 ms"))
         }
     }
 
@@ -174,7 +176,7 @@ import TextFormats
             defer { close(other) }
             try #require(flock(other, LOCK_EX) == 0)
             let failure = await fixture.failure()
-            #expect(failure.contains("another fetch") && fixture.server.requests.isEmpty)
+            #expect(failure.contains("another download") && fixture.server.requests.isEmpty)
         }
     }
 

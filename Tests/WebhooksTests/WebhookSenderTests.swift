@@ -79,7 +79,7 @@ import Testing
                 #expect(await sender.send(Self.message, to: "http://localhost:\(port)/500").problem == "answered 500")
                 #expect(await sender.send(Self.message, to: "http://127.0.0.1:\(port)/302").problem == "answered 302")
                 let closed = await sender.send(Self.message, to: "http://127.0.0.1:\(port)/close").problem
-                #expect(closed == "the connection was closed without an answer")
+                #expect(closed == "the connection was closed without a response")
                 #expect(
                     await sender.send(Self.message, to: "https://127.0.0.1:\(port)/204").problem != nil, "no TLS there")
                 #expect(await sender.send(Self.message, to: "http://10.0.0.1/").problem != nil)
@@ -89,7 +89,7 @@ import Testing
         try await Self.withSender(timeout: .milliseconds(500)) { sender, _ in
             try await Self.withServer { port, _ in
                 let silent = await sender.send(Self.message, to: "http://127.0.0.1:\(port)/silent").problem
-                #expect(silent == "no answer within 500 ms")
+                #expect(silent == "no response within 500 ms")
             }
         }
     }
@@ -141,7 +141,7 @@ import Testing
             try await Self.withServer { port, _ in free = port }
             #expect(await sender.send(Self.message, to: "http://127.0.0.1:\(free)/204").problem != nil)
             let inside = await sender.send(Self.message, to: "https://inside.example.com/").problem
-            #expect(inside == "'inside.example.com' stands for a loopback address")
+            #expect(inside == "'inside.example.com' resolves to a loopback address")
         }
     }
 
@@ -151,10 +151,10 @@ import Testing
         try await Self.withServer { port, seen in
             try await Self.withSender(names, threads: 1, timeout: .milliseconds(500)) { sender, _ in
                 let stuck = await sender.send(Self.message, to: "https://stuck.example.com/").problem
-                #expect(stuck == "its name was not resolved within 500 ms")
+                #expect(stuck == "the host name was not resolved within 500 ms")
                 // The only resolver thread is busy, so the next lookup waits, times out and is never run.
                 let behind = await sender.send(Self.message, to: "http://localhost:\(port)/204").problem
-                #expect(behind == "its name was not resolved within 500 ms")
+                #expect(behind == "the host name was not resolved within 500 ms")
                 // An IP address needs no resolver thread.
                 #expect(await sender.send(Self.message, to: "http://127.0.0.1:\(port)/204").problem == nil)
             }
@@ -178,13 +178,15 @@ import Testing
                     group.addTask { await sender.send(Self.message, to: "https://stuck\(number).example.com/").problem }
                 }
                 let refused = try await group.next() ?? nil
-                #expect(refused?.hasSuffix("1 other names wait for a resolver thread") == true, "\(refused ?? "nil")")
+                #expect(
+                    refused?.hasSuffix("1 other names are waiting for a resolver thread") == true, "\(refused ?? "nil")"
+                )
                 // Counted before the lookup is released, because a send that starts afterwards would correctly look it
                 // up again.
                 #expect(names.asked.withLock { $0.filter { $0 == "stuck1.example.com" }.count } == 1)
                 names.free()
                 for try await each in group {
-                    #expect(each?.hasSuffix("stands for a loopback address") == true, "\(each ?? "nil")")
+                    #expect(each?.hasSuffix("resolves to a loopback address") == true, "\(each ?? "nil")")
                 }
             }
         }
@@ -193,9 +195,9 @@ import Testing
             async let first = sender.send(Self.message, to: "https://stuck1.example.com/").problem
             try await stuckNames.bell.until("one lookup") { stuckNames.asked.withLock { $0.count } == 1 }
             let second = await sender.send(Self.message, to: "https://example.com/").problem
-            #expect(second == "cannot resolve 'example.com': all 1 resolver threads are stuck in other names")
+            #expect(second == "cannot resolve 'example.com': all 1 resolver threads are stuck resolving other names")
             stuckNames.free()
-            #expect(await first?.hasSuffix("stands for a loopback address") == true)
+            #expect(await first?.hasSuffix("resolves to a loopback address") == true)
         }
     }
 

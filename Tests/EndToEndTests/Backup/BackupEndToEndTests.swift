@@ -89,9 +89,9 @@ import Testing
             try await fixture.expect(0, "signers add ada.pem --generate \(old) \(admin) > ada.pub")
             try await fixture.expect(0, "store -T Day -c Tuesday --sign ada.pem \(old) \(admin)")
             // Until keys are required, a caller without a key may do nearly everything, but may not take a backup.
-            try await fixture.expect(1, "backup b.tar \(old)", says: "needs a key with admin")
+            try await fixture.expect(1, "backup b.tar \(old)", says: "needs a key with the admin permission")
             try await fixture.expect(
-                1, "backup b.tar \(old) --api-key $(cat reader.key)", says: "needs a key with admin")
+                1, "backup b.tar \(old) --api-key $(cat reader.key)", says: "needs a key with the admin permission")
             try await fixture.expect(0, "keys require \(old) \(admin)")
 
             let restore = "restore --from - --data-dir n2 --advertise \(fixture.raft(2)) \(Yard.smallLog)"
@@ -135,7 +135,7 @@ import Testing
             var flipped = whole
             flipped[whole.count / 2] ^= 4
             let cases: [([UInt8], String)] = [
-                (flipped, "is damaged"), (Array(whole.dropLast()), "is cut short"), ([], "is empty"),
+                (flipped, "is damaged"), (Array(whole.dropLast()), "is truncated"), ([], "is empty"),
             ]
             for (bytes, words) in cases {
                 try fixture.write(bytes, to: "bad.tar")
@@ -159,7 +159,7 @@ import Testing
                 sed s/\(digest)/\(String(digest.reversed()))/ b.tar > c.tar && sed -i s/$(sum b.tar)/$(sum c.tar)/ c.tar &&
                 """
             try await fixture.expect(
-                1, "backup verify c.tar", before: forge, says: "table 'memories' is not what the node had")
+                1, "backup verify c.tar", before: forge, says: "table 'memories' differs from the source node's table")
         }
     }
 
@@ -181,9 +181,10 @@ import Testing
             try fixture.makeDirectory("out")
 
             try await fixture.expect(
-                1, "backup out --endpoints \(dying.endpoint),\(lying.endpoint)", says: "the connection ended",
+                1, "backup out --endpoints \(dying.endpoint),\(lying.endpoint)", says: "the connection closed",
                 "is damaged")
-            try await fixture.expect(1, "backup out --timeout 2 --endpoints \(silent.endpoint)", says: "silent for 2 s")
+            try await fixture.expect(
+                1, "backup out --timeout 2 --endpoints \(silent.endpoint)", says: "sent nothing for 2 s")
             try await fixture.expect(1, "backup b.tar --force --endpoints \(dying.endpoint)")
             #expect(try fixture.bytes("b.tar") == whole)
             let stopped = try fixture.mneme("backup out --endpoints \(silent.endpoint)")
@@ -213,12 +214,12 @@ import Testing
             try await fixture.client(1).writeLarge(0..<30)
             let from = "--endpoints \(fixture.http(1))"
             try await fixture.expect(
-                1, "backup \(target.path) \(from)", says: "the disk of \(target.path) has 1.0 MiB free")
+                1, "backup \(target.path) \(from)", says: "the disk of \(target.path) has only 1.0 MiB free")
             #expect(try FileManager.default.contentsOfDirectory(atPath: target.path) == [])
             try await fixture.expect(
                 1, "backup b.tar \(from)", before: "ulimit -f 1000; exec", says: "cannot write b.tar")
             try own.crowd()
-            try await fixture.expect(1, "backup b.tar --timeout 2 \(from)", says: "no backup was made")
+            try await fixture.expect(1, "backup b.tar --timeout 2 \(from)", says: "no node provided a backup")
             #expect(try fixture.names() == ["n1"] && node.child.exit == nil)
         }
     }

@@ -37,7 +37,7 @@ import Testing
             try await fixture.store(through: 1)
             let own = "--data-dir n1 --port \(fixture.port(1))"
             try await fixture.expect(
-                0, "doctor \(own)", says: "node 1 of cluster mneme, running", "leader at", "all that answered")
+                0, "doctor \(own)", says: "node 1 of cluster mneme, running", "leader at", "all nodes that responded")
             try await fixture.expect(
                 0, "keys create --agent ada --may admin --endpoints \(fixture.http(1)) > admin.key")
             try await fixture.expect(1, "doctor \(own)", says: "export MNEME_API_KEY")
@@ -46,7 +46,8 @@ import Testing
             node.child.send(SIGTERM)
             #expect(await node.ended() == .code(0))
             try await fixture.expect(
-                0, "doctor \(own)", says: "stopped", "sound up to index", "free for the other nodes")
+                0, "doctor \(own)", says: "stopped", "intact up to index", "the Raft address \(fixture.raft(1)) is free"
+            )
             try await fixture.started(2, "--raft-port \(fixture.raftPort(1))")
             #expect(try await problems(fixture, own) == ["port"])
             try await fixture.expect(

@@ -102,7 +102,8 @@ import Testing
             try await mesh.client.remember("after")
             #expect(peer.memory(title: "after") != nil && peer.memory(id) == nil && peer.memory(theirs) != nil)
             try await eventually("the log names the link") {
-                try Storage.text(mesh.real.cluster.layout.members[0].logPath).contains("does not take linked \(id)")
+                try Storage.text(mesh.real.cluster.layout.members[0].logPath).contains(
+                    "rejected the change 'linked' of \(id)")
             }
         }
     }

@@ -221,7 +221,7 @@ import Testing
         let reply = try await node.client.ask("POST", "/memories", ["title": "t", "content": "c"])
         #expect(reply.status == 503 && reply.json["got"] == 1, "\(reply.json.text)")
         let status = try await node.client.send(ClientRequest(method: "GET", target: "/cluster/v1/status")).response
-        #expect(status.bodyText.contains("it is a node of this cluster"), "\(status.bodyText)")
+        #expect(status.bodyText.contains("the peer is a node of this cluster"), "\(status.bodyText)")
         await node.stop()
     }
 }

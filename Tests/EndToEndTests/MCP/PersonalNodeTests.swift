@@ -80,7 +80,7 @@ struct Person {
             try await user.agent().call("store", note)
             let agent = try user.agent([RealCluster.executable, "mcp", "--db", link])
             await agent.send("tools/call", ["name": "memory_stats"])
-            #expect(try await agent.receive().text.contains("1 rows were refused or clashed"))
+            #expect(try await agent.receive().text.contains("1 rows were rejected or conflicted"))
             withExtendedLifetime(holder) {}
         }
     }

@@ -76,7 +76,7 @@ async def lifecycle(agent):
         await asyncio.sleep(0 if (await agent.call("gc"))["collected"] else 0.1)
     assert await agent.call("forget", namespace="life", dry_run=True) == {"would_delete": 1, "dry_run": True}
     assert (await agent.call("forget", namespace="life", tags=["old"]))["deleted"] == 0
-    await agent.fails("tags must name a tag", "forget", namespace="life", tags=[])
+    await agent.fails("tags must contain a tag", "forget", namespace="life", tags=[])
     assert await agent.call("forget", namespace="life") == {"deleted": 1, "archived": True}
     rows = (await agent.call("archive_list", namespace="life"))["archived"]
     assert {(row["archive_reason"], row["tags"]) for row in rows} >= {("forget", "[]"), ("ttl_expired", "[]")}, rows
@@ -129,8 +129,8 @@ async def language_model(agent):
     assert (await agent.call("auto_tag", id=a))["all_tags"] == (await agent.call("get", id=a))["tags"] == ["sky", "yes", "sun"]
     assert (await agent.call("detect_contradiction", id_a=a, id_b=b))["contradicts"] is True
     await agent.fails("memory B not found", "detect_contradiction", id_a=a, id_b="x")
-    await agent.fails("answer is incomplete", "expand_query", query="length")
-    await agent.fails("has no dry_run", "auto_tag", id=a, dry_run=True)
+    await agent.fails("response is incomplete", "expand_query", query="length")
+    await agent.fails("does not support dry_run", "auto_tag", id=a, dry_run=True)
     first, again = [await agent.call("consolidate", ids=[a, b], title="weather", namespace="model", idempotency_key="w") for _ in "12"]
     assert first["summary_preview"].endswith("rain") and again["id"] == first["id"]
     assert (await agent.call("session_start", namespace="model", format="json"))["summary"].endswith("rain")
