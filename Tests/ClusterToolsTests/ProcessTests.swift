@@ -126,7 +126,7 @@ struct ProcessTests {
         let error = await #expect(throws: ToolError.self) {
             try await LeaderKill(cluster: cluster).waitForLeader()
         }
-        #expect(error?.description.contains("exited with exit code 1") == true)
+        #expect(error?.description.contains("ended with exit code 1") == true)
         #expect(await cluster.stopAll() == [])
         // Each node exited either by itself or on the signal from `stopAll`.
         #expect(cluster.layout.members.indices.allSatisfy { cluster.child($0)?.exit != nil })

@@ -46,7 +46,7 @@ import Testing
             let index = try #require((0...2).first { real.cluster.child($0)?.exit != nil })
             #expect(real.cluster.child(index)?.exit == Self.notTaken)
             let log = try copies.log(of: index)
-            #expect(log.contains("This cannot be unless"), "\(log.suffix(2_000))")
+            #expect(log.contains("This happens only if"), "\(log.suffix(2_000))")
             #expect(log.contains("mneme recover --from-peers"))
             #expect(log.contains("mneme restore"))
         }

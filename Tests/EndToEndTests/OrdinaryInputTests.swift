@@ -210,7 +210,7 @@ import Testing
             let alone = try await cli.mneme(["import", locked])
             #expect(alone.text.contains("created 5, "), "\(alone.text)")
             #expect(alone.text.contains("warning: \(locked)-wal does not exist"), "\(alone.text)")
-            #expect(alone.text.contains("not taken over: data that schema 20 adds to schema 16"), "\(alone.text)")
+            #expect(alone.text.contains("not imported: data that schema 20 adds to schema 16"), "\(alone.text)")
 
             // The newest row exists only in the write-ahead log, as in a copy of both files from a running server.
             let live = try database("live.db", memories: 5, "PRAGMA journal_mode = WAL")

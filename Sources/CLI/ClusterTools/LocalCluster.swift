@@ -70,7 +70,7 @@ public final class LocalCluster: Sendable {
         }
         guard exit == .code(0) else {
             throw ToolError(
-                "node \(id) \(why) and exited with \(exit)\(OutputTail.text(of: layout.members[index].logPath))")
+                "node \(id) \(why) and ended with \(exit)\(OutputTail.text(of: layout.members[index].logPath))")
         }
         children.withLock { $0[index] = nil }
     }
@@ -137,7 +137,7 @@ public final class LocalCluster: Sendable {
     public func deaths() -> [String] {
         layout.members.enumerated().compactMap { index, member in
             guard let exit = child(index)?.exit else { return nil }
-            return "node \(member.id) exited with \(exit)\(OutputTail.text(of: member.logPath))"
+            return "node \(member.id) ended with \(exit)\(OutputTail.text(of: member.logPath))"
         }
     }
 }

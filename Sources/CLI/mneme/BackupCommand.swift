@@ -109,7 +109,7 @@ struct BackupCommand: ParsableCommand {
                 document["sound"] = true
                 return print(document.text)
             }
-            print("\(path == BackupRestore.standardInput ? "the backup" : path) is sound: \(manifest.summary)")
+            print("\(path == BackupRestore.standardInput ? "the backup" : path) is valid: \(manifest.summary)")
             print("its checksums, the digest of its state and those of \(manifest.tables.count) tables agree")
         }
 

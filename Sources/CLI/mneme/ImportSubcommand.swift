@@ -65,7 +65,7 @@ struct ImportSubcommand: AsyncParsableCommand {
                     "created \(counts.created), replaced \(counts.replaced), unchanged \(counts.unchanged), "
                         + "skipped \(counts.skipped)\n")
             }
-            if !report.leftOut.isEmpty { print("not taken over: \(report.leftOut.joined(separator: ", "))") }
+            if !report.leftOut.isEmpty { print("not imported: \(report.leftOut.joined(separator: ", "))") }
         }
         if !report.errors.isEmpty { throw ExitCode(ExitStatus.failure) }
     }

@@ -41,21 +41,21 @@ public struct Contradiction: Hashable, Sendable, CustomStringConvertible {
         switch finding {
         case .majorityDiffers:
             return """
-                \(facts). This cannot be unless this node's data \(cause). Leave the other nodes running and rebuild \
+                \(facts). This happens only if this node's data \(cause). Leave the other nodes running and rebuild \
                 this one from them: mneme recover --from-peers URL --data-dir DIR. That command keeps the old \
                 directory. If the other nodes were restored instead, this node may have the only copy of some \
                 writes. In that case, stop them and start a new cluster from this directory: mneme restore --from DIR
                 """
         case .stateDiffers:
             return """
-                \(facts). This cannot be unless the data of one of the two nodes \(cause). Do not rebuild either node \
+                \(facts). This happens only if the data of one of the two nodes \(cause). Do not rebuild either node \
                 yet. Start all members with this build, including this node: the node that differs from the majority \
                 will stop. If no such majority is possible, stop the nodes, restore each directory with mneme restore \
                 --from DIR, and continue with the one that has the correct data
                 """
         default:
             return """
-                \(facts). This cannot be unless some node's data directory was restored from an older copy or lost \
+                \(facts). This happens only if some node's data directory was restored from an older copy or lost \
                 data. \(Contradiction.waysOut)
                 """
         }

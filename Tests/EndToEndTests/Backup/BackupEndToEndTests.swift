@@ -43,7 +43,7 @@ import Testing
                 index = UInt64(try #require(try JSONValue.parse(output)["index"]?.integerValue))
                 try await real.until("more writes are acknowledged") { ledger.all.count > before.count + 8 }
             }
-            try await fixture.expect(0, "backup verify 'my backup.tar'", says: "is sound", "at index \(index)")
+            try await fixture.expect(0, "backup verify 'my backup.tar'", says: "is valid", "at index \(index)")
             #expect(try fixture.names() == ["my backup.tar"])
 
             let peers = (1...3).map { "--peer \($0)=\(fixture.raft($0))" }.joined(separator: " ")

@@ -91,6 +91,6 @@ import Testing
         try cluster.start(cluster.ids[2])
         cluster.run(forNanoseconds: 20_000_000_000) { !cluster.failures.isEmpty }
         let reason = try #require(cluster.failures.first?.reason)
-        #expect(reason.contains("This cannot be unless"), "\(reason)")
+        #expect(reason.contains("This happens only if"), "\(reason)")
     }
 }

@@ -67,7 +67,7 @@ extension Scenario {
         }, isJudged: false)
 
     private static func hasProof(_ fixture: ScenarioStage) -> Bool {
-        fixture.cluster.stops.contains { $0.reason.contains("This cannot be unless") }
+        fixture.cluster.stops.contains { $0.reason.contains("This happens only if") }
     }
 
     private static func writeSome(_ fixture: ScenarioStage) throws {

@@ -6,15 +6,15 @@ extension MemoryOperations {
     func remove(
         _ command: Command, _ caller: Caller, at now: Moment, terms: CommandTerms = CommandTerms()
     ) async throws(OperationError) -> Stamped<Int> {
-        var commandOptions = bounded(commandOptions)
+        var terms = bounded(terms)
         var total = 0
         var number = 0
         while true {
             do throws(OperationError) {
-                let step = try await submit(command, caller.forStep(number), at: now, terms: commandOptions)
+                let step = try await submit(command, caller.forStep(number), at: now, terms: terms)
                 if case .counted(let count) = step.outcome { return step.with(total + count) }
                 guard case .unfinished(let count, let cursor) = step.outcome else { throw refusal(step) }
-                commandOptions.step?.place = cursor
+                terms.step?.place = cursor
                 total = total + count
                 number = number + 1
             } catch {
@@ -33,14 +33,14 @@ extension MemoryOperations {
             do throws(OperationError) {
                 let step = try await submit(
                     .archive(command), caller.forStep(whole.ids.count - command.ids.count), at: now,
-                    mayMissQuorum: true, terms: bounded(commandOptions))
+                    mayMissQuorum: true, terms: bounded(terms))
                 guard case .archived(let archived, let missing) = step.outcome else { throw refusal(step) }
                 all = (all.archived + archived, all.missing + missing)
                 command.ids = Array(command.ids.dropFirst(archived.count + missing.count))
                 // Changes are pushed to peers in order, so a peer that has the last step has all of them.
                 quorum = step.quorum ?? quorum
                 guard command.ids.isEmpty else { continue }
-                guard !commandOptions.isDryRun, let quorum, let reason = quorum.missReason else {
+                guard !terms.isDryRun, let quorum, let reason = quorum.missReason else {
                     return step.with(all)
                 }
                 throw OperationError(.quorumNotMet(quorum, reason: reason), at: step.stamp)
