@@ -16,10 +16,10 @@ struct AccessTests {
     @Test func `each route requires exactly the permission that it declares`() async throws {
         let operations = MemoryOperations(service: try LocalService())
         for route in Route.all {
-            let without = await MemoryAPI(operations, rights: Access.all.subtracting(route.access)).respond(
+            let without = await MemoryAPI(operations, permissions: Access.all.subtracting(route.access)).respond(
                 to: Self.request(route))
             #expect((without.status == 403) == (route.access != .open), "\(route.label)")
-            let with = await MemoryAPI(operations, rights: route.access).respond(to: Self.request(route))
+            let with = await MemoryAPI(operations, permissions: route.access).respond(to: Self.request(route))
             #expect(!with.reportsMissingPermission, "\(route.label)")
         }
     }
@@ -29,16 +29,20 @@ struct AccessTests {
         let operations = MemoryOperations(service: service)
         var input = CreateInput()
         (input.title, input.content) = ("t", "c")
-        await #expect(throws: OperationError.self) { try await operations.store(input, Caller(rights: .read)) }
-        await #expect(throws: OperationError.self) { try await operations.approve(id: "a", Caller(rights: .write)) }
+        await #expect(throws: OperationError.self) { try await operations.store(input, Caller(permissions: .read)) }
+        await #expect(throws: OperationError.self) {
+            try await operations.approve(id: "a", Caller(permissions: .write))
+        }
         #expect(service.submitted.isEmpty)
-        _ = try await operations.store(input, Caller(rights: .write, name: "ada"))
-        await #expect(throws: OperationError.self) { try await operations.list(ListQuery(), Caller(rights: .write)) }
-        #expect(try await operations.list(ListQuery(agentID: "ada"), Caller(rights: .read)).value.count == 1)
+        _ = try await operations.store(input, Caller(permissions: .write, name: "ada"))
+        await #expect(throws: OperationError.self) {
+            try await operations.list(ListQuery(), Caller(permissions: .write))
+        }
+        #expect(try await operations.list(ListQuery(agentID: "ada"), Caller(permissions: .read)).value.count == 1)
     }
 
     @Test func `no GET route returns a server error at feature level 0`() async throws {
-        let fixture = try Contract(featureLevel: 0)
+        let fixture = try APIFixture(featureLevel: 0)
         for route in Route.all where route.method == "GET" {
             #expect(await fixture.api.respond(to: Self.request(route)).status < 500, "\(route.label)")
         }

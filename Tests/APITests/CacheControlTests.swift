@@ -7,13 +7,13 @@ import Testing
 /// Responses that depend on the store or on the caller must not be cached.
 struct CacheControlTests {
     private func cacheControl(port: Int, _ request: String) async throws -> [String] {
-        let responses = try await RawClient.exchange(port: port, answers: 1, [request])
+        let responses = try await RawClient.exchange(port: port, responses: 1, [request])
         return try #require(responses.first).headers.filter { $0.name == "cache-control" }.map(\.value)
     }
 
     @Test(arguments: [false, true])
     func `every route forbids caching, for success and for errors`(isClosed: Bool) async throws {
-        let api = isClosed ? try await KeyedNode.closed().api : try KeyedNode().api
+        let api = isClosed ? try await KeyedNode.withRootKey().api : try KeyedNode().api
         try await withListener(handler: { await api.respond(to: $0) }) { port, _ in
             let others = ["POST /mcp", "GET /unknown", "PATCH /api/v1/memories", "OPTIONS /api/v1/memories"]
             for label in Route.all.map(\.label) + others {

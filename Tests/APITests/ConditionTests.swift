@@ -13,7 +13,7 @@ struct ConditionTests {
 
     @Test("a create retried with its idempotency key changes nothing and returns the original id and author")
     func retriedCreate() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let key = [("Idempotency-Key", "k-1")]
         let first = await fixture.send("POST", "/api/v1/memories", headers: key, json: ConditionTests.body)
         fixture.clock.advance(seconds: 5)
@@ -30,7 +30,7 @@ struct ConditionTests {
 
     @Test("reusing an idempotency key for a different request returns 422 and changes nothing")
     func keyReuse() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let key = [("Idempotency-Key", "k")]
         let id = try await fixture.create(ConditionTests.body, headers: key)
         for (method, path, body) in [
@@ -47,7 +47,7 @@ struct ConditionTests {
 
     @Test("a retried update, delete or bulk store returns the original response")
     func retriedOthers() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(ConditionTests.body)
         for (method, path, body) in [
             ("PUT", "/api/v1/memories/\(id)", #"{"content":"d"}"#), ("DELETE", "/api/v1/memories/\(id)", ""),
@@ -64,7 +64,7 @@ struct ConditionTests {
 
     @Test("a retried delete by prefix returns the original response, although the prefix no longer matches")
     func retriedPrefixDelete() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(ConditionTests.body)
         let path = "/api/v1/memories/\(id.prefix(9))"
         let key = [("Idempotency-Key", "k")]
@@ -79,7 +79,7 @@ struct ConditionTests {
 
     @Test("a repeated Idempotency-Key, If-Match or X-Consistency header returns 400")
     func repeatedHeaders() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         for name in ["Idempotency-Key", "If-Match"] {
             let response = await fixture.send(
                 "PUT", "/api/v1/memories/abc", headers: [(name, "\"1\""), (name.lowercased(), "\"2\"")], json: "{}")
@@ -93,7 +93,7 @@ struct ConditionTests {
 
     @Test("error responses carry the applied index at which they were decided")
     func refusalIndexes() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let unknown = "/api/v1/memories/00000000-0000-4000-8000-000000000000"
         #expect(await fixture.send("GET", unknown).headers["x-mneme-applied-index"] == "1")
         #expect(await fixture.send("DELETE", unknown).headers["x-mneme-applied-index"] == "2")
@@ -107,7 +107,7 @@ struct ConditionTests {
         "an idempotency key that is not 1 to 128 visible ASCII characters returns 400 with the limit",
         arguments: ["", "a b", "é", "\t", "long"])
     func badKeys(_ key: String) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let value = key == "long" ? String(repeating: "x", count: 129) : key
         let response = await fixture.send(
             "POST", "/api/v1/memories", headers: [("idempotency-key", value)], json: ConditionTests.body)
@@ -118,7 +118,7 @@ struct ConditionTests {
 
     @Test("If-Match succeeds with the current version, and otherwise returns 409 with the current row")
     func ifMatch() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(ConditionTests.body)
         let path = "/api/v1/memories/\(id)"
         let passed = await fixture.send("PUT", path, headers: [("If-Match", "\"2\"")], json: #"{"content":"d"}"#)
@@ -145,7 +145,7 @@ struct ConditionTests {
             "1", "\"\"", "\"x\"", "W/\"1\"", "\"1\", \"2\"", "\"0\"", "\"-1\"", "\"99999999999999999999999\"", "",
         ])
     func malformedIfMatch(_ value: String) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(ConditionTests.body)
         for (method, body) in [("PUT", "{}"), ("DELETE", "")] {
             let response = await fixture.send(
@@ -157,7 +157,7 @@ struct ConditionTests {
 
     @Test("reads are linearizable by default, and stale reads report their age")
     func consistency() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(ConditionTests.body)
         let before = fixture.service.barriers.count
         #expect(before == 0)
@@ -186,7 +186,7 @@ struct ConditionTests {
 
     @Test("a stale read that exceeds its staleness bound is refused with its age")
     func boundedStaleness() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(ConditionTests.body)
         let target = "/api/v1/memories/\(id)"
         func read(_ bound: String, _ consistency: String? = "stale") async -> APIResponse {
@@ -223,7 +223,7 @@ struct ConditionTests {
 
     @Test("a write resolves an id prefix with a linearizable read, and needs no read for a full id")
     func writeResolution() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(ConditionTests.body)
         let stale = [("X-Consistency", "stale")]
         _ = await fixture.send("PUT", "/api/v1/memories/\(id)", headers: stale, json: "{}")
@@ -246,7 +246,7 @@ struct ConditionTests {
 
     @Test("a failed write reports the cause and whether a retry is safe", arguments: failures)
     func writeFailures(_ failure: ServiceError, _ status: Int, _ text: String, _ retry: Bool) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(ConditionTests.body)
         fixture.service.failSubmits(failure)
         for (method, path, body) in [
@@ -263,7 +263,7 @@ struct ConditionTests {
 
     @Test("without a leader, linearizable reads return 503 but stale reads and node-local routes work")
     func noLeader() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(ConditionTests.body)
         fixture.service.failBarriers(.unavailable(reason: "no leader"))
         let response = await fixture.send("GET", "/api/v1/memories/\(id)")
@@ -280,7 +280,7 @@ struct ConditionTests {
 
     @Test("a storage error during a read returns 500 without revealing the cause")
     func storageFailure() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         fixture.service.failReads(.storage("disk I/O error in /secret/path"))
         for target in ["/api/v1/memories", "/api/v1/stats", "/api/v1/memories/abc", "/api/v1/search?q=a"] {
             let response = await fixture.send("GET", target)

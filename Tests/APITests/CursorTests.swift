@@ -7,7 +7,7 @@ import Testing
 /// Cursor pagination neither skips nor repeats rows, even with writes between pages.
 @Suite struct CursorTests {
     private static func pages(
-        _ fixture: Contract, _ target: String, member: String, between: (Int) async throws -> Void = { _ in }
+        _ fixture: APIFixture, _ target: String, member: String, between: (Int) async throws -> Void = { _ in }
     ) async throws -> [String] {
         var found: [String] = []
         var cursor = ""
@@ -27,7 +27,7 @@ import Testing
 
     @Test("each memory is listed once, although memories of all priorities are added between pages")
     func memories() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         var ids: Set<String> = []
         for number in 0..<25 {
             ids.insert(
@@ -43,7 +43,7 @@ import Testing
 
     @Test("the archive and pending lists end with a null cursor, and invalid cursors are refused")
     func others() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         var ids: [String] = []
         for number in 0..<7 { ids.append(try await fixture.create(#"{"title":"t\#(number)","content":"c"}"#)) }
         let list = JSONValue.array(ids.map { .string($0) }).text

@@ -21,7 +21,7 @@ struct ExtractionTests {
         "a missing or non-JSON content type returns 415",
         arguments: [nil, "text/plain", "application/jsonx", "application/x-www-form-urlencoded", "json", ""])
     func contentType(_ type: String?) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         for (method, path) in [
             ("POST", "/api/v1/memories"), ("POST", "/api/v1/memories/bulk"), ("PUT", "/api/v1/memories/x"),
             ("POST", "/api/v1/recall"),
@@ -36,7 +36,7 @@ struct ExtractionTests {
         "JSON content types with a suffix or parameters are accepted",
         arguments: ["application/json; charset=utf-8", "Application/JSON", "application/vnd.x+json"])
     func acceptedContentType(_ type: String) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.send(
             "POST", "/api/v1/memories", headers: [("CONTENT-TYPE", type)],
             bytes: Array(#"{"title":"t","content":"c"}"#.utf8))
@@ -47,13 +47,13 @@ struct ExtractionTests {
         "malformed JSON returns 400",
         arguments: ["", " ", "{", "{} x", "{\"title\":\"a\nb\"}", "nope", "{\"a\":01}", "{\"a\":1e999}", "[1,]"])
     func malformed(_ body: String) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         plain(await fixture.send("POST", "/api/v1/memories", json: body), 400, ExtractionTests.syntax)
     }
 
     @Test("invalid UTF-8 and lone surrogates return 400 and store nothing")
     func invalidUTF8() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let bytes = Array(#"{"title":""#.utf8) + [0xff, 0xfe] + Array(#"","content":"c"}"#.utf8)
         plain(
             await fixture.send(
@@ -85,7 +85,7 @@ struct ExtractionTests {
             (#"{"title":"a","content":"c","title":"b"}"#, "duplicate field `title`"),
         ])
     func wrongShape(_ body: String, _ reason: String) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         plain(
             await fixture.send("POST", "/api/v1/memories", json: body), 422,
             ExtractionTests.shape + reason)
@@ -93,7 +93,7 @@ struct ExtractionTests {
 
     @Test("a bulk error path starts with the element's index, and a body without a list of memories is refused")
     func bulkShape() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         plain(
             await fixture.send(
                 "POST", "/api/v1/memories/bulk", json: #"[{"title":"t","content":"c"},{"title":1,"content":"c"}]"#),
@@ -106,7 +106,7 @@ struct ExtractionTests {
 
     @Test("unknown fields are ignored, null means absent for optional fields, and integers widen to floats")
     func lenient() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.send(
             "POST", "/api/v1/memories",
             json: #"{"title":"t","content":"c","confidence":1,"expires_at":null,"ttl_secs":null,"agent_id":null,"#
@@ -118,7 +118,7 @@ struct ExtractionTests {
 
     @Test("a body over 2 MiB returns 413, after the path and content type are checked")
     func tooLarge() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let json = [("content-type", "application/json")]
         plain(
             await fixture.send("POST", "/api/v1/memories", headers: json, bodyExceedsLimit: true), 413,
@@ -148,13 +148,13 @@ struct ExtractionTests {
             ("/api/v1/recall?context=a&budget_tokens=-5", "budget_tokens"),
         ])
     func queries(_ target: String, _ key: String) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         plain(await fixture.send("GET", target), 400, ExtractionTests.query + key)
     }
 
     @Test("unknown and empty query keys are ignored")
     func lenientQuery() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         #expect(await fixture.send("GET", "/api/v1/memories?&&colour=red&colour=blue&=x&limit=0").status == 200)
     }
 }

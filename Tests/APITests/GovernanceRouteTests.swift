@@ -8,25 +8,25 @@ import Testing
 /// Standards, policies, agents, pending actions (http-api §9 to §11; semantics §4.4, §5).
 @Suite struct GovernanceRouteTests {
     private static func setPolicy(
-        _ fixture: Contract, _ policy: String, namespace: String = "prod"
+        _ fixture: APIFixture, _ policy: String, namespace: String = "prod"
     ) async -> APIResponse {
         await fixture.send(
             "POST", "/api/v1/namespaces/\(namespace)/standard", json: #"{"governance":\#(policy)}"#)
     }
     private static func store(
-        _ fixture: Contract, _ title: String, as agent: String, namespace: String = "prod"
+        _ fixture: APIFixture, _ title: String, as agent: String, namespace: String = "prod"
     ) async -> APIResponse {
         await fixture.send(
             "POST", "/api/v1/memories", headers: [("X-Agent-Id", agent)],
             json: #"{"title":"\#(title)","content":"c","namespace":"\#(namespace)"}"#)
     }
-    private static func register(_ fixture: Contract, _ agent: String) async {
+    private static func register(_ fixture: APIFixture, _ agent: String) async {
         _ = await fixture.send("POST", "/api/v1/agents", json: #"{"agent_id":"\#(agent)","agent_type":"human"}"#)
     }
 
     @Test("a standard gets a placeholder memory, is inherited by child namespaces, and can be cleared")
     func standards() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         #expect(
             await fixture.send("GET", "/api/v1/namespaces?namespace=org").text
                 == #"{"namespace":"org","standard_id":null}"#)
@@ -56,7 +56,7 @@ import Testing
 
     @Test("an invalid standard is refused with the reason and stores nothing")
     func refusedStandards() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let cases = [
             (#"{"governance":{"promote":"any"}}"#, "invalid governance: write is required"),
             (
@@ -81,7 +81,7 @@ import Testing
 
     @Test("the parent is the explicit one, or else the longest prefix before a dash that has a standard")
     func parents() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         _ = await fixture.send("POST", "/api/v1/namespaces/a/standard", json: "{}")
         _ = await fixture.send("POST", "/api/v1/namespaces/a-b-c/standard", json: "{}")
         #expect(
@@ -100,7 +100,7 @@ import Testing
 
     @Test("the levels registered and owner are enforced, and only in the exact namespace")
     func levels() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         _ = await Self.setPolicy(fixture, #"{"write":"registered","delete":"owner","promote":"owner"}"#)
         let denied = await Self.store(fixture, "t", as: "ada")
         #expect(denied.status == 403)
@@ -122,7 +122,7 @@ import Testing
 
     @Test("an action that needs approval is queued, runs once when approved, and never runs when rejected")
     func approval() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         _ = await Self.setPolicy(fixture, #"{"write":"approve","delete":"approve"}"#)
         let queued = await Self.store(fixture, "t", as: "ada")
         #expect(queued.status == 202)
@@ -160,7 +160,7 @@ import Testing
 
     @Test("consensus counts each registered agent once, ignoring case, and the last vote executes the action")
     func consensus() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         _ = await Self.setPolicy(fixture, #"{"write":"approve","approver":{"consensus":2}}"#)
         let queued = await Self.store(fixture, "t", as: "ada")
         let id = try #require(queued.json["pending_id"]?.stringValue)
@@ -181,7 +181,7 @@ import Testing
 
     @Test("only the designated approver can approve")
     func designated() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         _ = await Self.setPolicy(fixture, #"{"write":"approve","approver":{"agent":"boss"}}"#)
         let id = try #require(await Self.store(fixture, "t", as: "ada").json["pending_id"]?.stringValue)
         let wrong = await fixture.send("POST", "/api/v1/pending/\(id)/approve", headers: [("X-Agent-Id", "ada")])
@@ -192,7 +192,7 @@ import Testing
 
     @Test("registering an agent again keeps its id and its registration time")
     func agents() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         func register(_ body: String) async -> APIResponse { await fixture.send("POST", "/api/v1/agents", json: body) }
         let first = await register(#"{"agent_id":"ada","agent_type":"ai:claude-3.5","capabilities":["read"]}"#)
         #expect(first.status == 201 && first.json["registered"] == true)
@@ -216,7 +216,7 @@ import Testing
 
     @Test("the taxonomy is a tree of exact prefixes, truncated by depth and by limit")
     func taxonomy() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         for (index, namespace) in ["a", "a/b", "a/b", "a/b/c", "ab", "A/x"].enumerated() {
             _ = try await fixture.create(#"{"title":"t\#(index)","content":"c","namespace":"\#(namespace)"}"#)
         }
@@ -251,7 +251,7 @@ import Testing
     @Test("a node that has not caught up does not propose a write that bypasses policies")
     func behind() async throws {
         // A node that has applied no entries does not know the cluster's feature level yet.
-        let fixture = try Contract(featureLevel: 0)
+        let fixture = try APIFixture(featureLevel: 0)
         let service = fixture.service
         service.interpose {
             do { try service.raise(to: FeatureLevel.max) } catch { Issue.record("\(error)") }

@@ -7,14 +7,14 @@ import Testing
 
 /// Links, the knowledge graph, entities, contradictions (http-api §6.3, §7; semantics §2.7, §6).
 @Suite struct GraphRouteTests {
-    private static func chain(_ fixture: Contract, _ titles: [String]) async throws -> [String: String] {
+    private static func chain(_ fixture: APIFixture, _ titles: [String]) async throws -> [String: String] {
         var ids: [String: String] = [:]
         for title in titles { ids[title] = try await fixture.create(#"{"title":"\#(title)","content":"c"}"#) }
         return ids
     }
 
     private static func link(
-        _ fixture: Contract, _ source: String?, _ target: String?, _ relation: String = "related_to"
+        _ fixture: APIFixture, _ source: String?, _ target: String?, _ relation: String = "related_to"
     ) async -> APIResponse {
         await fixture.send(
             "POST", "/api/v1/links",
@@ -23,7 +23,7 @@ import Testing
 
     @Test("a link is created once, listed at both ends and deleted with either, and a missing end returns 404")
     func links() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let ids = try await Self.chain(fixture, ["a", "b"])
         let (a, b) = (ids["a"] ?? "", ids["b"] ?? "")
         for _ in 0..<2 {
@@ -53,7 +53,7 @@ import Testing
 
     @Test("a timeline is ordered and filtered by validity time, and includes invalidated links")
     func timeline() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let ids = try await Self.chain(fixture, ["a", "b", "c"])
         let (a, b, c) = (ids["a"] ?? "", ids["b"] ?? "", ids["c"] ?? "")
         _ = await Self.link(fixture, a, c)
@@ -89,7 +89,7 @@ import Testing
 
     @Test("a graph query is breadth-first, visits no node twice on a path, and checks validity at every hop")
     func walk() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let ids = try await Self.chain(fixture, ["a", "b", "c", "d"])
         let (a, b, c, d) = (ids["a"] ?? "", ids["b"] ?? "", ids["c"] ?? "", ids["d"] ?? "")
         for (source, target) in [(a, b), (b, c), (c, a), (c, d)] { _ = await Self.link(fixture, source, target) }
@@ -122,7 +122,7 @@ import Testing
 
     @Test("a query of a dense graph stops at its limit")
     func dense() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let titles = (0..<14).map { "n\($0)" }
         let ids = try await Self.chain(fixture, titles)
         for first in titles {
@@ -135,7 +135,7 @@ import Testing
 
     @Test("an entity is created once, is found by its aliases, and cannot take the title of a plain memory")
     func entities() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         func register(_ members: String) async -> APIResponse {
             await fixture.send("POST", "/api/v1/entities", json: "{\(members)}")
         }
@@ -165,7 +165,7 @@ import Testing
 
     @Test("contradictions list stored links first, then every pair of candidates that differ")
     func contradictions() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let a = try await fixture.create(#"{"title":"a","content":"1","metadata":{"topic":"day"}}"#)
         let b = try await fixture.create(#"{"title":"b","content":"2","metadata":{"topic":"day"}}"#)
         _ = try await fixture.create(#"{"title":"c","content":"3"}"#)

@@ -9,7 +9,7 @@ import Testing
 struct InfoRouteTests {
     @Test("health returns exactly five fields")
     func health() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.send("GET", "/api/v1/health")
         #expect(response.status == 200)
         #expect(
@@ -20,7 +20,7 @@ struct InfoRouteTests {
 
     @Test("capabilities report schema version 2 and the keyword tier")
     func capabilities() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.send("GET", "/api/v1/capabilities")
         let expected =
             #"{"approval":{"default_timeout_seconds":30,"pending_requests":0,"subscribers":0},"#
@@ -37,7 +37,7 @@ struct InfoRouteTests {
 
     @Test("stats include expired rows and list the largest groups first")
     func stats() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         _ = try await fixture.create(#"{"title":"a","content":"c","namespace":"n","tier":"long"}"#)
         _ = try await fixture.create(#"{"title":"b","content":"c","ttl_secs":60}"#)
         _ = try await fixture.create(#"{"title":"c","content":"c","ttl_secs":1}"#)
@@ -53,7 +53,7 @@ struct InfoRouteTests {
 
     @Test("both metrics paths return the v0.6.3 metrics and Mneme's own")
     func metrics() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         _ = try await fixture.create(#"{"title":"a","content":"c"}"#)
         for path in ["/metrics", "/api/v1/metrics"] {
             let response = await fixture.send("GET", path)
@@ -76,7 +76,7 @@ struct InfoRouteTests {
 
     @Test("status reports the node and its peers")
     func status() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         _ = try await fixture.create(#"{"title":"a","content":"c"}"#)
         let status = await fixture.send("GET", "/cluster/v1/status").json
         #expect(status["node_id"] == 1)
@@ -96,7 +96,7 @@ struct InfoRouteTests {
 
     @Test("a register is written, read back byte for byte, and compared by version")
     func registers() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let path = "/cluster/v1/registers/counter"
         #expect(await fixture.send("GET", path).status == 404)
         let value: [UInt8] = [0, 255, 10, 34]
@@ -131,7 +131,7 @@ struct InfoRouteTests {
 
     @Test("registers enforce their limits and name them in errors")
     func registerLimits() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let path = "/cluster/v1/registers/"
         let longKey = await fixture.send("PUT", path + String(repeating: "k", count: 513))
         #expect(longKey.status == 400)

@@ -8,13 +8,13 @@ import Testing
 
 /// Promote, forget, consolidate, gc, archive and restore (http-api §5.6, §8; semantics §2.4, §2.5, §2.9, §2.10).
 @Suite struct LifecycleRouteTests {
-    private static func memory(_ fixture: Contract, _ id: String) async -> JSONValue? {
+    private static func memory(_ fixture: APIFixture, _ id: String) async -> JSONValue? {
         await fixture.send("GET", "/api/v1/memories/\(id)").json["memory"]
     }
 
     @Test("promote moves a memory to the long tier, clears its expiry, and accepts an id prefix")
     func promote() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(#"{"title":"t","content":"c","tier":"short"}"#)
         fixture.clock.advance(seconds: 5)
         let response = await fixture.send("POST", "/api/v1/memories/\(id.prefix(8))/promote")
@@ -29,7 +29,7 @@ import Testing
 
     @Test("forget requires a filter, combines filters, and archives whole rows including metadata")
     func forget() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         for (namespace, title) in [("a", "red lantern"), ("a", "blue harbour"), ("b", "red harbour")] {
             _ = try await fixture.create(
                 #"{"title":"\#(title)","content":"c","namespace":"\#(namespace)","metadata":{"k":1}}"#)
@@ -57,7 +57,7 @@ import Testing
 
     @Test("a forget pattern matches rows of a bulk store, and does not match rows that are already forgotten")
     func forgetWithinBatch() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         _ = await fixture.send(
             "POST", "/api/v1/memories/bulk",
             json: #"[{"title":"x","content":"walnut"},{"title":"y","content":"walnut"}]"#)
@@ -67,7 +67,7 @@ import Testing
 
     @Test("consolidate replaces its sources atomically, merges their fields, and removes nothing on an error")
     func consolidate() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let first = try await fixture.create(
             #"{"title":"a","content":"1","tags":["y","x"],"priority":3,"metadata":{"p":1,"q":1}}"#,
             headers: [("X-Agent-Id", "ada")])
@@ -102,7 +102,7 @@ import Testing
 
     @Test("gc archives only expired memories, in as many commands as needed")
     func collect() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let count = MemoryAPI.collectBatchForTests + 7
         for start in stride(from: 0, to: count, by: 400) {
             let rows = (start..<min(count, start + 400)).map {
@@ -121,7 +121,7 @@ import Testing
 
     @Test("archive accepts full ids and reports missing ones, and restore returns a row in the long tier")
     func archiveAndRestore() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(#"{"title":"t","content":"c","tags":["x"],"tier":"short"}"#)
         let other = try await fixture.create(#"{"title":"o","content":"c"}"#)
         _ = await fixture.send("POST", "/api/v1/links", json: #"{"source_id":"\#(id)","target_id":"\#(other)"}"#)
@@ -150,7 +150,7 @@ import Testing
 
     @Test("purge removes archived rows by age or all of them, and a negative age returns 400")
     func purge() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(#"{"title":"t","content":"c"}"#)
         _ = await fixture.send("POST", "/api/v1/archive", json: #"{"ids":["\#(id)"]}"#)
         #expect(await fixture.send("DELETE", "/api/v1/archive?older_than_days=1").text == #"{"purged":0}"#)

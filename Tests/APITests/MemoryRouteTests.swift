@@ -12,7 +12,7 @@ import Testing
 struct MemoryRouteTests {
     @Test("create returns 201 with the request's values and the new row's ETag")
     func create() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.send(
             "POST", "/api/v1/memories", headers: [("X-Agent-Id", "alice")],
             json: #"{"title":"Quick note","content":"körper/seele 😀"}"#)
@@ -28,7 +28,7 @@ struct MemoryRouteTests {
 
     @Test("get returns the stored memory with all fields in order and an empty list of links")
     func get() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(
             #"{"title":"T","content":"a/b é","tags":["x","y"],"metadata":{"z":1,"a":[2.0]},"scope":"team"}"#,
             headers: [("x-agent-id", "alice")])
@@ -50,7 +50,7 @@ struct MemoryRouteTests {
 
     @Test("the expiry comes from expires_at, then ttl_secs, then the tier's default TTL, and long has none")
     func expiry() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let cases = [
             (#""expires_at":"2027-01-01T00:00:00Z","ttl_secs":5"#, "2027-01-01T00:00:00+00:00"),
             (#""ttl_secs":1"#, "2026-01-02T03:04:06.123456789+00:00"),
@@ -67,7 +67,7 @@ struct MemoryRouteTests {
 
     @Test("the author is the body's agent_id, then the header, then a new anonymous id, but never the metadata")
     func identity() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let header = [("X-Agent-Id", "header")]
         var response = await fixture.send(
             "POST", "/api/v1/memories", headers: header, json: #"{"title":"1","content":"c","agent_id":"body"}"#)
@@ -97,7 +97,7 @@ struct MemoryRouteTests {
 
     @Test("creating a title again merges, echoes the request, and returns the existing id, also as a contradiction")
     func upsert() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let first = try await fixture.create(
             #"{"title":"Same title","content":"one","tier":"long","priority":9}"#, headers: [("X-Agent-Id", "alice")])
         fixture.clock.advance(seconds: 1)
@@ -120,7 +120,7 @@ struct MemoryRouteTests {
 
     @Test("create reports at most five similar titles from the namespace, and never the new id")
     func contradictions() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         for index in 0..<7 { _ = try await fixture.create(#"{"title":"deploy \#(index)","content":"c"}"#) }
         _ = try await fixture.create(#"{"title":"deploy elsewhere","content":"c","namespace":"other"}"#)
         let response = await fixture.send("POST", "/api/v1/memories", json: #"{"title":"deploy new","content":"c"}"#)
@@ -131,7 +131,7 @@ struct MemoryRouteTests {
 
     @Test("create reports an earlier similar title even if the node had not applied it yet")
     func contradictionThroughNodeBehind() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let first = try await fixture.create(#"{"title":"deploy on Monday","content":"c"}"#)
         let before = try LocalService()
         // A running node has idle store connections, so create one with a first read.
@@ -139,7 +139,7 @@ struct MemoryRouteTests {
             try reader.similarTitles(title: "deploy", namespace: "global")
         }
         #expect(known.isEmpty)
-        let behind = MemoryAPI(MemoryOperations(service: NodeBehind(ahead: fixture.service, before: before)))
+        let behind = MemoryAPI(MemoryOperations(service: LaggingNode(ahead: fixture.service, before: before)))
         let response = await behind.respond(
             to: APIRequest(
                 method: "POST", path: "/api/v1/memories", rawQuery: nil,
@@ -150,7 +150,7 @@ struct MemoryRouteTests {
 
     @Test("a retried create does not report itself as a contradiction")
     func contradictionOfRetry() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         for _ in 0..<2 {
             let response = await fixture.send(
                 "POST", "/api/v1/memories", headers: [("Idempotency-Key", "one")],
@@ -161,7 +161,7 @@ struct MemoryRouteTests {
 
     @Test("a failed lookup of similar titles omits the hint, but the write succeeds")
     func contradictionFailure() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         fixture.service.failReads(.storage("disk"))
         let response = await fixture.send("POST", "/api/v1/memories", json: #"{"title":"t","content":"c"}"#)
         #expect(response.status == 201)
@@ -172,7 +172,7 @@ struct MemoryRouteTests {
 
     @Test("an id resolves exactly or by unique prefix, ignoring case, and an ambiguous prefix lists its matches")
     func prefixes() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(#"{"title":"t","content":"c"}"#)
         let prefix = String(id.prefix(8)).uppercased()
         #expect(await fixture.send("GET", "/api/v1/memories/\(prefix)").json["memory"]?["id"] == .string(id))
@@ -196,7 +196,7 @@ struct MemoryRouteTests {
 
     @Test("update changes the given fields, keeps the author, and advances updated_at even for {}")
     func update() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(
             #"{"title":"t","content":"c","tier":"long","priority":7}"#, headers: [("X-Agent-Id", "alice")])
         fixture.clock.advance(seconds: 10)
@@ -223,7 +223,7 @@ struct MemoryRouteTests {
 
     @Test("updating to a title that is in use returns 409 with that row's id, and unknown ids return 404")
     func updateConflicts() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let owner = try await fixture.create(#"{"title":"taken","content":"c"}"#)
         let id = try await fixture.create(#"{"title":"mine","content":"c"}"#)
         let response = await fixture.send("PUT", "/api/v1/memories/\(id)", json: #"{"title":"taken"}"#)
@@ -240,7 +240,7 @@ struct MemoryRouteTests {
 
     @Test("delete removes the row, and rejects an invalid agent id only after the memory is found")
     func delete() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(#"{"title":"t","content":"c"}"#)
         let bad = [("X-Agent-Id", "a b")]
         #expect(await fixture.send("DELETE", "/api/v1/memories/nothing", headers: bad).status == 404)
@@ -255,7 +255,7 @@ struct MemoryRouteTests {
 
     @Test("expired rows can still be fetched, but are not listed")
     func expired() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(#"{"title":"t","content":"c","ttl_secs":1}"#)
         fixture.clock.advance(seconds: 2)
         #expect(await fixture.send("GET", "/api/v1/memories/\(id)").status == 200)
@@ -264,7 +264,7 @@ struct MemoryRouteTests {
 
     @Test("bulk stores the valid rows in one command and reports the others by title")
     func bulk() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.send(
             "POST", "/api/v1/memories/bulk", headers: [("X-Agent-Id", "alice")],
             json:
@@ -283,7 +283,7 @@ struct MemoryRouteTests {
 
     @Test("an empty bulk store writes nothing, and more than 1000 items are refused")
     func bulkLimits() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let empty = await fixture.send("POST", "/api/v1/memories/bulk", json: "[]")
         #expect(empty.text == #"{"created":0,"errors":[]}"#)
         let items = Array(repeating: #"{"title":"a","content":"1"}"#, count: 1_001).joined(separator: ",")

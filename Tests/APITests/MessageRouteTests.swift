@@ -8,7 +8,7 @@ import Testing
 @Suite struct MessageRouteTests {
     @Test("a message in either request format reaches the inbox with its sender, and listing leaves it unread")
     func messages() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let sent = await fixture.send(
             "POST", "/api/v1/notify", headers: [("X-Agent-Id", "ada")],
             json: #"{"target_agent_id":"bob","title":"Hi","payload":"hello","priority":99}"#)
@@ -37,7 +37,7 @@ import Testing
 
     @Test("session start returns the top memories and, separately, the standard")
     func session() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         _ = await fixture.send("POST", "/api/v1/namespaces/org/standard", json: "{}")
         _ = try await fixture.create(#"{"title":"t","content":"c","namespace":"org"}"#)
         let response = await fixture.send(
@@ -55,7 +55,7 @@ import Testing
 
     @Test("subscribing accepts both formats and registers the caller, and removal works by id, path or owner")
     func subscriptions() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let made = await fixture.send(
             "POST", "/api/v1/subscriptions", headers: [("X-Agent-Id", "ada")],
             json: #"{"url":"https://example.com/hook","secret":"s3cret","namespace_filter":"prod"}"#)
@@ -99,7 +99,7 @@ import Testing
             "https://example.com:99999/", "https://[::1",
         ])
     func refusedAddresses(_ url: String) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.send(
             "POST", "/api/v1/subscriptions", json: #"{"url":"\#(url)","agent_id":"ada"}"#)
         #expect(response.status == 400, "\(url): \(response.text)")
@@ -115,14 +115,14 @@ import Testing
             "https://[2606:4700::1111]/", "https://EXAMPLE.com./",
         ])
     func allowedAddresses(_ url: String) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.send("POST", "/api/v1/subscriptions", json: #"{"url":"\#(url)"}"#)
         #expect(response.status == 201, "\(url): \(response.text)")
     }
 
     @Test("an export can be imported with its links and times, and importing it again changes nothing")
     func exportAndImport() async throws {
-        let from = try Contract()
+        let from = try APIFixture()
         let a = try await from.create(#"{"title":"a","content":"1","tags":["x"],"ttl_secs":60,"metadata":{"k":[1]}}"#)
         from.clock.advance(seconds: 1)
         let b = try await from.create(#"{"title":"b","content":"2"}"#, headers: [("X-Agent-Id", "ada")])
@@ -131,7 +131,7 @@ import Testing
         #expect(exported.json["count"] == 2 && exported.json["links"]?.arrayValue?.count == 1)
         #expect(exported.json["memories"]?.arrayValue?.map { $0["title"] } == ["a", "b"])
 
-        let to = try Contract()
+        let to = try APIFixture()
         for count in ["created", "unchanged"] {
             let imported = await to.send("POST", "/api/v1/import", json: exported.text).json
             #expect(imported["errors"] == [] && imported["imported"] == 2 && imported[count] == 2, "\(imported.text)")
@@ -147,7 +147,7 @@ import Testing
 
     @Test("an import reports each invalid row and stores the others")
     func importErrors() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         func row(_ id: String, _ changes: String = "") -> String {
             #"{"id":"\#(id)","tier":"mid","namespace":"n","title":"\#(id)","content":"c","tags":[],"priority":5,"#
                 + #""confidence":1,"#
@@ -174,7 +174,7 @@ import Testing
 
     @Test("an import accepts values reformatted by a spreadsheet or script, and skips only unreadable rows")
     func importedSpellings() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let times = #""created_at":"2025-01-01","updated_at":"2025-01-02 10:00""#
         func row(_ id: String, _ members: String) -> String {
             #"{"id":"\#(id)","namespace":"n","title":"\#(id)","content":"c",\#(times),\#(members)}"#
@@ -197,7 +197,7 @@ import Testing
 
     @Test("an import that is too large suggests mneme import")
     func importTooLarge() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         for path in ["/api/v1/import", "/cluster/v1/import"] {
             let response = await fixture.send(
                 "POST", path, headers: [("content-type", "application/json")], bodyExceedsLimit: true)
@@ -207,7 +207,7 @@ import Testing
 
     @Test("SDK formats work: top-level memory fields, memories beside results, and a wrapped bulk body")
     func supersets() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(#"{"title":"lantern","content":"c"}"#)
         let got = await fixture.send("GET", "/api/v1/memories/\(id)").json
         #expect(got["title"] == "lantern" && got["memory"]?["title"] == "lantern" && got["links"] == [])
@@ -220,7 +220,7 @@ import Testing
 
     @Test("at feature level 0, memories are served and only level 0 commands are proposed")
     func earlierLevel() async throws {
-        let fixture = try Contract(featureLevel: 0)
+        let fixture = try APIFixture(featureLevel: 0)
         let id = try await fixture.create(#"{"title":"t","content":"c"}"#)
         #expect(await fixture.send("GET", "/api/v1/links/\(id)").text == #"{"links":[]}"#)
         #expect(await fixture.send("GET", "/api/v1/pending").json["count"] == 0)
@@ -230,7 +230,7 @@ import Testing
 
     @Test("check_duplicate validates its input and returns 503 without an embedder")
     func duplicates() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.send("POST", "/api/v1/check_duplicate", json: #"{"title":"t","content":"c"}"#)
         #expect(response.status == 503 && response.headers["retry-after"] == nil)
         #expect(response.errorText?.contains("memory_check_duplicate") == true)

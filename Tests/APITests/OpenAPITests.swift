@@ -41,7 +41,7 @@ struct OpenAPITests {
 
     @Test func `the copy in docs matches the document that a node serves`() async throws {
         let kept = try JSONValue.parse(Array(Data(contentsOf: URL(fileURLWithPath: Self.root + "docs/openapi.json"))))
-        let isCurrent = try await Contract().send("GET", "/api/v2/openapi.json").json == kept
+        let isCurrent = try await APIFixture().send("GET", "/api/v2/openapi.json").json == kept
         #expect(isCurrent, "run make openapi to regenerate docs/openapi.json")
     }
 }

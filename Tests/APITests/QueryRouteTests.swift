@@ -13,7 +13,7 @@ struct QueryRouteTests {
 
     @Test("list orders by priority, then by latest update, and supports limit and offset")
     func listOrder() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         for (title, priority) in [("a", 5), ("b", 9), ("c", 5), ("d", 1)] {
             _ = try await fixture.create(#"{"title":"\#(title)","content":"c","priority":\#(priority)}"#)
             fixture.clock.advance(seconds: 1)
@@ -30,7 +30,7 @@ struct QueryRouteTests {
 
     @Test("list filters by namespace, tier, one tag, author and creation time")
     func listFilters() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         _ = try await fixture.create(
             #"{"title":"a","content":"c","namespace":"x/y","tags":["p","q,r"]}"#, headers: [("X-Agent-Id", "alice")])
         fixture.clock.advance(seconds: 60)
@@ -51,7 +51,7 @@ struct QueryRouteTests {
 
     @Test("search requires every word, echoes the query, and touches nothing")
     func search() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         _ = try await fixture.create(#"{"title":"Raft","content":"leader election with votes"}"#)
         _ = try await fixture.create(#"{"title":"Paxos","content":"leader only"}"#)
         let response = await fixture.send("GET", "/api/v1/search?q=leader+election")
@@ -76,7 +76,7 @@ struct QueryRouteTests {
             ("/api/v1/recall?context=a&budget_tokens=0", "budget_tokens must be >= 1"),
         ])
     func badInput(_ target: String, _ text: String) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.send("GET", target)
         #expect(response.status == 400)
         #expect(response.errorText?.hasPrefix(text) == true, "\(response.text)")
@@ -84,7 +84,7 @@ struct QueryRouteTests {
 
     @Test("GET and POST recall return the same scored results and touch the returned memories")
     func recall() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let best = try await fixture.create(
             #"{"title":"Raft","content":"leader election","tier":"long","priority":9}"#)
         let other = try await fixture.create(#"{"title":"Paxos","content":"proposer and leader"}"#)
@@ -111,7 +111,7 @@ struct QueryRouteTests {
 
     @Test("recall caps its limit at 50, stops at the token budget, and omits the budget if none was given")
     func recallLimits() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         for index in 0..<55 { _ = try await fixture.create(#"{"title":"n\#(index)","content":"needle"}"#) }
         let capped = await fixture.send("GET", "/api/v1/recall?context=needle&limit=1000")
         #expect(capped.json["count"] == 50)
@@ -125,7 +125,7 @@ struct QueryRouteTests {
 
     @Test("POST recall validates its body")
     func recallBody() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let missing = await fixture.send("POST", "/api/v1/recall", json: "{}")
         #expect(missing.status == 422)
         #expect(missing.text.hasSuffix("missing field `context`"))
@@ -149,7 +149,7 @@ struct QueryRouteTests {
 
     @Test("a very long recall context does not cause a server error")
     func largeContext() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         _ = try await fixture.create(#"{"title":"t","content":"needle"}"#)
         let words = String(repeating: "word ", count: 20_000)
         let response = await fixture.send("POST", "/api/v1/recall", json: #"{"context":"\#(words)needle"}"#)
@@ -159,7 +159,7 @@ struct QueryRouteTests {
 
     @Test("the applied index of a read is that of the state it read, including writes after the barrier")
     func indexOfAnswers() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(#"{"title":"first","content":"needle"}"#)
         for target in [
             "/api/v1/memories", "/api/v1/search?q=needle", "/api/v1/memories/\(id)", "/api/v1/export",

@@ -20,7 +20,7 @@ struct RoutingTests {
 
     @Test("every v0.6.3 route is implemented", arguments: Route.compatible)
     func isBuilt(_ route: Route) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.send(route.method, RoutingTests.target(route))
         #expect(response.status != 501 && response.status != 405, "\(route.method) \(route.pattern)")
     }
@@ -33,7 +33,7 @@ struct RoutingTests {
             "/cluster/v1/registers/", "/metrics/",
         ])
     func unknown(_ path: String) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.send("GET", path)
         #expect(response.status == 404)
         #expect(response.body.isEmpty)
@@ -50,7 +50,7 @@ struct RoutingTests {
             ("BREW", "/metrics", "GET,HEAD"), ("get", "/metrics", "GET,HEAD"),
         ])
     func methodNotAllowed(_ method: String, _ path: String, _ allow: String) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.send(method, path)
         #expect(response.status == 405)
         #expect(response.headers["Allow"] == allow)
@@ -59,7 +59,7 @@ struct RoutingTests {
 
     @Test("OPTIONS returns 200 with an empty body for any path")
     func options() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         for path in ["/api/v1/memories", "/nothing", "*"] {
             let response = await fixture.send("OPTIONS", path)
             #expect(response.status == 200)
@@ -70,7 +70,7 @@ struct RoutingTests {
 
     @Test("every response has a Vary header and no Access-Control header")
     func vary() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         for (method, path) in [
             ("GET", "/api/v1/health"), ("GET", "/x"), ("PATCH", "/metrics"), ("GET", "/api/v1/agents"),
         ] {
@@ -84,7 +84,7 @@ struct RoutingTests {
 
     @Test("HEAD returns the content length of GET without the body")
     func head() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let get = await fixture.send("GET", "/api/v1/health")
         let head = await fixture.send("HEAD", "/api/v1/health")
         #expect(head.status == 200)
@@ -95,7 +95,7 @@ struct RoutingTests {
 
     @Test("path parameters are percent-decoded single segments")
     func percentDecoding() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         _ = await fixture.send("PUT", "/cluster/v1/registers/a%2Fb%20c%zz", bytes: [1])
         let response = await fixture.send("GET", "/cluster/v1/registers/a%2fb%20c%zz")
         #expect(response.status == 200)
@@ -108,7 +108,7 @@ struct RoutingTests {
 
     @Test("a path parameter that is not UTF-8 returns a plain-text 400")
     func invalidParameter() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.send("GET", "/api/v1/memories/%ff%fe")
         #expect(response.status == 400)
         #expect(response.text.hasPrefix("Invalid URL: "))

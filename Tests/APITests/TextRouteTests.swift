@@ -11,7 +11,7 @@ struct TextRouteTests {
 
     @Test("CR LF is preserved on every write path, and sync converts it to LF")
     func lineEnds() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         func body(_ title: String) -> String {
             JSONObject([("title", .string(title)), ("content", .string(Self.content)), ("namespace", "n")]).text
         }
@@ -40,7 +40,7 @@ struct TextRouteTests {
 
     @Test("a body can be UTF-8 or UTF-16 with a byte-order mark")
     func marks() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let json = #"{"title":"Grüße","content":"c"}"#
         let wide = ("\u{FEFF}" + json).utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
         for bytes in [[0xEF, 0xBB, 0xBF] + Array(json.utf8), wide] {
@@ -52,8 +52,8 @@ struct TextRouteTests {
     }
 
     @Test("whitespace around a namespace or tag is trimmed in bodies, queries and paths")
-    func blanks() async throws {
-        let fixture = try Contract()
+    func whitespace() async throws {
+        let fixture = try APIFixture()
         let id = try await fixture.create(
             #"{"title":"t","content":"c","namespace":" team/a\n","tags":["ops "," two words"]}"#)
         let memory = await fixture.send("GET", "/api/v1/memories/\(id)").json

@@ -22,7 +22,7 @@ struct TimeRouteTests {
             "2026-01-02 05:04:05", "Fri, 02 Jan 2026 05:04:05 GMT", "1767330245",
         ])
     func expiry(_ text: String) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let body = #"{"title":"t","content":"c","expires_at":"\#(text)"}"#
         let id = try await fixture.create(body)
         _ = try await fixture.create(#"{"title":"u","content":"c"}"#)
@@ -43,7 +43,7 @@ struct TimeRouteTests {
 
     @Test("since and until are instants, a date covers the whole day, and an empty value is ignored")
     func filters() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         _ = try await fixture.create(#"{"title":"a","content":"word"}"#)
         fixture.clock.advance(seconds: 86_400)
         _ = try await fixture.create(#"{"title":"b","content":"word"}"#)
@@ -72,7 +72,7 @@ struct TimeRouteTests {
             "/api/v1/recall?context=a&until=soon", "/api/v1/kg/timeline?source_id=a&until=x",
         ])
     func refusals(_ target: String) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.send("GET", target)
         #expect(response.status == 400)
         #expect(response.errorText?.hasPrefix("invalid ") == true, "\(response.text)")
@@ -81,7 +81,7 @@ struct TimeRouteTests {
 
     @Test("link validity and graph queries compare times as instants")
     func links() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let a = try await fixture.create(#"{"title":"a","content":"c"}"#)
         let b = try await fixture.create(#"{"title":"b","content":"c"}"#)
         let link = #"{"source_id":"\#(a)","target_id":"\#(b)","relation":"related_to""#
@@ -109,7 +109,7 @@ struct TimeRouteTests {
 
     @Test("imported times are normalized to UTC, and an empty time is treated as absent")
     func imports() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let row =
             #"{"id":"i","tier":"mid","namespace":"n","title":"i","content":"c","tags":[],"priority":5,"confidence":1,"#
             + #""source":"api","access_count":0,"created_at":"2025-03-01T04:00:00-05:00","#

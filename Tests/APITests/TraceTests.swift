@@ -39,14 +39,14 @@ struct TraceTests {
         api = MemoryAPI(MemoryOperations(service: try LocalService()), traces: log)
     }
 
-    private func ask(_ method: String, _ path: String, _ body: String = "", parent: String?) async -> APIResponse {
+    private func send(_ method: String, _ path: String, _ body: String = "", parent: String?) async -> APIResponse {
         var headers = APIHeaders([("content-type", "application/json")])
         headers["TraceParent"] = parent
         return await api.respond(to: APIRequest(method: method, path: path, headers: headers, body: Array(body.utf8)))
     }
 
     @Test func `a traced write and a traced read log their index`() async throws {
-        let stored = await ask("POST", "/api/v1/memories", #"{"title":"t","content":"c"}"#, parent: Self.parent)
+        let stored = await send("POST", "/api/v1/memories", #"{"title":"t","content":"c"}"#, parent: Self.parent)
         let index = try #require(stored.headers["x-mneme-applied-index"])
         var line = try #require(lines.take().first)
         #expect(line.removeValue(forKey: "duration_us") != nil)
@@ -55,7 +55,7 @@ struct TraceTests {
             "status": "201", "index": index, "term": "7", "leader": "2",
         ]
         #expect(line == expected)
-        _ = await ask("GET", "/api/v1/memories/secret-name", parent: Self.parent)
+        _ = await send("GET", "/api/v1/memories/secret-name", parent: Self.parent)
         line = try #require(lines.take().first)
         #expect(line["read_index"] == index && line["status"] == "404")
         #expect(!line.values.joined().contains("secret-name"))
@@ -66,7 +66,7 @@ struct TraceTests {
             {"jsonrpc":"2.0","id":1,"method":"tools/call",
              "params":{"name":"memory_store","arguments":{"title":"t","content":"c"}}}
             """#
-        _ = await ask("POST", "/mcp", call, parent: Self.parent)
+        _ = await send("POST", "/mcp", call, parent: Self.parent)
         #expect(lines.take().first?["index"] != nil)
     }
 
@@ -76,7 +76,7 @@ struct TraceTests {
             "00-\(String(repeating: "0", count: 32))-5be1f07a93c2d846-01", "00-\(traceID)-0000000000000000-01",
         ] as [String?])
     func `an unsampled or invalid traceparent is served without a log line`(parent: String?) async {
-        #expect(await ask("GET", "/api/v1/stats", parent: parent).status == 200)
+        #expect(await send("GET", "/api/v1/stats", parent: parent).status == 200)
         #expect(lines.take().isEmpty)
     }
 

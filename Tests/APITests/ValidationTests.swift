@@ -70,7 +70,7 @@ struct ValidationTests {
 
     @Test("create refuses an invalid field, names it and its limit, and stores nothing", arguments: refusals)
     func refused(_ field: String, _ value: JSONValue, _ text: String) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.send(
             "POST", "/api/v1/memories", json: ValidationTests.body([(field, value)]))
         #expect(response.status == 400)
@@ -90,8 +90,8 @@ struct ValidationTests {
     ]
 
     @Test("create accepts values up to the limits", arguments: accepted)
-    func taken(_ field: String, _ value: JSONValue) async throws {
-        let fixture = try Contract()
+    func withinLimits(_ field: String, _ value: JSONValue) async throws {
+        let fixture = try APIFixture()
         let response = await fixture.send(
             "POST", "/api/v1/memories", json: ValidationTests.body([(field, value)]))
         #expect(response.status == 201, "\(response.text)")
@@ -99,7 +99,7 @@ struct ValidationTests {
 
     @Test("the first failing check is reported, in the same order as in v0.6.3")
     func order() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         var fields: [(String, JSONValue)] = [
             ("title", ""), ("content", ""), ("namespace", ""), ("source", "x"), ("tags", [""]), ("priority", 0),
             ("confidence", 2), ("expires_at", "x"), ("ttl_secs", 0), ("metadata", 1), ("agent_id", " "), ("scope", "x"),
@@ -130,7 +130,7 @@ struct ValidationTests {
             (#"{"expires_at":"null"}"#, "expires_at is not valid RFC3339: 'null'"),
         ])
     func update(_ body: String, _ text: String) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(#"{"title":"t","content":"c"}"#)
         let response = await fixture.send("PUT", "/api/v1/memories/\(id)", json: body)
         #expect(response.status == 400)
@@ -147,7 +147,7 @@ struct ValidationTests {
             (String(repeating: "x", count: 129), "id exceeds max length of 128 bytes"),
         ])
     func ids(_ id: String, _ text: String) async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         for (method, body) in [("GET", ""), ("DELETE", ""), ("PUT", "{}")] {
             let response = await fixture.send(method, "/api/v1/memories/\(id)", json: body)
             #expect(response.status == 400)

@@ -33,7 +33,7 @@ struct BackupFileTests {
         var (decoder, rest, state) = (BackupDecoder(), Array(bytes)[...], [UInt8]())
         while !rest.isEmpty {
             let chunk = rest.prefix(pieceBytes())
-            state += try decoder.take(chunk)
+            state += try decoder.consume(chunk)
             rest = rest.dropFirst(chunk.count)
         }
         return (try decoder.finish(), state)

@@ -23,7 +23,7 @@ struct DoctorChecksTests {
     }
 
     private func complaints(node changes: JSONValue, leadSeconds: Int = 0) throws -> [String] {
-        let visit = NodeVisit(
+        let visit = NodeProbe(
             endpoint: .default, status: .success(try report(1, changes)), clockLeadSeconds: leadSeconds)
         return complaints(NodeChecks.findings(visit, isExpected: true))
     }
@@ -68,8 +68,8 @@ struct DoctorChecksTests {
     }
 
     @Test func `an HTTP date is parsed, and other text is rejected`() {
-        #expect(NodeVisit.seconds("Sun, 06 Nov 1994 08:49:37 GMT") == 784_111_777)
-        for text in ["", "Sun, 06 Non 1994 08:49:37 GMT", "1 2 3 4 5"] { #expect(NodeVisit.seconds(text) == nil) }
+        #expect(NodeProbe.seconds("Sun, 06 Nov 1994 08:49:37 GMT") == 784_111_777)
+        for text in ["", "Sun, 06 Non 1994 08:49:37 GMT", "1 2 3 4 5"] { #expect(NodeProbe.seconds(text) == nil) }
     }
 
     @Test func `text from a server cannot forge an output line`() {

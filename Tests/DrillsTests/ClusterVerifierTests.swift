@@ -37,7 +37,7 @@ struct ClusterVerifierTests {
     @Test func `a consistent cluster passes, with every row counted on every node`() async throws {
         let (report, _) = try await verify { _ in }
         #expect(report.violations == [])
-        #expect(report.isSound)
+        #expect(report.passed)
         #expect(report.digestsAgree)
         #expect(report.nodes.map(\.rows) == [5, 5, 5])
         #expect(report.nodes.map(\.nodeID) == [1, 2, 3])
@@ -46,7 +46,7 @@ struct ClusterVerifierTests {
     @Test("a memory removed from one node is a loss", arguments: 0..<3)
     func removed(index: Int) async throws {
         let (report, endpoints) = try await verify { $0.change(index) { $0.rows.remove(at: 2) } }
-        #expect(!report.isSound)
+        #expect(!report.passed)
         #expect(report.violations.contains(.missing(endpoint: endpoints[index], id: "id-2", title: "title 2")))
         #expect(report.lost > 0)
         #expect(report.list().contains("LOST: 'title 2'"))
@@ -88,7 +88,7 @@ struct ClusterVerifierTests {
         #expect(report.violations.count == 3)
         #expect(report.list().contains("UNEXPECTED: 'maybe'"))
         let (tolerant, _) = try await verify(unacknowledged: ["maybe"], sabotage)
-        #expect(tolerant.isSound)
+        #expect(tolerant.passed)
     }
 
     @Test func `states that differ at one index are a divergence`() async throws {
@@ -100,13 +100,13 @@ struct ClusterVerifierTests {
 
     @Test func `waiting for a lagging node times out`() async throws {
         let (report, _) = try await verify(settleMilliseconds: 100) { $0.change(1) { $0.appliedIndex = 9 } }
-        #expect(!report.isSound)
+        #expect(!report.passed)
         #expect(report.list().contains("NOT SETTLED"))
     }
 
     @Test func `a node that does not respond fails the verification`() async throws {
         let (report, endpoints) = try await verify(settleMilliseconds: 100) { $0.nodes[2].stop() }
-        #expect(!report.isSound)
+        #expect(!report.passed)
         #expect(report.list().contains("UNREADABLE: \(endpoints[2])"))
     }
 

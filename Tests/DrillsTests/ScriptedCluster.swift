@@ -24,22 +24,22 @@ final class ScriptedCluster: Sendable {
     }
     static let namespace = "demo"
 
-    let state: Mutexes
+    let state: SharedState
     let nodes: [ScriptedNode]
     var endpoints: [Endpoint] { nodes.map(\.endpoint) }
 
     /// Lets the closures share the state without owning the cluster.
-    final class Mutexes: Sendable {
+    final class SharedState: Sendable {
         let nodes: Mutex<[Node]>
         init(_ nodes: [Node]) { self.nodes = Mutex(nodes) }
     }
 
     init(rows: [Row]) throws {
-        let state = Mutexes((0..<3).map { _ in Node(rows: rows) })
+        let state = SharedState((0..<3).map { _ in Node(rows: rows) })
         self.state = state
         nodes = try (0..<3).map { index in
             try ScriptedNode { request in
-                ScriptedCluster.answer(request, index: index, node: state.nodes.withLock { $0[index] })
+                ScriptedCluster.respond(request, index: index, node: state.nodes.withLock { $0[index] })
             }
         }
     }
@@ -49,7 +49,7 @@ final class ScriptedCluster: Sendable {
     }
     func stop() { for node in nodes { node.stop() } }
 
-    private static func answer(_ request: ScriptedNode.Request, index: Int, node: Node) -> ScriptedNode.Reply {
+    private static func respond(_ request: ScriptedNode.Request, index: Int, node: Node) -> ScriptedNode.Reply {
         if request.target == "/cluster/v1/status" { return .json(200, status(index, node)) }
         guard request.headers["x-consistency"] == "stale" else { return .json(400, #"{"error":"not stale"}"#) }
         if request.target.hasPrefix("/api/v1/memories?") {

@@ -11,7 +11,7 @@ import Testing
     private static let hour: Int64 = 3_600
     private static let day = 24 * hour
 
-    private final class Machine {
+    private final class ClockFixture {
         let directory: TemporaryDirectory
         var node: SingleNode?
         private var starts = 0
@@ -67,8 +67,8 @@ import Testing
     }
 
     /// Runs `body` on a node that has agreed on the correct time and holds a short-tier memory titled `old`.
-    private func withMachine(_ body: (Machine) async throws -> Void) async throws {
-        let fixture = try Machine()
+    private func withNode(_ body: (ClockFixture) async throws -> Void) async throws {
+        let fixture = try ClockFixture()
         var failure: (any Error)?
         do {
             try await fixture.restart(clock: 0)
@@ -84,7 +84,7 @@ import Testing
     }
 
     @Test func `the first call after downtime or a suspend expires memories as a running node would`() async throws {
-        try await withMachine { fixture in
+        try await withNode { fixture in
             try await fixture.restart(clock: Self.day)
             #expect(try await fixture.collect()["expired_deleted"] == 1)
             let first = try await fixture.store("plan")["id"]
@@ -97,7 +97,7 @@ import Testing
     }
 
     @Test func `clock probation after nine days down survives a restart, then GC runs automatically`() async throws {
-        try await withMachine { fixture in
+        try await withNode { fixture in
             try await fixture.store("plan")
             try await fixture.restart(clock: 9 * Self.day)
             try await fixture.store("plan")
@@ -109,7 +109,7 @@ import Testing
     }
 
     @Test func `memories that expired under a clock set ahead are restored once the clock is correct`() async throws {
-        try await withMachine { fixture in
+        try await withNode { fixture in
             try await fixture.restart(clock: 3 * Self.day)
             #expect(try await fixture.collect()["expired_deleted"] == 1)
             try await fixture.restart(clock: 0)
@@ -125,7 +125,7 @@ import Testing
     }
 
     @Test func `a key created after a clock jump gets its full TTL`() async throws {
-        try await withMachine { fixture in
+        try await withNode { fixture in
             fixture.setClock(9 * Self.hour)
             let request: JSONValue = [
                 "agent_id": "ada", "grants": [["may": ["admin"], "in": "**"]], "ttl_secs": 3_600,
@@ -137,7 +137,7 @@ import Testing
     }
 
     @Test func `a memory stored after a clock jump gets its full TTL`() async throws {
-        try await withMachine { fixture in
+        try await withNode { fixture in
             fixture.setClock(9 * Self.hour)
             try await fixture.store("new")
             #expect(try await fixture.collect()["expired_deleted"] == 0)

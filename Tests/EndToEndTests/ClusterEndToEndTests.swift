@@ -25,7 +25,7 @@ import Testing
             try await real.untilServing([old])
             let verifier = ClusterVerifier(real.cluster.endpoints)
             let report = await verifier.verify(acknowledged: acknowledged)
-            #expect(report.isSound, "\(report.list())")
+            #expect(report.passed, "\(report.list())")
             #expect(report.digestsAgree)
             #expect(report.nodes.map(\.rows) == [60, 60, 60])
 
@@ -37,7 +37,7 @@ import Testing
 
             #expect(try await real.client.delete(id: acknowledged[7].id) == .deleted)
             let damaged = await verifier.verify(acknowledged: acknowledged)
-            #expect(!damaged.isSound)
+            #expect(!damaged.passed)
             #expect(damaged.lost >= 3, "missing on each of the three nodes: \(damaged.list())")
             for endpoint in real.cluster.endpoints {
                 #expect(damaged.list().contains("'before 7' (\(acknowledged[7].id)) is not on \(endpoint)"))
@@ -90,7 +90,7 @@ import Testing
             _ = try real.cluster.start(away)
             try await real.untilServing([away])
             let report = await ClusterVerifier(real.cluster.endpoints).verify(acknowledged: acknowledged)
-            #expect(report.isSound, "\(report.list())")
+            #expect(report.passed, "\(report.list())")
             let metrics = try await real.client.sendOnce(
                 ClientRequest(method: "GET", target: "/cluster/v1/metrics"), to: away, timeoutMilliseconds: 5_000)
             let line = metrics.response.bodyText.split(separator: "\n").first {
@@ -112,7 +112,7 @@ import Testing
                 try await real.untilServing([0])
             }
             let report = await ClusterVerifier(real.cluster.endpoints).verify(acknowledged: acknowledged)
-            #expect(report.isSound, "\(report.list())")
+            #expect(report.passed, "\(report.list())")
         }
     }
 }

@@ -8,25 +8,25 @@ import Testing
 /// Certificate operations on a cluster: creation, rollout, renewal, damaged files and joining.
 @Suite(.serialized, .timeLimit(.minutes(3))) struct ClusterTLSTests {
     @discardableResult
-    private func run(_ words: String, _ fixture: Yard, code: Int32 = 0) async throws -> String {
+    private func run(_ words: String, _ fixture: ProcessFixture, code: Int32 = 0) async throws -> String {
         let process = try fixture.mneme(words)
         #expect(await process.ended() == .code(code), "\(words): \(process.text)")
         return process.text
     }
 
-    private func client(_ node: Int, _ fixture: Yard) -> MemoryClient {
+    private func client(_ node: Int, _ fixture: ProcessFixture) -> MemoryClient {
         let trust = ClientTrust.directory(fixture.path + "/mneme-certs/client-admin")
         return MemoryClient(
             endpoints: [Endpoint(host: "localhost", port: fixture.port(node), trust: trust)],
             options: ClientOptions(givesUpWhenNobodyListens: false))
     }
 
-    private func curl(_ words: String, _ fixture: Yard) async throws -> Tool {
+    private func curl(_ words: String, _ fixture: ProcessFixture) async throws -> Tool {
         try await Tool.run("curl", ["-sS", "--noproxy", "*"] + words.components(separatedBy: " "), in: fixture.path)
     }
 
     @Test func `a cluster enables TLS node by node and lists the remaining plaintext connections`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             let peers = (1...3).map { "--peer \($0)=\(fixture.raft($0))" }.joined(separator: " ")
             var nodes = try (1...3).map { try fixture.serve($0, "--no-embeddings --node-id \($0) \(peers)") }
             for node in 1...3 { try await fixture.store(through: node) }
@@ -54,14 +54,14 @@ import Testing
     }
 
     @Test func `a colon in a client name is replaced in its directory name so that curl can use it`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             try await run("certs create --clients ai:planner", fixture)
             #expect(FileManager.default.fileExists(atPath: fixture.path + "/mneme-certs/client-ai+planner/tls.crt"))
         }
     }
 
     @Test func `nodes join by certificate, load renewed ones and keep them when the files are invalid`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             try await run("certs create --nodes a,7=b --days 10", fixture)
             let common = "--no-embeddings --require-client-cert --certs mneme-certs/node-"
             let first = try fixture.serve(1, "\(common)1 --raft-port \(fixture.raftPort(1))")
@@ -108,7 +108,7 @@ import Testing
     }
 
     @Test func `an appended CA is copied to new certificate directories and survives a renewal`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             try await run("certs create --nodes a", fixture)
             try await run("certs create --nodes a --directory other", fixture)
             let second = try fixture.mneme(
@@ -123,7 +123,7 @@ import Testing
     }
 
     @Test func `certs create rejects bad names, overwrites nothing and passes openssl verify`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             for words in ["--nodes 3", "--nodes 0=a", "--nodes a,1=b", "--clients ../x", "--nodes a --days 0", ""] {
                 try await run("certs create \(words)", fixture, code: 2)
             }
@@ -146,7 +146,7 @@ import Testing
     }
 
     @Test func `certs changes no file unless it can write them all`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             let key = fixture.path + "/mneme-certs/node-1/tls.key"
             for words in ["certs create --nodes a", "certs renew node-1"] {
                 let old = FileManager.default.contents(atPath: key)
@@ -160,7 +160,7 @@ import Testing
     }
 
     @Test func `a browser can read memories only under an allowed host name`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             try fixture.serve(1, "--no-embeddings --allow-host mine.example")
             try await fixture.store(through: 1)
             for (host, text) in ["mine.example": "\"title\"", "other.example": "--allow-host other.example"] {

@@ -15,29 +15,29 @@ import Testing
         var body: String?
         var status: Int
         /// Captures the response field at `path`. Later steps refer to it as `{name}`.
-        var keep: (name: String, path: [String])?
+        var capture: (name: String, path: [String])?
 
         init(
             _ method: String, _ target: String, _ status: Int, as agent: String? = nil, _ body: String? = nil,
-            keep: (name: String, path: [String])? = nil
+            capture: (name: String, path: [String])? = nil
         ) {
             self.method = method
             self.target = target
             self.status = status
             self.agent = agent
             self.body = body
-            self.keep = keep
+            self.capture = capture
         }
     }
 
     /// All 55 routes of the contract, most of them more than once.
-    static let steps: [Step] = memories + graph + namespaces + governance + archive + messages + whole
+    static let steps: [Step] = memories + graph + namespaces + governance + archive + messages + storeWide
 
     private static let memories = [
         Step("GET", "/api/v1/health", 200), Step("GET", "/api/v1/capabilities", 200),
         Step(
             "POST", "/api/v1/memories", 201, as: "ada", #"{"title":"Lantern day","content":"red","tags":["x"]}"#,
-            keep: ("a", ["id"])),
+            capture: ("a", ["id"])),
         Step("GET", "/api/v1/memories/{a}", 200),
         Step("POST", "/api/v1/memories", 201, as: "bob", #"{"title":"Lantern day","content":"blue","priority":7}"#),
         Step("PUT", "/api/v1/memories/{a}", 200, #"{"content":"green","metadata":{"topic":"day"}}"#),
@@ -48,7 +48,7 @@ import Testing
         Step("POST", "/api/v1/recall", 200, #"{"context":"green","budget_tokens":50}"#),
         Step(
             "POST", "/api/v1/memories", 201, #"{"title":"Lantern night","content":"dark","metadata":{"topic":"day"}}"#,
-            keep: ("b", ["id"])),
+            capture: ("b", ["id"])),
         Step("GET", "/api/v1/contradictions?topic=day", 200),
         Step("POST", "/api/v1/memories/{b}/promote", 200), Step("GET", "/api/v1/memories/{b}", 200),
         Step("POST", "/api/v1/check_duplicate", 503, #"{"title":"t","content":"c"}"#),
@@ -86,14 +86,14 @@ import Testing
         Step("POST", "/api/v1/namespaces/prod/standard", 201, #"{"governance":{"write":"approve","delete":"owner"}}"#),
         Step(
             "POST", "/api/v1/memories", 202, as: "ada", #"{"title":"queued","content":"c","namespace":"prod"}"#,
-            keep: ("p", ["pending_id"])),
+            capture: ("p", ["pending_id"])),
         Step("GET", "/api/v1/pending?status=pending", 200),
-        Step("POST", "/api/v1/pending/{p}/approve", 200, as: "bob", keep: ("q", ["memory_id"])),
+        Step("POST", "/api/v1/pending/{p}/approve", 200, as: "bob", capture: ("q", ["memory_id"])),
         Step("POST", "/api/v1/pending/{p}/approve", 403, as: "bob"), Step("GET", "/api/v1/memories/{q}", 200),
         Step("DELETE", "/api/v1/memories/{q}", 403, as: "eve"), Step("DELETE", "/api/v1/memories/{q}", 200, as: "ada"),
         Step(
             "POST", "/api/v1/memories", 202, as: "ada", #"{"title":"again","content":"c","namespace":"prod"}"#,
-            keep: ("r", ["pending_id"])),
+            capture: ("r", ["pending_id"])),
         Step("POST", "/api/v1/pending/{r}/reject", 200, as: "bob"), Step("POST", "/api/v1/pending/{r}/reject", 404),
     ]
     private static let archive = [
@@ -102,7 +102,7 @@ import Testing
         Step("GET", "/api/v1/memories/{b}", 200), Step("POST", "/api/v1/forget", 200, #"{"pattern":"dark"}"#),
         Step("POST", "/api/v1/forget?namespace=nowhere", 200), Step("DELETE", "/api/v1/archive?older_than_days=0", 200),
         Step("DELETE", "/api/v1/archive", 200), Step("POST", "/api/v1/gc", 200),
-        Step("POST", "/api/v1/memories", 201, #"{"title":"m1","content":"1"}"#, keep: ("m", ["id"])),
+        Step("POST", "/api/v1/memories", 201, #"{"title":"m1","content":"1"}"#, capture: ("m", ["id"])),
         Step("POST", "/api/v1/consolidate", 201, as: "ada", #"{"ids":["{a}","{m}"],"title":"both","summary":"s"}"#),
         Step("GET", "/api/v1/memories/{m}", 404),
     ]
@@ -112,11 +112,11 @@ import Testing
         Step("POST", "/api/v1/session/start", 200, #"{"namespace":"prod"}"#),
         Step(
             "POST", "/api/v1/subscriptions", 201, as: "ada",
-            #"{"url":"https://example.com/h","events":["memory_store"]}"#, keep: ("s", ["id"])),
+            #"{"url":"https://example.com/h","events":["memory_store"]}"#, capture: ("s", ["id"])),
         Step("GET", "/api/v1/subscriptions", 200), Step("DELETE", "/api/v1/subscriptions?id={s}", 200),
         Step("DELETE", "/api/v1/subscriptions/{s}", 200),
     ]
-    private static let whole = [
+    private static let storeWide = [
         Step("GET", "/api/v1/stats", 200), Step("GET", "/api/v1/export", 200),
         Step("POST", "/api/v1/import", 200, #"{"memories":[],"links":[]}"#),
         Step(
@@ -127,7 +127,7 @@ import Testing
     ]
 
     /// Returns the responses, with random ids numbered in order of first appearance and times replaced by placeholders.
-    private static func answers(nodes: Int) async throws -> [String] {
+    private static func responses(nodes: Int) async throws -> [String] {
         var found: [String] = []
         try await RealCluster.run(nodes: nodes) { real in
             var kept: [String: String] = [:]
@@ -145,12 +145,13 @@ import Testing
                 var text = reply.response.bodyText
                 if step.target.hasSuffix("export") { text = try ordered(export: text) }
                 #expect(reply.response.status == step.status, "\(nodes) nodes, \(step.method) \(step.target): \(text)")
-                if let keep = step.keep {
+                if let keep = step.capture {
                     let value = keep.path.reduce(try JSONValue.parse(text)) { $0[$1] ?? .null }
-                    kept[keep.name] = try #require(value.stringValue, "\(step.target): \(text)")
+                    let string: String = try #require(value.stringValue, "\(step.target): \(text)")
+                    kept[keep.name] = string
                 }
                 found.append(
-                    step.target.hasSuffix("metrics") ? "" : "\(step.method) \(step.target) \(normal(text, &names))")
+                    step.target.hasSuffix("metrics") ? "" : "\(step.method) \(step.target) \(normalized(text, &names))")
             }
         }
         return found
@@ -167,7 +168,7 @@ import Testing
         return document.text
     }
 
-    private static func normal(_ text: String, _ names: inout [String: String]) -> String {
+    private static func normalized(_ text: String, _ names: inout [String: String]) -> String {
         var out = text
         let id = /[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}|anonymous:req-[0-9a-f]{8}/
         for match in text.matches(of: id) {
@@ -183,8 +184,8 @@ import Testing
     }
 
     @Test func `one node and three nodes in rotation return the same responses`() async throws {
-        let one = try await Self.answers(nodes: 1)
-        let three = try await Self.answers(nodes: 3)
+        let one = try await Self.responses(nodes: 1)
+        let three = try await Self.responses(nodes: 3)
         #expect(one.count == Self.steps.count)
         for (left, right) in zip(one, three) { #expect(left == right) }
     }

@@ -11,9 +11,9 @@ import Testing
 @Suite(.serialized) struct FileSyncTests {
     private static let times = (1...3).map { "2026-0\($0)-01T00:00:00+00:00" }
 
-    private func run(_ body: (RealCluster, FormerFile) async throws -> Void) async throws {
+    private func run(_ body: (RealCluster, LegacyDatabaseFile) async throws -> Void) async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-sync-test")
-        let file = try FormerFile(path: directory.path + "/former.db")
+        let file = try LegacyDatabaseFile(path: directory.path + "/former.db")
         try await RealCluster.run(nodes: 1) { real in try await body(real, file) }
         try directory.remove()
     }

@@ -94,7 +94,7 @@ struct SmallDisk {
             #expect([429, 503].contains(refused.status) && text.contains("nearly full"), "\(refused.status) \(text)")
             #expect(node.child.exit == nil)
             // Another program fills the remaining space. The node keeps running and serves reads.
-            try disk.crowd()
+            try disk.fill()
             try await Task.sleep(for: .seconds(2))
             #expect(node.child.exit == nil)
             #expect(try await readRegister(node) == register)
@@ -103,14 +103,14 @@ struct SmallDisk {
             var reply = try await put(noise, node)
             while reply.status == 200, ContinuousClock.now < deadline {
                 register = noise
-                try disk.crowd()
+                try disk.fill()
                 reply = try await put(noise, node)
             }
             let output = String(decoding: Array(reply.body.readableBytesView), as: UTF8.self)
             #expect(reply.status == refused.status && output.contains("nearly full"), "\(reply.status) \(output)")
 
             try disk.resize(mebibytes: 400)
-            acknowledged.append(try await storeOnceThereIsRoom("with room again", node))
+            acknowledged.append(try await storeWhenSpaceIsFree("with room again", node))
             await node.verify(acknowledged)
             #expect(try await readRegister(node) == register, "the last acknowledged value")
             await node.stop()
@@ -156,10 +156,10 @@ struct SmallDisk {
             var count = 0
             while try await node.client.putLarge(count).status == 200 { count += 1 }
             #expect(try await node.client.putLarge(count).bodyText.contains("nearly full") && count > 100)
-            try disk.crowd()
+            try disk.fill()
             try await node.client.expectLarge(0..<count)
             try disk.resize(mebibytes: 200)
-            await node.verify([try await storeOnceThereIsRoom("with room again", node)])
+            await node.verify([try await storeWhenSpaceIsFree("with room again", node)])
             await node.stop()
         }
     }
@@ -169,7 +169,8 @@ struct SmallDisk {
             let data = disk.path + "/data"
             let words = ["--segment-bytes", "16777216"]
             for round in 0..<2 {
-                let refused = try await SingleNode.refused(data: data, output: outputs + "/refused-\(round).log", words)
+                let refused = try await SingleNode.runUntilExit(
+                    data: data, output: outputs + "/refused-\(round).log", words)
                 #expect(refused.exit == .code(1))
                 #expect(refused.text.contains("not enough disk space for log file \(data)/log/"), "\(refused.text)")
                 #expect(refused.text.contains("4210688 bytes are needed"))
@@ -194,7 +195,7 @@ struct SmallDisk {
 
     /// Retries a write for up to 30 s. The node checks its free space once a second and first creates its missing spare
     /// segment files.
-    private func storeOnceThereIsRoom(_ title: String, _ node: SingleNode) async throws -> AcknowledgedMemory {
+    private func storeWhenSpaceIsFree(_ title: String, _ node: SingleNode) async throws -> AcknowledgedMemory {
         let deadline = ContinuousClock.now + .seconds(30)
         while true {
             do {

@@ -31,8 +31,8 @@ import Testing
     func `three nodes pass all checks under verified kills and partitions`(usesTLS: Bool) async throws {
         let result = try await run("register", ["kill", "partition"], usesTLS: usesTLS)
         for judgement in result.judgements {
-            let findings = judgement.violations + judgement.doubts
-            #expect(judgement.result == .valid, "\(judgement.name): \(findings.map(\.text))")
+            let findings = judgement.violations + judgement.unknownReasons
+            #expect(judgement.validity == .valid, "\(judgement.name): \(findings.map(\.text))")
         }
         #expect(result.faults.values.allSatisfy { $0.proven > 0 } && result.faults.count == 2)
         #expect(result.acknowledged > 50)

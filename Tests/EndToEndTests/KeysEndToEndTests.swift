@@ -7,7 +7,7 @@ import Posix
 import TestCertificates
 import Testing
 
-extension Yard {
+extension ProcessFixture {
     /// Runs a shell script in which `mneme` connects to node 1, and `fails TEXT COMMAND` expects the command to fail
     /// and print the text.
     fileprivate func shell(_ lines: String) async throws {
@@ -26,7 +26,7 @@ extension Yard {
 
 @Suite(.serialized) struct KeysEndToEndTests {
     @Test func `a running cluster can require keys, keeps them across a restart and accepts a new node`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             let peers = (1...2).map { "--peer \($0)=\(fixture.raft($0))" }.joined(separator: " ")
             let nodes = try (1...2).map { try fixture.serve($0, "--node-id \($0) \(peers)") }
             for node in 1...2 { try await fixture.store(through: node) }
@@ -67,7 +67,7 @@ extension Yard {
     }
 
     @Test func `cluster up restarts a cluster that requires keys without being given one`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             let offsets = [0, 1, 2, 100, 101, 102]
             let free = try LoopbackPorts.free(20).first { port in offsets.allSatisfy { LoopbackPorts.isFree(port + $0) }
             }
@@ -84,7 +84,7 @@ extension Yard {
     }
 
     @Test func `a renewed certificate keeps permissions granted by name but not by fingerprint`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             try await fixture.shell("mneme certs create --nodes 127.0.0.1; mneme certs create --clients planner")
             let node = try fixture.serve(1, "--certs mneme-certs/node-1 --require-client-cert")
             try await fixture.until("the node serves") { node.text.contains("ready") }
@@ -111,7 +111,7 @@ extension Yard {
 
     @Test(arguments: ["--may write --in ops/**", "--may admin --certificate-name mistyped"])
     func `creating the first key never locks its creator out`(words: String) async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             try fixture.serve(1)
             try await fixture.store(through: 1)
             try await fixture.shell(
@@ -130,7 +130,7 @@ extension Yard {
     }
 
     @Test func `invalid key flags are explained, and signatures match openssl and verify offline`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             try await fixture.shell(
                 #"""
                 serve="mneme serve --exit-with-parent --segment-bytes 9437184 --port 0"

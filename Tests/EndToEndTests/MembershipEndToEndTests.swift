@@ -44,14 +44,14 @@ import Testing
             let id = real.cluster.layout.members[leader].id
             let reply = try await real.client.removeMember(id, waitMilliseconds: 30_000, first: leader)
             #expect(reply.isFinished, "\(reply.pending)")
-            try await real.cluster.retire(leader, within: .seconds(20))
+            try await real.cluster.awaitRemovedMember(leader, within: .seconds(20))
             let left = (0..<4).filter { $0 != leader }
             for number in 0..<20 {
                 acknowledged.append(try await real.store("after \(number)", through: left[number % 3]))
             }
             let endpoints = left.map { real.cluster.endpoints[$0] }
             let report = await ClusterVerifier(endpoints).verify(acknowledged: acknowledged)
-            #expect(report.isSound, "\(report.list())")
+            #expect(report.passed, "\(report.list())")
             #expect(report.digestsAgree)
             #expect(report.nodes.map(\.rows) == [60, 60, 60])
             for index in left {
@@ -111,7 +111,7 @@ import Testing
             }
             acknowledged.append(try await real.store("without the first", through: 1))
             let report = await ClusterVerifier(Array(real.cluster.endpoints[1...2])).verify(acknowledged: acknowledged)
-            #expect(report.isSound, "\(report.list())")
+            #expect(report.passed, "\(report.list())")
             for child in moved {
                 child.send(15)
                 #expect(await child.exited(within: .seconds(20)) == .code(0))
@@ -141,7 +141,7 @@ import Testing
             #expect(members.members.count == 3)
             let left = (0..<4).filter { $0 != wiped }.map { real.cluster.endpoints[$0] }
             let report = await ClusterVerifier(left).verify(acknowledged: acknowledged)
-            #expect(report.isSound, "\(report.list())")
+            #expect(report.passed, "\(report.list())")
         }
     }
 
@@ -186,7 +186,7 @@ import Testing
                 }
                 try await real.untilServing([damaged])
                 let report = await ClusterVerifier(real.cluster.endpoints).verify(acknowledged: acknowledged)
-                #expect(report.isSound, "\(report.list())")
+                #expect(report.passed, "\(report.list())")
             } catch {
                 node.send(SIGKILL)
                 throw error

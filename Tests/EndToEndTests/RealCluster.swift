@@ -33,7 +33,7 @@ struct RealCluster {
         do {
             try prepare(layout)
             try real.cluster.startAll()
-            try await real.untilServing(Array(layout.founders.indices))
+            try await real.untilServing(Array(layout.initialMembers.indices))
             try await body(real)
         } catch {
             await real.end()

@@ -7,51 +7,51 @@ import Testing
 /// page.
 @Suite(.serialized) struct RejoinTests {
     @discardableResult
-    private func expectEnd(_ process: Yard.Process, code: Int32, saying text: String) async -> String {
+    private func expectExit(_ process: ProcessFixture.Process, code: Int32, saying text: String) async -> String {
         #expect(await process.ended() == .code(code) && process.text.contains(text), "\(process.text)")
         return process.text
     }
 
-    private func stop(_ processes: some Collection<Yard.Process>) async {
+    private func stop(_ processes: some Collection<ProcessFixture.Process>) async {
         for process in processes { process.child.send(SIGKILL) }
         for process in processes { _ = await process.ended() }
     }
 
-    private func founderFlags(_ node: Int, _ fixture: Yard) -> String {
+    private func bootstrapFlags(_ node: Int, _ fixture: ProcessFixture) -> String {
         "--node-id \(node) " + (1...3).map { "--peer \($0)=\(fixture.raft($0))" }.joined(separator: " ")
     }
 
     /// Waits until the nodes have applied the entry that gives their cluster its identity and its feature level.
-    private func waitForIdentity(_ nodes: ClosedRange<Int>, _ fixture: Yard) async throws {
+    private func waitForIdentity(_ nodes: ClosedRange<Int>, _ fixture: ProcessFixture) async throws {
         for node in nodes {
             try await fixture.until("an identity") { try await fixture.client(node).members().identity != nil }
             try await fixture.store(through: node)
         }
     }
 
-    private func expectTwoClusters(_ nodes: ClosedRange<Int>, _ fixture: Yard) async throws {
+    private func expectTwoClusters(_ nodes: ClosedRange<Int>, _ fixture: ProcessFixture) async throws {
         let endpoints = nodes.map(fixture.http).joined(separator: ",")
         for command in ["status", "status --json", "verify", "verify --content --json"] {
             let process = try fixture.mneme("cluster \(command) --endpoints \(endpoints)")
-            await expectEnd(process, code: 1, saying: "belong to different clusters")
+            await expectExit(process, code: 1, saying: "belong to different clusters")
         }
     }
 
     @Test func `nodes of the previous cluster do not run alongside the restored cluster`() async throws {
-        try await Yard.run { fixture in
-            let founders = try (1...3).map { try fixture.serve($0, founderFlags($0, fixture)) }
+        try await ProcessFixture.run { fixture in
+            let founders = try (1...3).map { try fixture.serve($0, bootstrapFlags($0, fixture)) }
             try await waitForIdentity(1...3, fixture)
             await stop(founders)
             let restore = try fixture.mneme("restore --from n1 --data-dir n0 --segment-bytes 9437184")
-            await expectEnd(restore, code: 0, saying: "1 memories")
+            await expectExit(restore, code: 0, saying: "1 memories")
 
             // The restored node is down, so this node starts. It exits as soon as the restored node responds.
             let early = try fixture.serve(2, "--join \(fixture.http(0))")
             try await fixture.until("a start") { early.text.contains("ready") }
             try fixture.serve(0)
-            await expectEnd(early, code: 78, saying: "leads to another cluster")
+            await expectExit(early, code: 78, saying: "leads to another cluster")
             let late = try fixture.serve(3, "--join \(fixture.http(4)),\(fixture.http(0))")
-            #expect(await !expectEnd(late, code: 78, saying: "start with an empty one").contains("ready"))
+            #expect(await !expectExit(late, code: 78, saying: "start with an empty one").contains("ready"))
 
             try fixture.serve(1, "--advertise \(fixture.raft(4))")
             _ = try await fixture.client(1).members()
@@ -60,22 +60,22 @@ import Testing
     }
 
     @Test func `the --join check uses the shared key and tells a restored node to start without --join`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             try "a-shared-key-for-both-clusters".write(toFile: fixture.path + "/key", atomically: true, encoding: .utf8)
             let original = try fixture.serve(1, "--raft-port \(fixture.raftPort(1))")
             try await waitForIdentity(1...1, fixture)
             await stop([original])
             let restore = try fixture.mneme("restore --from n1 --data-dir n0 --segment-bytes 9437184")
-            await expectEnd(restore, code: 0, saying: "1 memories")
+            await expectExit(restore, code: 0, saying: "1 memories")
             let previous = try fixture.serve(1, "--api-key-file key")
             try await fixture.until("a start") { previous.text.contains("ready") }
             let restored = try fixture.serve(0, "--api-key-file key --join \(fixture.http(1))")
-            await expectEnd(restored, code: 78, saying: "start this node without --join")
+            await expectExit(restored, code: 78, saying: "start this node without --join")
         }
     }
 
     @Test func `clusters with the same name are told apart, and a restart with its own --join works`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             let clusters = try (0...1).map { try fixture.serve($0, "--raft-port \(fixture.raftPort($0))") }
             try await waitForIdentity(0...1, fixture)
             try await expectTwoClusters(0...1, fixture)
@@ -83,7 +83,7 @@ import Testing
             var joined = try fixture.serve(2, flags)
             try await waitForIdentity(2...2, fixture)
             await stop([clusters[1], joined])
-            await expectEnd(try fixture.serve(1, "--join \(fixture.http(0))"), code: 78, saying: "another cluster")
+            await expectExit(try fixture.serve(1, "--join \(fixture.http(0))"), code: 78, saying: "another cluster")
 
             joined = try fixture.serve(2, flags)
             try await fixture.store(through: 2)
@@ -94,7 +94,7 @@ import Testing
     }
 
     @Test func `a node with a lower id can join after one with a higher id`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             try fixture.serve(0, "--raft-port \(fixture.raftPort(0))")
             try await waitForIdentity(0...0, fixture)
             for (node, id) in [(1, 6), (2, 5)] {
@@ -109,12 +109,12 @@ import Testing
     }
 
     @Test func `a node that lost its disk and was refused once can replace itself`() async throws {
-        try await Yard.run { fixture in
-            let founders = try (1...3).map { try fixture.serve($0, founderFlags($0, fixture)) }
+        try await ProcessFixture.run { fixture in
+            let founders = try (1...3).map { try fixture.serve($0, bootstrapFlags($0, fixture)) }
             try await waitForIdentity(1...3, fixture)
             await stop([founders[2]])
             try FileManager.default.removeItem(atPath: fixture.path + "/n3")
-            await expectEnd(try fixture.serve(3, founderFlags(3, fixture)), code: 78, saying: "empty this one")
+            await expectExit(try fixture.serve(3, bootstrapFlags(3, fixture)), code: 78, saying: "empty this one")
             try fixture.serve(3, "--join \(fixture.http(1)) --raft-port \(fixture.raftPort(3)) --replaces 3")
             try await fixture.store(through: 3)
             try await fixture.until("the replacement") {
@@ -124,14 +124,14 @@ import Testing
     }
 
     @Test func `a restore verifies the pages of its source against their checksums`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             let marker = "a-marker-on-an-overflow-page"
             let padding = String(repeating: "x ", count: 3_000)
             let node = try fixture.serve(0)
             _ = try await fixture.client(0).store(StoreRequest(title: "marked", content: padding + marker + padding))
             await stop([node])
             // A restore ends with a checkpoint, so its result does not need the write-ahead log.
-            await expectEnd(
+            await expectExit(
                 try fixture.mneme("restore --from n0 --data-dir n1 --segment-bytes 9437184"), code: 0,
                 saying: "1 memories"
             )
@@ -146,7 +146,7 @@ import Testing
             try bytes.write(to: URL(fileURLWithPath: path))
             try #require(utimensat(AT_FDCWD, path, [status.st_atim, status.st_mtim], 0) == 0)
             let restore = try fixture.mneme("restore --from n1 --data-dir n2 --segment-bytes 9437184")
-            await expectEnd(restore, code: 1, saying: "page checksum mismatch: page ")
+            await expectExit(restore, code: 1, saying: "page checksum mismatch: page ")
             #expect(!FileManager.default.fileExists(atPath: fixture.path + "/n2"))
         }
     }

@@ -10,7 +10,7 @@ import Testing
 ///
 /// Call `stop()` so that the process is not left running.
 struct SingleNode {
-    struct Ending {
+    struct ProcessResult {
         var exit: ChildExit?
         var text: String
     }
@@ -54,20 +54,20 @@ struct SingleNode {
     }
 
     /// Runs a node that is expected to exit by itself within 30 s.
-    static func refused(data: String, output: String, _ words: [String]) async throws -> Ending {
+    static func runUntilExit(data: String, output: String, _ words: [String]) async throws -> ProcessResult {
         let child = try ChildProcess(
             executable: RealCluster.executable,
             arguments: ["serve", "--exit-with-parent", "--data-dir", data, "--port", "0"] + words, outputPath: output)
-        return try await ending(of: child, output: output)
+        return try await result(of: child, output: output)
     }
 
-    private static func ending(of child: ChildProcess, output: String) async throws -> Ending {
+    private static func result(of child: ChildProcess, output: String) async throws -> ProcessResult {
         let exit = await child.exited(within: .seconds(30))
         if exit == nil {
             child.send(SIGKILL)
             _ = await child.exited(within: .seconds(10))
         }
-        return Ending(exit: exit, text: try String(contentsOfFile: output, encoding: .utf8))
+        return ProcessResult(exit: exit, text: try String(contentsOfFile: output, encoding: .utf8))
     }
 
     /// Reads the port from the node's ready line: `mneme: node 1 ready: http://HOST:PORT (raft …)`.
@@ -82,7 +82,7 @@ struct SingleNode {
     }
 
     /// Waits for the node to exit by itself.
-    func ended() async throws -> Ending { try await SingleNode.ending(of: child, output: output) }
+    func ended() async throws -> ProcessResult { try await SingleNode.result(of: child, output: output) }
 
     /// Sends SIGTERM and fails the test if the node is still running after 20 s.
     func stop() async {
@@ -117,6 +117,6 @@ struct SingleNode {
     func verify(_ acknowledged: [AcknowledgedMemory], maybe: Set<String> = []) async {
         let report = await ClusterVerifier(client.endpoints).verify(
             acknowledged: acknowledged, unacknowledgedTitles: maybe)
-        #expect(report.isSound, "\(report.list())")
+        #expect(report.passed, "\(report.list())")
     }
 }

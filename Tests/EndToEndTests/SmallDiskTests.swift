@@ -41,7 +41,7 @@ import Testing
                     try await client.storage(of: index)["problems"]?.arrayValue == []
                 }
             }
-            #expect(real.cluster.deaths() == [])
+            #expect(real.cluster.unexpectedExits() == [])
         }
     }
 
@@ -69,14 +69,14 @@ import Testing
             let words = ["--segment-bytes", "9437184"]
             var node = try await SingleNode.start(data: disk.path, output: outputs + "/first.log", words)
             try await node.client.writeLarge(0..<20)
-            try disk.crowd()
+            try disk.fill()
             var count = 20
             while try await node.client.putLarge(count).status == 200 { count += 1 }
             try await node.client.expectLarge(0..<count)
             #expect(try await node.client.storage()["problems"]?.text.contains("nearly full") == true)
             node.child.send(SIGKILL)
             #expect(try await node.ended().exit == .signal(SIGKILL))
-            try disk.crowd()
+            try disk.fill()
             node = try await SingleNode.start(data: disk.path, output: outputs + "/second.log", words)
             try await node.client.expectLarge(0..<count)
             try FileManager.default.removeItem(atPath: disk.path + "/ballast")
@@ -90,7 +90,7 @@ import Testing
             try await real.client.writeLarge(0..<3)
             for (index, disk) in disks.enumerated() {
                 try await real.client.expectLarge(0..<3, from: index)
-                try disk.crowd()
+                try disk.fill()
             }
             let leader = try await real.leader()
             try await real.cluster.kill(leader)
@@ -108,7 +108,7 @@ import Testing
             let index = (leader + 1) % 3
             let member = real.cluster.layout.members[index]
             try await real.client.writeLarge(0..<3, to: index)
-            func recover(from endpoint: Endpoint) async throws -> SingleNode.Ending {
+            func recover(from endpoint: Endpoint) async throws -> SingleNode.ProcessResult {
                 try await Storage.command(
                     ["recover", "--from-peers", "http://\(endpoint)", "--data-dir", member.dataDirectory],
                     in: member.directory)

@@ -25,12 +25,12 @@ enum Storage {
     static func text(_ path: String) throws -> String { try String(contentsOfFile: path, encoding: .utf8) }
 
     /// Runs a `mneme` command to completion.
-    static func command(_ words: [String], in directory: String) async throws -> SingleNode.Ending {
+    static func command(_ words: [String], in directory: String) async throws -> SingleNode.ProcessResult {
         let output = "\(directory)/\(UUID().uuidString).log"
         let child = try ChildProcess(executable: RealCluster.executable, arguments: words, outputPath: output)
         let exit = await child.exited(within: .seconds(60))
         if exit == nil { child.send(SIGKILL) }
-        return SingleNode.Ending(exit: exit, text: try text(output))
+        return SingleNode.ProcessResult(exit: exit, text: try text(output))
     }
 }
 
@@ -72,7 +72,7 @@ extension MemoryClient {
 
 extension SmallDisk {
     /// Fills the remaining free space, as another program might.
-    func crowd() throws {
+    func fill() throws {
         let descriptor = open("\(path)/ballast", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
         try #require(descriptor >= 0)
         defer { close(descriptor) }

@@ -46,7 +46,7 @@ import Testing
     @Test func `the daemon continues while a peer fails, and exits with 0 on SIGTERM`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-sync-test")
         try await SyncFixture.run { fixture in
-            let hung = try await SyncFixture.started()
+            let hung = try await SyncFixture.startPeer()
             hung.inject(PeerFault(.hang))
             _ = try await fixture.real.store("ours", through: 0)
             fixture.peer.inject(PeerFault(.error, times: 1))
@@ -97,7 +97,7 @@ import Testing
             }
             let error = await #expect(throws: ToolError.self) { try await cycle { _ in } }
             #expect(error?.description.contains("certificate") == true, "\(String(describing: error))")
-            #expect(try await cycle { $0.authorityFile = made.authority }.pushed == 1)
+            #expect(try await cycle { $0.caFile = made.authority }.pushed == 1)
             // The peer has the row by now, so a client that skips verification pulls it.
             #expect(try await cycle { $0.verifiesServers = false }.pulled == 1)
         }

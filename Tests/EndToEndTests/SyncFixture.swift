@@ -13,13 +13,13 @@ import Testing
 /// The fixture waits for responses, never for a fixed time.
 struct SyncFixture {
     let real: RealCluster
-    let peer: FormerPeer
+    let peer: LegacyNode
     let state: String
 
     static func run(_ body: (SyncFixture) async throws -> Void) async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-sync-test")
         try await RealCluster.run(nodes: 1) { real in
-            let peer = try await started()
+            let peer = try await startPeer()
             let fixture = SyncFixture(real: real, peer: peer, state: directory.path + "/sync.state")
             do { try await body(fixture) } catch {
                 await peer.stop()
@@ -30,10 +30,10 @@ struct SyncFixture {
         try directory.remove()
     }
 
-    static func started() async throws -> FormerPeer {
-        var options = FormerPeerOptions(port: 0)
+    static func startPeer() async throws -> LegacyNode {
+        var options = LegacyNodeOptions(port: 0)
         options.catchupInterval = .zero
-        let peer = FormerPeer(options)
+        let peer = LegacyNode(options)
         try await peer.start()
         return peer
     }
@@ -41,12 +41,12 @@ struct SyncFixture {
     /// Creates the per-peer syncs of a newly started daemon, which resumes from the state file.
     /// - Parameter wholePause: The pause between full passes. It is an hour unless the test is about them.
     func start(
-        _ peers: [FormerPeer], batchSize: Int = 500, wholePause: Duration = .seconds(3600)
+        _ peers: [LegacyNode], batchSize: Int = 500, wholePause: Duration = .seconds(3600)
     ) throws -> [PeerSync] {
         let addresses = try peers.map { try SyncPeer(parsing: $0.url) }
         var options = SyncDaemon.Options(peers: addresses, endpoints: real.client.endpoints, stateFile: state)
         options.batchSize = batchSize
-        options.wholePause = wholePause
+        options.fullPassInterval = wholePause
         let daemon = try SyncDaemon(options) { _ in }
         return addresses.map { daemon.sync(with: $0, over: daemon.connection(to: $0)) }
     }
@@ -65,7 +65,7 @@ struct SyncFixture {
 
     /// Sends a request to the node and expects success.
     @discardableResult
-    func ask(_ method: String, _ target: String, _ body: JSONValue? = nil) async throws -> JSONValue {
+    func send(_ method: String, _ target: String, _ body: JSONValue? = nil) async throws -> JSONValue {
         let request = ClientRequest(
             method: method, target: target, body: body?.encoded(),
             idempotencyKey: method == "GET" ? nil : IdempotencyKey.random())
@@ -75,9 +75,11 @@ struct SyncFixture {
     }
 }
 
-extension FormerPeer {
+extension LegacyNode {
     /// Inserts a row directly, as an old database might contain it, even if the v0.6.3 API would reject it.
-    func hold(_ id: String, _ title: String, at time: String, _ change: (inout PeerMemory) -> Void = { _ in }) throws {
+    func insertRow(
+        _ id: String, _ title: String, at time: String, _ change: (inout PeerMemory) -> Void = { _ in }
+    ) throws {
         var memory = PeerMemory(id: id, title: title, content: "content of \(title)", at: time, tier: .long)
         change(&memory)
         try store { try $0.merge(memory) }

@@ -78,12 +78,12 @@ import Testing
     @Test func `a mismatched certificate and key prevent a start, and nothing is written`() async throws {
         let made = try await TestCertificates.made()
         try await withDirectory { root in
-            let ending = try await SingleNode.refused(
+            let ending = try await SingleNode.runUntilExit(
                 data: root + "/data", output: root + "/node.log",
                 ["--tls-cert", made.server.certificate, "--tls-key", made.client.key])
             #expect(ending.exit == .code(1) && ending.text.contains("does not match TLS cert"), "\(ending.text)")
             #expect(!FileManager.default.fileExists(atPath: root + "/data"))
-            let alone = try await SingleNode.refused(
+            let alone = try await SingleNode.runUntilExit(
                 data: root + "/data", output: root + "/alone.log", ["--tls-cert", made.server.certificate])
             #expect(alone.text.contains("--tls-cert requires --tls-key"), "\(alone.text)")
         }

@@ -28,7 +28,7 @@ import Testing
             try await real.until("the leader has sent 30 deliveries") { receiver.requests.count == 30 }
             let old = try await real.leader()
             try await real.cluster.kill(old)
-            receiver.goOn()
+            receiver.resume()
             for number in 0..<40 {
                 acknowledged.append(try await real.store("after \(number)", through: (old + 1 + number % 2) % 3))
             }
@@ -97,10 +97,10 @@ private final class HookReceiver: Sendable {
     let port: Int
     private let listener: Int32
     private let holdsBackAt: Int
-    private let going = DispatchSemaphore(value: 0)
-    private let kept = Mutex<[Request]>([])
+    private let resumed = DispatchSemaphore(value: 0)
+    private let recorded = Mutex<[Request]>([])
 
-    var requests: [Request] { kept.withLock { $0 } }
+    var requests: [Request] { recorded.withLock { $0 } }
 
     init(holdsBackAt: Int) throws {
         self.holdsBackAt = holdsBackAt
@@ -122,7 +122,7 @@ private final class HookReceiver: Sendable {
         Thread.detachNewThread { self.serve() }
     }
 
-    func goOn() { going.signal() }
+    func resume() { resumed.signal() }
     func stop() { shutdown(listener, Int32(SHUT_RDWR)) }
 
     private func serve() {
@@ -132,11 +132,11 @@ private final class HookReceiver: Sendable {
             var timeout = timeval(tv_sec: 10, tv_usec: 0)
             setsockopt(connection, SOL_SOCKET, SO_RCVTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
             if let request = read(connection) {
-                let count = kept.withLock { kept in
+                let count = recorded.withLock { kept in
                     kept.append(request)
                     return kept.count
                 }
-                if count == holdsBackAt { _ = going.wait(timeout: .now() + 30) }
+                if count == holdsBackAt { _ = resumed.wait(timeout: .now() + 30) }
                 let reply = Array("HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n".utf8)
                 // The send may fail, because the test kills the sender on purpose.
                 _ = send(connection, reply, reply.count, Int32(MSG_NOSIGNAL))

@@ -12,7 +12,7 @@ import Testing
 /// Replication to a peer that has no recorded progress in the log.
 struct NewPeerTests {
     @Test func `a new peer receives the deletions since the election but no older ones`() async throws {
-        let contract = try Contract()
+        let contract = try APIFixture()
         var ids: [String] = []
         for title in ["deleted", "archived", "kept", "old"] {
             ids.append(try await contract.create(#"{"title":"\#(title)","content":"c"}"#))
@@ -31,7 +31,7 @@ struct NewPeerTests {
             let federation = Federation(
                 options: options, service: contract.service, store: contract.service.store, leadsSince: { elected },
                 tls: try TLSContext.client(authorityFile: nil, certificateFile: nil, keyFile: nil),
-                loops: MultiThreadedEventLoopGroup.singleton, clock: HandClock(), logger: Logger(label: "test"))
+                loops: MultiThreadedEventLoopGroup.singleton, clock: ManualClock(), logger: Logger(label: "test"))
             #expect(await contract.send("DELETE", "/api/v1/memories/\(ids[0])").status == 200)
             #expect(await contract.send("POST", "/api/v1/archive", json: #"{"ids":["\#(ids[1])"]}"#).status == 200)
             async let _ = federation.run()

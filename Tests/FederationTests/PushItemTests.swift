@@ -8,7 +8,7 @@ import Testing
 @Suite struct PushItemTests {
     @Test(arguments: [PushList.deletions, .archives])
     func `a rename frees its title at the peer even if the memory is gone`(list: PushList) async throws {
-        let contract = try Contract()
+        let contract = try APIFixture()
         let id = try await contract.create(#"{"title":"blue","content":"c"}"#)
         #expect(await contract.send("PUT", "/api/v1/memories/\(id)", json: #"{"title":"red"}"#).status == 200)
         if list == .deletions {

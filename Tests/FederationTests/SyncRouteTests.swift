@@ -18,15 +18,15 @@ import Testing
     }
 
     private static func push(
-        _ contract: Contract, _ fields: String, headers: [(String, String)] = []
+        _ contract: APIFixture, _ fields: String, headers: [(String, String)] = []
     ) async -> APIResponse {
         await contract.send(
             "POST", "/api/v1/sync/push", headers: headers, json: #"{"sender_agent_id":"host:node-a",\#(fields)}"#)
     }
 
     @Test("a push returns every counter and the sender's clock for the agent in X-Agent-Id")
-    func answer() async throws {
-        let contract = try Contract()
+    func pushResponse() async throws {
+        let contract = try APIFixture()
         let response = await Self.push(
             contract, #""memories":[\#(Self.memory("m"))],"unknown":{}"#, headers: [("X-Agent-Id", "host:b")])
         #expect(response.status == 200)
@@ -45,7 +45,7 @@ import Testing
 
     @Test("a push takes effect with any idempotency key, because v0.6.3 reuses one key per memory")
     func idempotencyKeys() async throws {
-        let contract = try Contract()
+        let contract = try APIFixture()
         let keys = ["m", "a\u{2192}b", String(repeating: "k", count: 4_000), ""]
         for (second, key) in keys.enumerated() {
             let row = Self.memory("m", title: "title \(second)", at: "2026-01-01T10:00:0\(second)+00:00")
@@ -57,7 +57,7 @@ import Testing
 
     @Test("invalid pushes are rejected as a whole, with the checks in the contract's order")
     func refusals() async throws {
-        let contract = try Contract()
+        let contract = try APIFixture()
         func status(_ json: String, headers: [(String, String)] = []) async -> (Int, String) {
             let response = await contract.send("POST", "/api/v1/sync/push", headers: headers, json: json)
             return (response.status, response.status == 400 ? response.errorText ?? response.text : response.text)
@@ -84,7 +84,7 @@ import Testing
 
     @Test("an item with an invalid value is skipped and the others are applied")
     func skipped() async throws {
-        let contract = try Contract()
+        let contract = try APIFixture()
         let odd = Self.memory("odd").replacing(#""source":"api""#, with: #""source":"curator""#)
         let response = await Self.push(
             contract,
@@ -98,7 +98,7 @@ import Testing
 
     @Test("a dry run returns counts and changes nothing")
     func dryRun() async throws {
-        let contract = try Contract()
+        let contract = try APIFixture()
         let response = await Self.push(
             contract, #""memories":[\#(Self.memory("m"))],"deletions":["x",""],"dry_run":true"#)
         #expect(response.json["noop"] == 2 && response.json["skipped"] == 1 && response.json["applied"] == 0)
@@ -108,7 +108,7 @@ import Testing
 
     @Test("pending actions from one push are each decided by the next push")
     func pendings() async throws {
-        let contract = try Contract()
+        let contract = try APIFixture()
         func pending(_ number: Int) -> String {
             """
             {"id":"p\(number)","action_type":"store","memory_id":null,"namespace":"ops",\
@@ -134,7 +134,7 @@ import Testing
 
     @Test("since returns later rows, oldest first, and never splits a group of equal timestamps")
     func since() async throws {
-        let contract = try Contract()
+        let contract = try APIFixture()
         let rows = (0..<6).map { Self.memory("m\($0)", at: "2026-01-01T10:00:0\($0 / 2)+00:00") }
         _ = await Self.push(contract, #""memories":[\#(rows.joined(separator: ","))]"#)
         var page = await contract.send("GET", "/api/v1/sync/since?limit=1&peer=host:x").json
@@ -151,8 +151,8 @@ import Testing
     }
 
     @Test("Mneme's extra lists apply link removals, link expiries and entity aliases")
-    func ownLists() async throws {
-        let contract = try Contract()
+    func extraLists() async throws {
+        let contract = try APIFixture()
         _ = await Self.push(
             contract,
             #"""
@@ -177,7 +177,7 @@ import Testing
 
     @Test("since never returns a source value that would make v0.6.3 skip the row")
     func sinceSources() async throws {
-        let contract = try Contract()
+        let contract = try APIFixture()
         let odd = Self.memory("odd").replacing(#""source":"api""#, with: #""source":"curator""#)
         let imported = await contract.send("POST", "/cluster/v1/import", json: #"{"memories":[\#(odd)]}"#)
         #expect(imported.status == 200, "\(imported.text)")

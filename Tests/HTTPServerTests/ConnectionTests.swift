@@ -28,10 +28,10 @@ import Testing
             return .text(200, "done")
         }
         try await withListener(handler: handler) { port, _ in
-            let client = try await HeldClient(port: port, Self.get + Self.get)
+            let client = try await PausedClient(port: port, Self.get + Self.get)
             try await client.channel.close(mode: .output).get()
             // Once the listener has responded to a later client, it has seen the first client's end of input.
-            _ = try await RawClient.exchange(port: port, answers: 1, ["garbage\r\n\r\n"])
+            _ = try await RawClient.exchange(port: port, responses: 1, ["garbage\r\n\r\n"])
             release.finish()
             let responses = try await client.readToEnd().components(separatedBy: "done")
             #expect(responses.map { $0.prefix(17) } == [responses[0].prefix(17), responses[0].prefix(17), ""])
@@ -48,10 +48,10 @@ import Testing
             return APIResponse(status: 204)
         }
         try await withListener(handler: handler) { port, _ in
-            let client = try await HeldClient(port: port)
+            let client = try await PausedClient(port: port)
             defer { release.finish() }
             try await waitUntil("the request arrives") { seen.withLock { $0?.hasLeft == false } }
-            client.leave()
+            client.disconnect()
             try await waitUntil("the client is known to be gone") { seen.withLock { $0?.hasLeft == true } }
         }
     }
@@ -66,7 +66,7 @@ import Testing
     ) async throws {
         try await withListener(handler: Self.plain) { port, _ in
             let bytes = Self.get + "POST / HTTP/1.1\r\nHost: x\r\n" + rest + Self.get
-            let responses = try await RawClient.exchange(port: port, answers: 3, [bytes])
+            let responses = try await RawClient.exchange(port: port, responses: 3, [bytes])
             #expect(responses.map(\.status) == [200, 400])
         }
     }
@@ -75,7 +75,7 @@ import Testing
         try await withListener(handler: { .text(200, $0.path) }) { port, _ in
             let paths = (0..<100).map { "/\($0)" }
             let requests = paths.map { "GET \($0) HTTP/1.1\r\nHost: x\r\n\r\n" }.joined()
-            let responses = try await RawClient.exchange(port: port, answers: paths.count, [requests])
+            let responses = try await RawClient.exchange(port: port, responses: paths.count, [requests])
             #expect(responses.map(\.body) == paths)
         }
     }
@@ -84,7 +84,7 @@ import Testing
         try await withListener(handler: { .json(200, $0.body) }) { port, _ in
             let offer =
                 "POST / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: h2c\r\nContent-Length: 2\r\n\r\n{}"
-            let responses = try await RawClient.exchange(port: port, answers: 2, [offer])
+            let responses = try await RawClient.exchange(port: port, responses: 2, [offer])
             #expect(responses.map(\.body) == ["{}"] && responses.first?.header("connection") == "close")
         }
     }
@@ -92,7 +92,7 @@ import Testing
     @Test func `a line break in a response header value cannot inject another header`() async throws {
         try await withListener(handler: { _ in APIResponse(status: 200, headers: APIHeaders([("a", "1\r\nb: 2")])) }) {
             port, _ in
-            let response = try #require(try await RawClient.exchange(port: port, answers: 1, [Self.get]).first)
+            let response = try #require(try await RawClient.exchange(port: port, responses: 1, [Self.get]).first)
             #expect(response.header("a") == "1  b: 2" && response.header("b") == nil)
         }
     }
@@ -109,7 +109,7 @@ import Testing
             if fails { throw CancellationError() }
         }
         try await withListener(handler: handler) { port, _ in
-            let text = try await HeldClient(port: port, line + "\r\nHost: x\r\nConnection: close\r\n\r\n").readToEnd()
+            let text = try await PausedClient(port: port, line + "\r\nHost: x\r\nConnection: close\r\n\r\n").readToEnd()
             #expect(text.splitOnce("\r\n\r\n")?.after == body)
         }
     }
@@ -126,8 +126,8 @@ import Testing
             }
         }
         try await withListener(options: options, handler: handler) { port, server in
-            let client = try await HeldClient(port: port)
-            defer { client.leave() }
+            let client = try await PausedClient(port: port)
+            defer { client.disconnect() }
             try await waitUntil("the stream ends") { progress.withLock { $0.hasEnded } }
             #expect(progress.withLock { $0.megabytes } < 64)
             try await waitUntil("nothing is left") { try await server.load() == (0, 0) }
@@ -143,11 +143,11 @@ import Testing
         let large = [UInt8](repeating: UInt8(ascii: "x"), count: 64 << 20)
         try await withListener(options: options, handler: { _ in APIResponse(status: 200, body: large) }) {
             port, server in
-            let silent = try await HeldClient(port: port)
-            defer { silent.leave() }
+            let silent = try await PausedClient(port: port)
+            defer { silent.disconnect() }
             try await waitUntil("the first response is buffered") { try await server.load().heldBytes > large.count }
             try await waitUntil("the second client is served or refused") {
-                let text = try await HeldClient(port: port).readToEnd()
+                let text = try await PausedClient(port: port).readToEnd()
                 return isStalled ? text.utf8.count > large.count : text.hasPrefix("HTTP/1.1 503")
             }
             let isWhole = try await silent.readToEnd().utf8.count > large.count
@@ -157,9 +157,11 @@ import Testing
 
     @Test func `idle or incomplete connections leak nothing and do not delay a stop`() async throws {
         try await withListener(handler: Self.plain) { port, server in
-            for round in 0..<200 { try await HeldClient(port: port, String(Self.get.prefix(round % 20))).leave() }
-            let silent = try await HeldClient(port: port, "")
-            _ = try await HeldClient(port: port).readToEnd()
+            for round in 0..<200 {
+                try await PausedClient(port: port, String(Self.get.prefix(round % 20))).disconnect()
+            }
+            let silent = try await PausedClient(port: port, "")
+            _ = try await PausedClient(port: port).readToEnd()
             try await waitUntil("only the silent one is left") { try await server.load().connections == 1 }
             async let stopped: Void = server.stop()
             #expect(try await silent.readToEnd().isEmpty)
@@ -173,8 +175,8 @@ import Testing
             let server = HTTPServer(host: "127.0.0.1", port: 0, onBound: { bound.yield($0) }, handler: Self.plain)
             let running = Task { try await server.run() }
             let port = try #require(await ports.first { _ in true })
-            var clients: [HeldClient] = []
-            for _ in 0..<10 { clients.append(try await HeldClient(port: port, Self.get)) }
+            var clients: [PausedClient] = []
+            for _ in 0..<10 { clients.append(try await PausedClient(port: port, Self.get)) }
             running.cancel()
             try await running.value
             for client in clients { _ = try await client.readToEnd() }
@@ -184,10 +186,10 @@ import Testing
     @Test func `a static file has a content type and an ETag, and no other path reaches it`() async throws {
         let files = StaticFiles(["/console/index.html": Array("<p>".utf8)])
         try await withListener(handler: { files.respond(to: $0) ?? APIResponse(status: 404) }) { port, _ in
-            func fetch(_ line: String, _ header: String = "") async throws -> RawClient.Answer {
+            func fetch(_ line: String, _ header: String = "") async throws -> RawClient.Response {
                 try #require(
                     try await RawClient.exchange(
-                        port: port, answers: 1, ["\(line) HTTP/1.1\r\nHost: x\r\n\(header)\r\n"]
+                        port: port, responses: 1, ["\(line) HTTP/1.1\r\nHost: x\r\n\(header)\r\n"]
                     ).first)
             }
             let page = try await fetch("GET /console/")

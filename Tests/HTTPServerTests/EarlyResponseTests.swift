@@ -7,6 +7,6 @@ import Testing
 struct EarlyResponseTests {
     @Test func `early responses begin with the text that released clients match`() {
         #expect(APIResponse.malformed.text.hasPrefix("the request is not valid HTTP/1.1, or its head"))
-        #expect(APIResponse.outOfRoom.text.hasPrefix(#"{"error":"too many large requests and answers"#))
+        #expect(APIResponse.overMemoryBudget.text.hasPrefix(#"{"error":"too many large requests and answers"#))
     }
 }

@@ -18,18 +18,18 @@ import Darwin
 
 @Suite("HTTP server")
 struct HTTPServerTests {
-    private func withContract(_ body: (Int, Contract) async throws -> Void) async throws {
-        let fixture = try Contract()
+    private func withAPIServer(_ body: (Int, APIFixture) async throws -> Void) async throws {
+        let fixture = try APIFixture()
         let api = fixture.api
         try await withListener(handler: { await api.respond(to: $0) }) { port, _ in try await body(port, fixture) }
     }
 
     @Test("requests on a keep-alive connection get responses in order, with length and date")
     func keepAlive() async throws {
-        try await withContract { port, _ in
+        try await withAPIServer { port, _ in
             let create = #"{"title":"über","content":"c"}"#
             let responses = try await RawClient.exchange(
-                port: port, answers: 3,
+                port: port, responses: 3,
                 [
                     "POST /api/v1/memories HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
                         + "Content-Length: \(create.utf8.count)\r\nX-Agent-Id: alice\r\n\r\n\(create)",
@@ -49,10 +49,10 @@ struct HTTPServerTests {
 
     @Test("pipelined requests get responses in order")
     func pipelining() async throws {
-        try await withContract { port, _ in
+        try await withAPIServer { port, _ in
             let one = "GET /api/v1/health HTTP/1.1\r\nHost: x\r\n\r\n"
             let two = "GET /api/v1/capabilities HTTP/1.1\r\nHost: x\r\n\r\n"
-            let responses = try await RawClient.exchange(port: port, answers: 2, [one + two])
+            let responses = try await RawClient.exchange(port: port, responses: 2, [one + two])
             #expect(responses.count == 2)
             #expect(responses[0].body.contains("ai-memory"))
             #expect(responses[1].body.contains("schema_version"))
@@ -61,12 +61,12 @@ struct HTTPServerTests {
 
     @Test("a chunked body is reassembled")
     func chunked() async throws {
-        try await withContract { port, _ in
+        try await withAPIServer { port, _ in
             let head =
                 "POST /api/v1/memories HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
                 + "Transfer-Encoding: chunked\r\n\r\n"
             let responses = try await RawClient.exchange(
-                port: port, answers: 1,
+                port: port, responses: 1,
                 [head, "a\r\n{\"title\":\"\r\n", "13\r\nt\",\"content\":\"c\"}  \r\n", "0\r\n\r\n"])
             #expect(responses[0].status == 201, "\(responses[0].body)")
         }
@@ -74,9 +74,9 @@ struct HTTPServerTests {
 
     @Test("a declared length over the limit returns 413 before the body is sent")
     func declaredTooLarge() async throws {
-        try await withContract { port, fixture in
+        try await withAPIServer { port, fixture in
             let responses = try await RawClient.exchange(
-                port: port, answers: 1,
+                port: port, responses: 1,
                 [
                     "POST /api/v1/memories HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
                         + "Expect: 100-continue\r\nContent-Length: 99999999999\r\n\r\n"
@@ -89,10 +89,10 @@ struct HTTPServerTests {
 
     @Test("a chunked body that exceeds the limit returns 413, and the connection stays usable")
     func chunkedTooLarge() async throws {
-        try await withContract { port, _ in
+        try await withAPIServer { port, _ in
             let chunk = "8000\r\n" + String(repeating: "x", count: 0x8000) + "\r\n"
             let responses = try await RawClient.exchange(
-                port: port, answers: 2,
+                port: port, responses: 2,
                 [
                     "POST /api/v1/memories HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
                         + "Transfer-Encoding: chunked\r\n\r\n"
@@ -105,10 +105,10 @@ struct HTTPServerTests {
 
     @Test("Expect: 100-continue gets a 100 response before the final one")
     func expectContinue() async throws {
-        try await withContract { port, _ in
+        try await withAPIServer { port, _ in
             let body = #"{"title":"t","content":"c"}"#
             let responses = try await RawClient.exchange(
-                port: port, answers: 2,
+                port: port, responses: 2,
                 [
                     "POST /api/v1/memories HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
                         + "Expect: 100-continue\r\nContent-Length: \(body.utf8.count)\r\n\r\n", body,
@@ -119,9 +119,9 @@ struct HTTPServerTests {
 
     @Test("HEAD returns the content length without a body")
     func head() async throws {
-        try await withContract { port, _ in
+        try await withAPIServer { port, _ in
             let responses = try await RawClient.exchange(
-                port: port, answers: 2,
+                port: port, responses: 2,
                 [
                     "HEAD /api/v1/health HTTP/1.1\r\nHost: x\r\n\r\n",
                     "GET /api/v1/health HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n",
@@ -133,15 +133,15 @@ struct HTTPServerTests {
 
     @Test("oversized headers and garbage are refused, and the server keeps running")
     func garbage() async throws {
-        try await withContract { port, _ in
+        try await withAPIServer { port, _ in
             let large = "GET / HTTP/1.1\r\nHost: x\r\nX-Large: \(String(repeating: "x", count: 100_000))\r\n\r\n"
             let many = "GET / HTTP/1.1\r\nHost: x\r\n" + (0..<200).map { "X-\($0): y\r\n" }.joined() + "\r\n"
             for text in [large, many, "\u{0}\u{1}\u{2}garbage\r\n\r\n", "GET\r\n\r\n"] {
-                let responses = try await RawClient.exchange(port: port, answers: 1, [text])
+                let responses = try await RawClient.exchange(port: port, responses: 1, [text])
                 #expect(responses.isEmpty || responses[0].status == 400)
             }
             let alive = try await RawClient.exchange(
-                port: port, answers: 1, ["GET /api/v1/health HTTP/1.1\r\nHost: x\r\n\r\n"])
+                port: port, responses: 1, ["GET /api/v1/health HTTP/1.1\r\nHost: x\r\n\r\n"])
             #expect(alive[0].status == 200)
         }
     }
@@ -153,29 +153,29 @@ struct HTTPServerTests {
             "GET /api/v1/health HTTP/1.1\r\nHost: x\r\nConnection: Close\r\n\r\n",
         ])
     func closes(_ request: String) async throws {
-        try await withContract { port, _ in
+        try await withAPIServer { port, _ in
             // A second response never arrives, so the exchange returns only when the server closes.
-            let responses = try await RawClient.exchange(port: port, answers: 2, [request])
+            let responses = try await RawClient.exchange(port: port, responses: 2, [request])
             #expect(responses.map(\.status) == [200])
         }
     }
 
     @Test("an HTTP/1.0 connection stays open with Connection: keep-alive")
     func keptOnRequest() async throws {
-        try await withContract { port, _ in
+        try await withAPIServer { port, _ in
             let request = "GET /api/v1/health HTTP/1.0\r\nConnection: keep-alive\r\n\r\n"
-            let responses = try await RawClient.exchange(port: port, answers: 2, [request, request])
+            let responses = try await RawClient.exchange(port: port, responses: 2, [request, request])
             #expect(responses.map(\.status) == [200, 200])
         }
     }
 
     @Test("HTTP/1.1 with no Host header or two returns 400 in order, and later requests are not read")
     func hosts() async throws {
-        try await withContract { port, _ in
+        try await withAPIServer { port, _ in
             let good = "GET /api/v1/health HTTP/1.1\r\nHost: x\r\n\r\n"
             for head in ["\r\n", "Host: x\r\nHost: y\r\n\r\n"] {
                 let responses = try await RawClient.exchange(
-                    port: port, answers: 3, [good + "GET /api/v1/health HTTP/1.1\r\n" + head + good])
+                    port: port, responses: 3, [good + "GET /api/v1/health HTTP/1.1\r\n" + head + good])
                 #expect(responses.map(\.status) == [200, 400])
             }
         }
@@ -191,7 +191,7 @@ struct HTTPServerTests {
             }
         ) { port, _ in
             _ = try await RawClient.exchange(
-                port: port, answers: 2,
+                port: port, responses: 2,
                 [
                     "PURGE /a%2Fb/c?x=1&y=%20?z HTTP/1.1\r\nHost: x\r\nX-One: 1\r\nx-one: 2\r\n\r\n",
                     "GET http://example.org/p?q HTTP/1.1\r\nHost: x\r\n\r\n",
@@ -213,7 +213,7 @@ struct HTTPServerTests {
             options: HTTPServerOptions(idleTimeoutSeconds: 1), handler: { _ in APIResponse(status: 204) }
         ) { port, _ in
             // The request is never completed, so the read ends only when the server closes.
-            let responses = try await RawClient.exchange(port: port, answers: 1, ["GET / HT"])
+            let responses = try await RawClient.exchange(port: port, responses: 1, ["GET / HT"])
             #expect(responses.isEmpty)
         }
     }
@@ -229,7 +229,7 @@ struct HTTPServerTests {
                 return APIResponse(status: 200, body: Array("done".utf8))
             }
         ) { port, server in
-            async let responses = RawClient.exchange(port: port, answers: 1, ["GET / HTTP/1.1\r\nHost: x\r\n\r\n"])
+            async let responses = RawClient.exchange(port: port, responses: 1, ["GET / HTTP/1.1\r\nHost: x\r\n\r\n"])
             for await _ in entered { break }
             async let stopped: Void = server.stop()
             release.yield()
@@ -241,7 +241,7 @@ struct HTTPServerTests {
             var later: [String] = []
             do {
                 let responses = try await RawClient.exchange(
-                    port: port, answers: 1, ["GET / HTTP/1.1\r\nHost: x\r\n\r\n"])
+                    port: port, responses: 1, ["GET / HTTP/1.1\r\nHost: x\r\n\r\n"])
                 later = responses.map(\.body)
             } catch is RawClient.Failure {}
             #expect(!later.contains("done"))
@@ -250,8 +250,8 @@ struct HTTPServerTests {
 
     @Test("localhost binds to 127.0.0.1 even if it resolves to ::1 first, and other hosts are unchanged")
     func localhost() {
-        #expect(["localhost", "LocalHost"].map(HTTPServer.listened) == ["127.0.0.1", "127.0.0.1"])
-        #expect(["::1", "0.0.0.0", "node-1"].map(HTTPServer.listened) == ["::1", "0.0.0.0", "node-1"])
+        #expect(["localhost", "LocalHost"].map(HTTPServer.bindHost) == ["127.0.0.1", "127.0.0.1"])
+        #expect(["::1", "0.0.0.0", "node-1"].map(HTTPServer.bindHost) == ["::1", "0.0.0.0", "node-1"])
     }
 
     @Test("a port in use is an error that names the address")

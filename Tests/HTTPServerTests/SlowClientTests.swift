@@ -18,7 +18,7 @@ import Darwin
 @Suite("Slow clients", .serialized)
 struct SlowClientTests {
     /// Opens many connections that each send one byte at a time until the server closes them.
-    private enum Tricklers {
+    private enum SlowClients {
         /// - Returns: The number of connections that the server closed within `deadlineSeconds`.
         static func run(
             _ count: Int, port: Int, start: String, then byte: UInt8, deadlineSeconds: Int
@@ -32,7 +32,7 @@ struct SlowClientTests {
 
         private static func open(_ port: Int) throws -> Int32 {
             let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-            guard descriptor >= 0 else { throw RawClient.Failure(doing: "socket", code: errno) }
+            guard descriptor >= 0 else { throw RawClient.Failure(operation: "socket", code: errno) }
             var address = sockaddr_in()
             address.sin_family = sa_family_t(AF_INET)
             address.sin_port = in_port_t(port).bigEndian
@@ -42,7 +42,7 @@ struct SlowClientTests {
                     connect(descriptor, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
                 }
             }
-            guard connected == 0 else { throw RawClient.Failure(doing: "connect", code: errno) }
+            guard connected == 0 else { throw RawClient.Failure(operation: "connect", code: errno) }
             return descriptor
         }
 
@@ -84,7 +84,7 @@ struct SlowClientTests {
     private static func isServed(_ port: Int, times: Int) async throws -> Bool {
         let request = "POST /x HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello"
         for _ in 0..<times {
-            guard try await RawClient.exchange(port: port, answers: 1, [request]).map(\.status) == [200] else {
+            guard try await RawClient.exchange(port: port, responses: 1, [request]).map(\.status) == [200] else {
                 return false
             }
         }
@@ -109,7 +109,7 @@ struct SlowClientTests {
             group.addTask { try await server.run() }
             var iterator = ports.makeAsyncIterator()
             let bound = try #require(await iterator.next())
-            async let ended = Tricklers.run(200, port: bound, start: start, then: byte, deadlineSeconds: 30)
+            async let ended = SlowClients.run(200, port: bound, start: start, then: byte, deadlineSeconds: 30)
             let isServed = try await Self.isServed(bound, times: 40)
             #expect(isServed)
             #expect(try await ended == 200)
@@ -120,7 +120,7 @@ struct SlowClientTests {
     }
 
     @Test("a response that takes longer than both timeouts is sent, and the connection stays usable")
-    func slowAnswer() async throws {
+    func slowResponse() async throws {
         let options = HTTPServerOptions(headTimeoutSeconds: 1, bodyTimeoutSeconds: 1)
         let (ports, port) = AsyncStream.makeStream(of: Int.self)
         let server = HTTPServer(host: "127.0.0.1", port: 0, options: options, onBound: { port.yield($0) }) { _ in
@@ -133,7 +133,7 @@ struct SlowClientTests {
             var iterator = ports.makeAsyncIterator()
             let bound = try #require(await iterator.next())
             let request = "GET /x HTTP/1.1\r\nHost: x\r\n\r\n"
-            let responses = try await RawClient.exchange(port: bound, answers: 2, [request, request])
+            let responses = try await RawClient.exchange(port: bound, responses: 2, [request, request])
             #expect(responses.map(\.status) == [204, 204])
             try await server.stop()
             try await group.waitForAll()

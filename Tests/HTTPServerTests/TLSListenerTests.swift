@@ -107,7 +107,7 @@ struct TLSListenerTests {
         flags.tlsKey = files[1]
         flags.mtlsAllowlist = files[2]
         do throws(ServeConfiguration.Problem) {
-            let security = try ServeConfiguration(flags: flags, founding: nil).security
+            let security = try ServeConfiguration(flags: flags, bootstrap: nil).security
             #expect(problem == nil && security?.certificateFile == files[0] && security?.allowlistFile == files[2])
         } catch {
             #expect(error.description == problem && error.isUsage)

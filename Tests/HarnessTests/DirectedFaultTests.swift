@@ -8,13 +8,13 @@ import Testing
     @Test(arguments: [3, 4, 5, 7])
     func `the nodes that replace a stale leader are a majority and receive nothing from its side`(count: Int) throws {
         for seed in 1...20 as ClosedRange<UInt64> {
-            var random = Dice(seed: seed)
+            var random = SeededRNG(seed: seed)
             let sides = try #require(StaleSides(count: count, leader: 1, &random))
             #expect(sides.others.count == count / 2 + 1)
             #expect(Set(sides.others + sides.companions + [1]) == Set(0..<count))
             for other in sides.others {
                 // Only the link that carries this node's earlier responses to the leader stays open.
-                #expect(sides.answers.contains(Link(other, 1)) && !sides.severed.contains(Link(other, 1)))
+                #expect(sides.responseLinks.contains(Link(other, 1)) && !sides.severed.contains(Link(other, 1)))
                 #expect(sides.severed.contains(Link(1, other)))
                 for companion in sides.companions {
                     #expect(sides.severed.isSuperset(of: [Link(companion, other), Link(other, companion)]))
@@ -25,7 +25,7 @@ import Testing
     }
 
     @Test func `two nodes have no majority without the leader`() {
-        var random = Dice(seed: 1)
+        var random = SeededRNG(seed: 1)
         #expect(StaleSides(count: 2, leader: 0, &random) == nil)
     }
 
@@ -33,7 +33,7 @@ import Testing
     func `only the witness belongs to both majorities`(count: Int) throws {
         var led = 0
         for seed in 1...40 as ClosedRange<UInt64> {
-            var random = Dice(seed: seed)
+            var random = SeededRNG(seed: seed)
             let roles = try #require(CopyRoles(count: count, leader: 2, &random))
             #expect(roles.laggards.count == count / 2 && roles.others.count == count / 2)
             #expect(Set(roles.laggards + roles.others + [roles.witness]) == Set(0..<count))
@@ -44,15 +44,15 @@ import Testing
     }
 
     @Test func `the last-copy fault has no roles for an even number of nodes`() {
-        var random = Dice(seed: 1)
+        var random = SeededRNG(seed: 1)
         #expect(CopyRoles(count: 4, leader: 0, &random) == nil)
     }
 
     @Test func `a term counts as rising only if it increases more than once`() {
-        #expect(!LoneTerm.keepsRising([]))
-        #expect(!LoneTerm.keepsRising([4, 4, 4]))
-        #expect(!LoneTerm.keepsRising([4, 9, 9, 9]))
-        #expect(LoneTerm.keepsRising([4, 5, 5, 7]))
+        #expect(!IsolatedTermCheck.keepsRising([]))
+        #expect(!IsolatedTermCheck.keepsRising([4, 4, 4]))
+        #expect(!IsolatedTermCheck.keepsRising([4, 9, 9, 9]))
+        #expect(IsolatedTermCheck.keepsRising([4, 5, 5, 7]))
     }
 
     // MARK: log corruption
@@ -87,8 +87,8 @@ import Testing
         let segment = Self.segment(bodies)
         let entries = LogDamage.records(in: segment).filter(\.isEntries)
         for seed in 1...50 as ClosedRange<UInt64> {
-            var random = Dice(seed: seed)
-            let offset = try #require(LogDamage.place(in: segment, &random))
+            var random = SeededRNG(seed: seed)
+            let offset = try #require(LogDamage.damageOffset(in: segment, &random))
             let hit = try #require(entries.firstIndex { $0.body.contains(offset) })
             #expect(entries.count - hit > 4, "what follows proves that it was durable")
             #expect(entries.count - hit <= 24, "older records are known to others")
@@ -97,8 +97,8 @@ import Testing
     }
 
     @Test func `a log with too few records is not corrupted`() {
-        var random = Dice(seed: 1)
-        #expect(LogDamage.place(in: Self.segment([(1, 90), (1, 90), (1, 90)]), &random) == nil)
+        var random = SeededRNG(seed: 1)
+        #expect(LogDamage.damageOffset(in: Self.segment([(1, 90), (1, 90), (1, 90)]), &random) == nil)
     }
 
     // MARK: names

@@ -16,7 +16,7 @@ import Testing
         try RunDirectory.make(directory)
         try Data().write(to: URL(fileURLWithPath: directory + "/empty"))
         for seed in seeds {
-            var random = Dice(seed: seed)
+            var random = SeededRNG(seed: seed)
             let path = directory + "/full"
             try content?.write(to: URL(fileURLWithPath: path))
             let damage = try CorruptionNemesis.damage(directory, &random)
@@ -41,22 +41,22 @@ import Testing
     // MARK: fault counts
 
     @Test func `a run continues until enough faults are confirmed or an attempt limit is reached`() {
-        let goal = StrikeGoal(proven: 10)
-        let tally = { (strikes: Int, proven: Int) in ["power": FaultSchedule.Tally(strikes: strikes, proven: proven)] }
-        #expect(goal.isOpen(after: [:]))
-        #expect(goal.isOpen(after: tally(10, 9)), "one of ten proves nothing")
-        #expect(!goal.isOpen(after: tally(12, 10)) && goal.doubt(after: tally(12, 10)) == nil)
-        #expect(goal.isOpen(after: tally(19, 9)))
-        #expect(!goal.isOpen(after: tally(20, 9)), "more would not help")
-        #expect(goal.doubt(after: tally(20, 9)) != nil)
+        let goal = FaultGoal(proven: 10)
+        let tally = { (strikes: Int, proven: Int) in ["power": FaultSchedule.Tally(injected: strikes, proven: proven)] }
+        #expect(goal.shouldContinue(after: [:]))
+        #expect(goal.shouldContinue(after: tally(10, 9)), "one of ten proves nothing")
+        #expect(!goal.shouldContinue(after: tally(12, 10)) && goal.shortfall(after: tally(12, 10)) == nil)
+        #expect(goal.shouldContinue(after: tally(19, 9)))
+        #expect(!goal.shouldContinue(after: tally(20, 9)), "more would not help")
+        #expect(goal.shortfall(after: tally(20, 9)) != nil)
     }
 
     @Test func `faults of all kinds count towards the same goal`() {
         let results = [
-            "power": FaultSchedule.Tally(strikes: 2, proven: 1), "kill": FaultSchedule.Tally(strikes: 1, proven: 1),
+            "power": FaultSchedule.Tally(injected: 2, proven: 1), "kill": FaultSchedule.Tally(injected: 1, proven: 1),
         ]
-        #expect(!StrikeGoal(proven: 2).isOpen(after: results))
-        #expect(StrikeGoal(proven: 3).isOpen(after: results))
+        #expect(!FaultGoal(proven: 2).shouldContinue(after: results))
+        #expect(FaultGoal(proven: 3).shouldContinue(after: results))
     }
 
     // MARK: clocks
@@ -83,7 +83,7 @@ import Testing
     // MARK: the harness itself
 
     @Test func `the harness warns that its timings are unreliable after a scheduling delay`() {
-        #expect(StandingWatch.remark(onLag: .milliseconds(200)) == nil)
-        #expect(StandingWatch.remark(onLag: .milliseconds(312))?.contains("312 ms") == true)
+        #expect(StatusMonitor.remark(onLag: .milliseconds(200)) == nil)
+        #expect(StatusMonitor.remark(onLag: .milliseconds(312))?.contains("312 ms") == true)
     }
 }

@@ -69,7 +69,7 @@ import Testing
         let received = Received()
         let node = try await Self.node(received)
         let target = Endpoint(host: "127.0.0.1", port: try #require(node.localAddress?.port))
-        let proxy = FaultProxy(dialect: .mneme(places: [7001: 0]), seed: 1)
+        let proxy = FaultProxy(dialect: .mneme(nodesByPort: [7001: 0]), seed: 1)
         let port = try await Self.listen(proxy, target)
         let dialler = try await ClientBootstrap(group: group).connect(host: "127.0.0.1", port: port).get()
         func send(_ mark: UInt8) async throws { try await dialler.writeAndFlush(Self.frame([5, mark])) }
@@ -108,7 +108,7 @@ import Testing
         let received = Received()
         let node = try await Self.node(received)
         let target = Endpoint(host: "127.0.0.1", port: try #require(node.localAddress?.port))
-        let proxy = FaultProxy(dialect: .mneme(places: [7001: 0]), seed: 1)
+        let proxy = FaultProxy(dialect: .mneme(nodesByPort: [7001: 0]), seed: 1)
         let port = try await Self.listen(proxy, target)
         let early = try await ClientBootstrap(group: group).connect(host: "127.0.0.1", port: port).get()
         try await early.writeAndFlush(Self.hello(port: 7001))

@@ -7,7 +7,7 @@ import Testing
 /// Tests the setup of network namespaces against a fake command runner.
 @Suite(.timeLimit(.minutes(1))) struct NetworkNamespacesTests {
     /// Records every command without running it. Commands that contain the word `missing` fail.
-    private final class PretendSystem: Sendable {
+    private final class FakeSystem: Sendable {
         private let seen = Mutex<[[String]]>([])
         private let missing: String?
         init(without missing: String? = nil) { self.missing = missing }
@@ -27,8 +27,8 @@ import Testing
     @Test func `created namespaces and links are removed when the last setup step fails`() async throws {
         let directory = NSTemporaryDirectory() + "mneme-namespaces-\(UInt64.random(in: .min ... .max))"
         try RunDirectory.make(directory)
-        let guardian = try Guardian(listPath: directory + "/running", removing: "")
-        let system = PretendSystem(without: "nft")
+        let guardian = try CleanupGuardian(listPath: directory + "/running", removing: "")
+        let system = FakeSystem(without: "nft")
         await #expect(throws: HarnessError.self) {
             _ = try await NetworkNamespaces(count: 3, guardian: guardian) {
                 (words: [String]) async throws(HarnessError) -> String in try system.run(words)
@@ -46,8 +46,8 @@ import Testing
 
     @Test(arguments: ["ip", "nft"])
     func `a missing tool is reported before anything is created`(tool: String) async {
-        let system = PretendSystem(without: tool)
-        let problem = await NetworkNamespaces.problem {
+        let system = FakeSystem(without: tool)
+        let problem = await NetworkNamespaces.unavailableReason {
             (words: [String]) async throws(HarnessError) -> String in try system.run(words)
         }
         #expect(problem?.hasPrefix("\(tool) is not installed") == true)
@@ -55,8 +55,8 @@ import Testing
     }
 
     @Test func `the capability probe succeeds and removes its test namespace`() async {
-        let system = PretendSystem()
-        let problem = await NetworkNamespaces.problem {
+        let system = FakeSystem()
+        let problem = await NetworkNamespaces.unavailableReason {
             (words: [String]) async throws(HarnessError) -> String in try system.run(words)
         }
         #expect(problem == nil)

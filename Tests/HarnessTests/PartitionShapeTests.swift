@@ -5,7 +5,7 @@ import Testing
 /// Tests the links that each partition shape cuts, without a network.
 @Suite struct PartitionShapeTests {
     private func links(_ shape: PartitionShape, count: Int = 5, seed: UInt64 = 1) -> Set<Link> {
-        var random = Dice(seed: seed)
+        var random = SeededRNG(seed: seed)
         return shape.links(count, first: 2, &random)
     }
     /// Returns the nodes that a node can reach in both directions, including itself.

@@ -19,7 +19,7 @@ import Testing
             }
             let calls = try Call.pair(events)
             let simulator = RegisterChecker.check(Self.simulatorHistory(calls, eventCount: events.count))
-            let isLinearizable = RegisterJudge.judge(calls).result != .invalid
+            let isLinearizable = RegisterHistoryChecker.check(calls).validity != .invalid
             #expect(simulator.undecided.isEmpty && simulator.violations.isEmpty == isLinearizable, "seed \(seed)")
             counts[isLinearizable, default: 0] += 1
         }

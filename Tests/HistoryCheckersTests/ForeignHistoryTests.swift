@@ -5,16 +5,16 @@ import Testing
 
 /// Tests the results for complete and incomplete histories from other harnesses.
 @Suite struct ForeignHistoryTests {
-    private func judge(_ text: String, by checker: ([Call]) -> Judgement) throws -> Judgement {
-        let results = try HistoryImport.read(Array(text.utf8)).judgeForeign { [checker($0)] }
+    private func check(_ text: String, by checker: ([Call]) -> CheckResult) throws -> CheckResult {
+        let results = try HistoryImport.read(Array(text.utf8)).checkForeign { [checker($0)] }
         return try #require(results.first)
     }
-    private func lists(_ text: String) throws -> Judgement { try judge(text) { ListAppendJudge.judge($0) } }
+    private func lists(_ text: String) throws -> CheckResult { try check(text) { ListAppendChecker.check($0) } }
     /// - Parameter value: the initial value of the registers; nil if it is not specified.
-    private func registers(_ text: String, from value: JSONValue? = nil) throws -> Judgement {
-        try judge(text) { calls in
-            guard let value else { return RegisterJudge.judgeFromUnknownValue(calls) }
-            return RegisterJudge.judge(calls, initialValue: value)
+    private func registers(_ text: String, from value: JSONValue? = nil) throws -> CheckResult {
+        try check(text) { calls in
+            guard let value else { return RegisterHistoryChecker.checkWithUnknownInitialValue(calls) }
+            return RegisterHistoryChecker.check(calls, initialValue: value)
         }
     }
 
@@ -30,10 +30,10 @@ import Testing
             1 :invoke :read nil
 
             """
-        #expect(try registers(begun + "1 :ok :read 1\n").result == .invalid)
-        #expect(try registers(begun + "1 :ok :read 1").result == .unknown)
-        #expect(try registers(begun + "1 :ok :read nil").result == .invalid)
-        #expect(try registers(begun + "1 :ok :read 2").result == .valid)
+        #expect(try registers(begun + "1 :ok :read 1\n").validity == .invalid)
+        #expect(try registers(begun + "1 :ok :read 1").validity == .unknown)
+        #expect(try registers(begun + "1 :ok :read nil").validity == .invalid)
+        #expect(try registers(begun + "1 :ok :read 2").validity == .valid)
     }
 
     @Test("an operation that a process abandons before its next invocation is indeterminate")
@@ -49,8 +49,8 @@ import Testing
 
             """
         #expect(throws: HistoryError.self) { try HistoryImport.read(Array(text.utf8)).calls() }
-        #expect(try registers(text).result == .valid)
-        #expect(try registers(text.replacing(":read 2", with: ":read 3")).result == .invalid)
+        #expect(try registers(text).validity == .valid)
+        #expect(try registers(text.replacing(":read 2", with: ":read 3")).validity == .invalid)
     }
 
     @Test("a history without its start is unknown, and the result says why")
@@ -63,8 +63,8 @@ import Testing
             """
         for text in [text, text.replacing(":read 1", with: ":read 5")] {
             let result = try registers(text)
-            #expect(result.result == .unknown, "\(text)")
-            #expect(result.doubts.first?.text.contains("completions without an invocation") == true)
+            #expect(result.validity == .unknown, "\(text)")
+            #expect(result.unknownReasons.first?.text.contains("completions without an invocation") == true)
         }
     }
 
@@ -78,13 +78,13 @@ import Testing
         let unnamed = (0...2).reduce(circle) { $0.replacing(":process \($1), ", with: "") }
         for text in [circle, unnamed] {
             let result = try lists(text)
-            #expect(result.result == .invalid)
+            #expect(result.validity == .invalid)
             #expect(result.violations.first?.text.hasPrefix("G1c") == true)
         }
         let line = circle.replacing("[7]", with: "[]")
-        #expect(try lists(line).result == .unknown)
+        #expect(try lists(line).validity == .unknown)
         // A transaction that is missing from the history may have appended the 3.
-        #expect(try lists(line.replacing("[1 2]", with: "[1 2 3]")).result == .unknown)
+        #expect(try lists(line.replacing("[1 2]", with: "[1 2 3]")).validity == .unknown)
     }
 
     @Test("a register that needs an initial value of zero is unknown, and any other phantom value is invalid")
@@ -101,10 +101,10 @@ import Testing
 
             """
         let result = try registers(text)
-        #expect(result.result == .unknown)
-        #expect(result.doubts.first?.text.contains("--initial 0") == true)
-        #expect(try registers(text, from: 0).result == .valid)
-        #expect(try registers(text, from: JSONValue.null).result == .invalid)
+        #expect(result.validity == .unknown)
+        #expect(result.unknownReasons.first?.text.contains("--initial 0") == true)
+        #expect(try registers(text, from: 0).validity == .valid)
+        #expect(try registers(text, from: JSONValue.null).validity == .invalid)
         // An earlier read returned nil, so 9 cannot be the initial value.
         let late = """
             0 :invoke :read nil
@@ -115,10 +115,10 @@ import Testing
             0 :ok :write 1
 
             """
-        #expect(try registers(late).result == .invalid)
-        #expect(try registers(text.replacing("0 :ok :read 0", with: "0 :ok :read 3")).result == .invalid)
+        #expect(try registers(late).validity == .invalid)
+        #expect(try registers(text.replacing("0 :ok :read 0", with: "0 :ok :read 3")).validity == .invalid)
         let failed = "0 :invoke :write 3\n0 :fail :write 3\n1 :invoke :read nil\n1 :ok :read 3\n"
-        #expect(try registers(failed).result == .invalid)
+        #expect(try registers(failed).validity == .invalid)
     }
 
     @Test("an uncertain initial value of one key does not hide a violation on another")
@@ -133,8 +133,9 @@ import Testing
 
             """
         let result = try registers(text)
-        #expect(result.result == .unknown)
-        #expect(result.doubts.map { $0.text.hasPrefix("key 1 is linearizable with the initial value 0") } == [true])
+        #expect(result.validity == .unknown)
+        #expect(
+            result.unknownReasons.map { $0.text.hasPrefix("key 1 is linearizable with the initial value 0") } == [true])
         let broken = try registers(text.replacing(":ok :read [2 5]", with: ":ok :read [2 nil]"))
         #expect(broken.violations.map { $0.text.hasPrefix("key 2") } == [true])
     }

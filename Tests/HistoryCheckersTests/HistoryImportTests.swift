@@ -79,11 +79,13 @@ import Testing
         let calls = try history.calls()
         #expect(calls.map(\.outcome) == [.ok, .unknown, .fail, .ok])
         #expect(calls[1].input == [1, 2] && calls[3].output == 2)
-        #expect(RegisterJudge.judge(calls).result == .valid)
-        #expect(RegisterJudge.judge(try read(log.replacing(":read 2", with: ":read 3")).calls()).result == .invalid)
+        #expect(RegisterHistoryChecker.check(calls).validity == .valid)
+        #expect(
+            RegisterHistoryChecker.check(try read(log.replacing(":read 2", with: ":read 3")).calls()).validity
+                == .invalid)
         // An unterminated last line is read, but its value may be truncated.
         let cut = try read(String(log.dropLast()))
-        #expect(cut.events == history.events && cut.lastAnswerMayBeCut && !history.lastAnswerMayBeCut)
+        #expect(cut.events == history.events && cut.lastValueMayBeTruncated && !history.lastValueMayBeTruncated)
         #expect(try read(String(log.dropLast(2))).events.count == 8)
     }
 
@@ -103,7 +105,7 @@ import Testing
         let history = try read(keyed)
         #expect(history.events.map(\.key) == ["1", "1", "2", "2", "1", "1", "1", "1"])
         #expect(history.events[4].value == [5, 7] && history.events[7].value == 5)
-        #expect(RegisterJudge.judge(try history.calls()).result == .valid)
+        #expect(RegisterHistoryChecker.check(try history.calls()).validity == .valid)
         let swap = "0 :invoke :cas [1 4]\n"
         for plain in [swap, swap + "1 :invoke :write 3\n", swap + "1 :invoke :read nil\n", "1 :invoke :read nil\n"] {
             #expect(try read(plain).events.allSatisfy { $0.key == nil }, "\(plain)")
@@ -123,9 +125,9 @@ import Testing
         let history = try read(text)
         let calls = try history.calls()
         #expect(calls.map(\.function) == ["txn", "txn", "txn"] && calls.map(\.outcome) == [.ok, .unknown, .ok])
-        #expect(ListAppendJudge.judge(calls).result == .valid)
+        #expect(ListAppendChecker.check(calls).validity == .valid)
         let lost = try read(text.replacing("[:r y [1]]", with: "[:r y []]")).calls()
-        #expect(ListAppendJudge.judge(lost).result == .invalid)
+        #expect(ListAppendChecker.check(lost).validity == .invalid)
         // Clojure prints an absent field as nil.
         #expect(try read(text.replacing(":type", with: ":f nil, :type")).events == history.events)
         #expect(throws: HistoryError.self) { try read("{:process 1, :type :invoke, :value 3}") }
@@ -139,7 +141,7 @@ import Testing
             {:process 1, :type :invoke, :f :txn, :value [[:r x]]}
             {:process 1, :type :ok, :f :txn, :value [[:r x [1]]]}
             """
-        #expect(ListAppendJudge.judge(try read(text).calls()).result == .unknown)
+        #expect(ListAppendChecker.check(try read(text).calls()).validity == .unknown)
     }
 
     @Test("a single value is parsed from EDN or JSON")

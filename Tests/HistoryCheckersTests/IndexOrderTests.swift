@@ -13,8 +13,8 @@ import Testing
             run.valueCount = [0, 3][Int(seed % 2)]
             run.run.workerCount = 2 + Int(seed % 6)
             run.run.unknownPerThousand = [0, 100, 300][Int(seed % 3)]
-            let result = IndexOrderJudge.judge(try Call.pair(run.events()))
-            #expect(result.result == .valid, "seed \(seed): \(result.json.text)")
+            let result = IndexOrderChecker.check(try Call.pair(run.events()))
+            #expect(result.validity == .valid, "seed \(seed): \(result.json.text)")
         }
     }
 
@@ -22,7 +22,7 @@ import Testing
     func soundness() throws {
         var provenCount = 0
         for seed in 0..<10_000 as Range<UInt64> {
-            var calls = try RegisterJudgeTests.smallHistory(seed: seed)
+            var calls = try RegisterHistoryCheckerTests.smallHistory(seed: seed)
             guard let order = RegisterBruteForce.order(of: calls) else { continue }
             var random = HistoryRandom(seed: seed)
             var index: UInt64 = 0
@@ -33,7 +33,7 @@ import Testing
                 calls[number].index = calls[number].outcome == .ok ? index : nil
             }
             provenCount += 1
-            let result = IndexOrderJudge.judge(calls)
+            let result = IndexOrderChecker.check(calls)
             #expect(result.violationCount == 0, "seed \(seed): \(result.json.text)\n\(calls)")
         }
         #expect(provenCount > 2_000)
@@ -53,7 +53,7 @@ import Testing
                 if seed % 3 == 2, calls[number].function == "read" { calls[number].output = 1 }
             }
             let expected = IndexOrderTests.isInOrder(calls)
-            let result = IndexOrderJudge.judge(calls)
+            let result = IndexOrderChecker.check(calls)
             #expect((result.violationCount == 0) == expected, "seed \(seed): \(result.json.text)\n\(calls)")
             if expected { counts.right += 1 } else { counts.wrong += 1 }
         }
@@ -95,18 +95,18 @@ import Testing
         let open = call("write", 7, 0..<1, index: nil, .unknown)
         let written = call("write", 1, 1..<2, index: 1)
         let seen = call("read", 7, 3..<4, index: 2)
-        #expect(IndexOrderJudge.judge([open, written, seen]).result == .valid)
+        #expect(IndexOrderChecker.check([open, written, seen]).validity == .valid)
         // Once the value is overwritten, the same write cannot explain it again.
         let overwritten = call("write", 2, 5..<6, index: 3)
         let again = call("read", 7, 7..<8, index: 4)
-        #expect(IndexOrderJudge.judge([open, written, seen, overwritten, again]).violationCount == 1)
+        #expect(IndexOrderChecker.check([open, written, seen, overwritten, again]).violationCount == 1)
         // Index 2 belongs to another key's write.
         var other = call("write", 5, 2..<3, index: 2)
         other.key = "other"
-        #expect(IndexOrderJudge.judge([open, written, other, seen]).violationCount == 1)
+        #expect(IndexOrderChecker.check([open, written, other, seen]).violationCount == 1)
         // This write was invoked only after index 2 had been returned.
         let late = call("write", 7, 5..<6, index: nil, .unknown)
-        #expect(IndexOrderJudge.judge([written, seen, late]).violationCount == 1)
+        #expect(IndexOrderChecker.check([written, seen, late]).violationCount == 1)
     }
 
     @Test("responses without an index make the result unknown")
@@ -115,7 +115,7 @@ import Testing
         var calls = try Call.pair(run.events())
         let read = calls.firstIndex { $0.outcome == .ok && $0.function == "read" }
         calls[try #require(read)].index = nil
-        #expect(IndexOrderJudge.judge(calls).result == .unknown)
-        #expect(IndexOrderJudge.judge([]).result == .unknown)
+        #expect(IndexOrderChecker.check(calls).validity == .unknown)
+        #expect(IndexOrderChecker.check([]).validity == .unknown)
     }
 }

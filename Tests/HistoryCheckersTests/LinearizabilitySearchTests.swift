@@ -96,7 +96,8 @@ private struct QueueModel: SequentialModel {
             var calls = try Call.pair(run.events())
             let reads = calls.indices.filter { calls[$0].function == "read" && calls[$0].outcome == .ok }
             for read in reads.suffix(3) { calls[read].output = .integer(Int64(run.run.random.below(4))) }
-            let steps = RegisterJudge.relevant(RegisterHistory(calls, initialValue: .null).keys.first?.steps ?? [])
+            let steps = RegisterHistoryChecker.relevant(
+                RegisterHistory(calls, initialValue: .null).keys.first?.steps ?? [])
             let timed = steps.map { step in
                 TimedOperation(step.operation, invoked: calls[step.call].invoked, completed: calls[step.call].completed)
             }
@@ -120,21 +121,21 @@ private struct QueueModel: SequentialModel {
         var run = RegisterRun(seed: 5, operationCount: 200)
         run.keyCount = 3
         let calls = try Call.pair(run.events())
-        #expect(RegisterJudge.judge(calls).result == .valid)
+        #expect(RegisterHistoryChecker.check(calls).validity == .valid)
         for limits in [
             LinearizabilityLimits(stepsPerKeyMax: 10), LinearizabilityLimits(stepsPerKeyMax: 1_000, stepsMax: 20),
             LinearizabilityLimits(stepsPerKeyMax: 1_000, cacheBytesMax: 100),
         ] {
-            let result = RegisterJudge.judge(calls, limits: limits)
-            #expect(result.result == .unknown)
-            #expect(result.doubts.contains { $0.text.contains("the run is inconclusive") })
+            let result = RegisterHistoryChecker.check(calls, limits: limits)
+            #expect(result.validity == .unknown)
+            #expect(result.unknownReasons.contains { $0.text.contains("the run is inconclusive") })
         }
         let writes = calls.filter { $0.function == "write" }
-        #expect(RegisterJudge.judge(writes).result == .unknown, "nothing was read")
+        #expect(RegisterHistoryChecker.check(writes).validity == .unknown, "nothing was read")
         let idle = calls.filter { $0.function == "read" && $0.output.isNull }
-        #expect(!idle.isEmpty && RegisterJudge.judge(idle).result == .unknown, "nothing was written")
+        #expect(!idle.isEmpty && RegisterHistoryChecker.check(idle).validity == .unknown, "nothing was written")
         var odd = calls
         odd[0].function = "increment"
-        #expect(RegisterJudge.judge(odd).result != .valid)
+        #expect(RegisterHistoryChecker.check(odd).validity != .valid)
     }
 }

@@ -36,14 +36,14 @@ struct ListAppendRun {
                 lists[key, default: []].append(parts[2])
                 return operation
             }
-            return SyntheticRun.Answer(value: .array(output), isChange: isChange)
+            return SyntheticRun.Response(value: .array(output), isChange: isChange)
         }
     }
 }
 
 /// Anomalies to inject into a valid list-append history. Each is injected where it is certain to be a violation, and
 /// `applied` returns nil if the history has no such point.
-enum ListAppendLie: CaseIterable {
+enum ListAppendAnomaly: CaseIterable {
     case phantomValue, staleRead, lostAppend, reorderedElements, duplicateElement, splitBrain, abortedRead, writeSkew
 
     /// The names that the checker may report for this anomaly.

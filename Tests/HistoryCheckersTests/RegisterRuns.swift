@@ -39,22 +39,22 @@ struct RegisterRun {
             let key = request.key ?? ""
             let there = registers[key] ?? .null
             switch request.function {
-            case "read": return SyntheticRun.Answer(value: there, isChange: false)
+            case "read": return SyntheticRun.Response(value: there, isChange: false)
             case "write": registers[key] = request.value
             default:
                 guard let pair = request.value.arrayValue, pair[0] == there else {
-                    return SyntheticRun.Answer(value: nil, isChange: true)
+                    return SyntheticRun.Response(value: nil, isChange: true)
                 }
                 registers[key] = pair[1]
             }
-            return SyntheticRun.Answer(value: request.value, isChange: true)
+            return SyntheticRun.Response(value: request.value, isChange: true)
         }
     }
 }
 
 /// Anomalies to inject into a valid history whose written values are unique. Each is injected where it is certain to be
 /// a violation, and `applied` returns nil if the history has no such point.
-enum RegisterLie: CaseIterable {
+enum RegisterAnomaly: CaseIterable {
     case phantomValue, staleRead, lostWrite, reorderedReads, splitBrain, failedWriteSeen
 
     func applied(to events: [Event], _ random: inout HistoryRandom) throws -> [Event]? {

@@ -27,7 +27,7 @@ struct SyntheticRun {
         var key: String?
         var value: JSONValue
     }
-    struct Answer {
+    struct Response {
         /// Nil if the request was refused and had no effect.
         var value: JSONValue?
         /// Whether the request is a write, which gets its own log index if it succeeds.
@@ -36,7 +36,7 @@ struct SyntheticRun {
     private enum Phase {
         case idle
         case begun(Request)
-        case done(Request, Answer, index: UInt64)
+        case done(Request, Response, index: UInt64)
     }
 
     var random: HistoryRandom
@@ -50,7 +50,7 @@ struct SyntheticRun {
     /// - Parameter apply: executes a request on the object. It is called once for each request that takes effect, in
     ///   linearization order.
     mutating func events(
-        next: (inout HistoryRandom) -> Request, apply: (Request) -> Answer
+        next: (inout HistoryRandom) -> Request, apply: (Request) -> Response
     ) -> [Event] {
         var events: [Event] = []
         var phases = Array(repeating: Phase.idle, count: workerCount)
@@ -64,7 +64,7 @@ struct SyntheticRun {
                     process: processes[worker], nanoseconds: Int64(events.count) * 1_000, kind: kind,
                     function: request.function, key: request.key, value: value, index: index))
         }
-        func effect(_ request: Request) -> Answer {
+        func effect(_ request: Request) -> Response {
             let response = apply(request)
             if response.isChange, response.value != nil { index += 1 }
             return response

@@ -68,7 +68,7 @@ struct JSONWriterTests {
         var random = SplitMix(state: seed &* 7919)
         for _ in 0..<40 {
             var bytes = random.value(depth: 3).encoded()
-            for _ in 0...Int(random.next() % 4) { random.damage(&bytes) }
+            for _ in 0...Int(random.next() % 4) { random.corrupt(&bytes) }
             do {
                 let value = try JSONValue.parse(bytes)
                 let once = value.text
@@ -116,7 +116,7 @@ struct SplitMix {
         }
     }
 
-    mutating func damage(_ bytes: inout [UInt8]) {
+    mutating func corrupt(_ bytes: inout [UInt8]) {
         guard !bytes.isEmpty else { return }
         let position = Int(next() % UInt64(bytes.count))
         switch next() % 4 {

@@ -8,7 +8,7 @@ import Testing
     private static func time(_ second: Int) -> String { "2026-05-20T10:00:\(second < 10 ? "0" : "")\(second)+00:00" }
 
     /// Inserts rows directly into one node's store, without pushing them to its peers.
-    private func fill(_ peer: FormerPeer, _ rows: [PeerMemory]) throws {
+    private func fill(_ peer: LegacyNode, _ rows: [PeerMemory]) throws {
         try peer.store { (store) throws(StoreError) in for row in rows { try store.insert(row) } }
     }
 
@@ -78,7 +78,7 @@ import Testing
     }
 
     @Test func `catch-up runs automatically when its interval is set`() async throws {
-        func often(_ index: Int, _ options: inout FormerPeerOptions) {
+        func often(_ index: Int, _ options: inout LegacyNodeOptions) {
             options.catchupDelay = .zero
             options.catchupInterval = .milliseconds(20)
         }

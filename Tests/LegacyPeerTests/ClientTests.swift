@@ -5,7 +5,7 @@ import Testing
 
 /// Tests the client routes of a single node that the federation tests do not cover.
 @Suite struct ClientTests {
-    private func withPeer(_ body: (FormerPeer) async throws -> Void) async throws {
+    private func withPeer(_ body: (LegacyNode) async throws -> Void) async throws {
         try await withPeers(1, quorum: 0) { peers in try await body(peers[0]) }
     }
 

@@ -8,7 +8,7 @@ import Testing
 @Suite struct FaultTests {
     private static let push = JSONObject([("memories", [row("x", "T").json])])
 
-    private func withFault(_ kind: PeerFault.Kind, _ body: (FormerPeer) async throws -> Void) async throws {
+    private func withFault(_ kind: PeerFault.Kind, _ body: (LegacyNode) async throws -> Void) async throws {
         try await withPeers(1, quorum: 0) { peers in
             peers[0].inject(PeerFault(kind, times: 1))
             try await body(peers[0])
@@ -72,7 +72,7 @@ import Testing
             #expect(try await peer.call("POST", "/_test/fault", ["fault": "rain"]).status == 422)
             #expect(try await peer.call("POST", "/_test/fault", ["fault": "none"]).status == 200)
             let clock = try await peer.call("POST", "/_test/clock", ["offset_secs": 86_400_000])
-            #expect(clock.json["now"]?.stringValue?.isBytewise(above: "2028") == true)
+            #expect(clock.json["now"]?.stringValue?.isBytewise(greaterThan: "2028") == true)
             let state = try await peer.call("GET", "/_test/state")
             #expect(state.json["memories"]?.arrayValue?.count == 1)
             let calls = try await peer.call("GET", "/_test/received")
@@ -85,9 +85,9 @@ import Testing
         let file = FileManager.default.temporaryDirectory.appendingPathComponent("former-peer-\(Identifier.random())")
             .path
         defer { remove(file) }
-        var options = FormerPeerOptions(port: 0)
+        var options = LegacyNodeOptions(port: 0)
         options.file = file
-        let before = FormerPeer(options)
+        let before = LegacyNode(options)
         try await before.start()
         let one = try await before.remember("one")
         let two = try await before.remember("two")
@@ -105,7 +105,7 @@ import Testing
         try handle.write(contentsOf: Data(#"{"table":"memor"#.utf8))
         try handle.close()
 
-        let after = FormerPeer(options)
+        let after = LegacyNode(options)
         try await after.start()
         #expect(after.memories == before.memories && after.memories.count == 2)
         #expect(after.archive == before.archive && after.archive.count == 1)

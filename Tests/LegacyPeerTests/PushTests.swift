@@ -7,7 +7,7 @@ import Testing
 @Suite struct PushTests {
     private static let time = "2026-05-20T10:00:00+00:00"
 
-    private func withPeer(_ body: (FormerPeer) async throws -> Void) async throws {
+    private func withPeer(_ body: (LegacyNode) async throws -> Void) async throws {
         try await withPeers(1, quorum: 0) { peers in try await body(peers[0]) }
     }
 

@@ -8,7 +8,7 @@ import Testing
 /// model without these bugs would let the product pass for the wrong reason.
 @Suite struct ScenarioTests {
     /// Waits until every node has the title, including through pushes that outlive their request.
-    private func settled(_ peers: [FormerPeer], _ title: String) async throws {
+    private func waitForReplication(_ peers: [LegacyNode], _ title: String) async throws {
         try await eventually("\(title) is everywhere") { peers.allSatisfy { $0.memory(title: title) != nil } }
     }
 
@@ -20,7 +20,7 @@ import Testing
             #expect(reply.status == 200)
             #expect(peers.map { $0.memory(id)?.content } == ["now", "from the future", "from the future"])
             let times = peers.compactMap { $0.memory(id)?.updatedAt }
-            #expect(times[1].isBytewise(above: times[0]), "the row went back in time")
+            #expect(times[1].isBytewise(greaterThan: times[0]), "the row went back in time")
         }
     }
 
@@ -64,12 +64,12 @@ import Testing
     @Test func `S8: a node that missed a deletion resurrects the memory`() async throws {
         try await withPeers(3) { peers in
             let id = try await peers[0].remember("M")
-            try await settled(peers, "M")
+            try await waitForReplication(peers, "M")
             // Advance the watermarks past M, as on nodes that have been running for a while.
             for peer in peers { await peer.catchUp() }
             peers[2].inject(PeerFault(.error))
             #expect(try await peers[0].call("DELETE", "/api/v1/memories/\(id)").status == 200)
-            try await eventually("A gives up on C") { peers[0].errands.isIdle }
+            try await eventually("A gives up on C") { peers[0].tasks.isIdle }
             peers[2].inject(nil)
             for peer in peers { await peer.catchUp() }
             #expect(peers.map { $0.memory(id) != nil } == [false, false, true])
@@ -81,7 +81,7 @@ import Testing
     @Test func `S10: a deletion that missed its quorum cannot be retried`() async throws {
         try await withPeers(3) { peers in
             let id = try await peers[0].remember("M")
-            try await settled(peers, "M")
+            try await waitForReplication(peers, "M")
             for peer in peers[1...] { peer.inject(PeerFault(.error)) }
             let failed = try await peers[0].call("DELETE", "/api/v1/memories/\(id)")
             #expect(failed.status == 503 && failed.json["got"] == 1)
@@ -97,10 +97,10 @@ import Testing
     @Test func `S13: a link that a peer skipped counts as acknowledged`() async throws {
         try await withPeers(3) { peers in
             let from = try await peers[0].remember("Y")
-            try await settled(peers, "Y")
+            try await waitForReplication(peers, "Y")
             peers[2].inject(PeerFault(.error))
             let to = try await peers[0].remember("X")
-            try await eventually("A gives up on C") { peers[0].errands.isIdle }
+            try await eventually("A gives up on C") { peers[0].tasks.isIdle }
             peers[2].inject(nil)
             peers[1].inject(PeerFault(.hang))
             let link: JSONValue = ["source_id": .string(from), "target_id": .string(to)]
@@ -117,7 +117,7 @@ import Testing
             peers[2].inject(PeerFault(.unauthorized))
             let rows = (1...520).map { index -> JSONValue in ["title": .string("row \(index)"), "content": "c"] }
             #expect(try await peers[0].call("POST", "/api/v1/memories/bulk", .array(rows)).json["created"] == 520)
-            try await eventually("A gives up on C") { peers[0].errands.isIdle }
+            try await eventually("A gives up on C") { peers[0].tasks.isIdle }
             peers[2].inject(nil)
             for _ in 1...3 { await peers[2].catchUp() }
             #expect(peers.map { $0.memories.count } == [520, 520, 500])
@@ -130,12 +130,12 @@ import Testing
         defer { remove(file) }
         try await withPeers(2, quorum: 0) { others in
             let (b, c) = (others[0], others[1])
-            var options = FormerPeerOptions(port: 0)
+            var options = LegacyNodeOptions(port: 0)
             options.quorumWrites = 1
             options.catchupInterval = .zero
             options.file = file
             options.quorumPeers = [b.url, c.url]
-            let before = FormerPeer(options)
+            let before = LegacyNode(options)
             try await before.start()
             _ = try await b.push(JSONObject([("memories", [row("new", "N", at: "2026-05-20T12:00:00+00:00").json])]))
             _ = try await c.push(JSONObject([("memories", [row("old", "O", at: "2026-05-20T11:00:00+00:00").json])]))
@@ -145,7 +145,7 @@ import Testing
             c.inject(nil)
 
             options.quorumPeers = [c.url, b.url]
-            let after = FormerPeer(options)
+            let after = LegacyNode(options)
             try await after.start()
             await after.catchUp()
             #expect(after.memories.map(\.id) == ["new"], "C is asked for what B's mark leaves")
@@ -154,7 +154,7 @@ import Testing
     }
 
     @Test func `S23: a write that missed its quorum is readable at once and replicates later`() async throws {
-        func impatient(_ index: Int, _ options: inout FormerPeerOptions) {
+        func impatient(_ index: Int, _ options: inout LegacyNodeOptions) {
             if index == 0 { options.quorumTimeout = .milliseconds(200) }
         }
         try await withPeers(3, impatient) { peers in
@@ -162,7 +162,7 @@ import Testing
             let failed = try await peers[0].call("POST", "/api/v1/memories", ["title": "M", "content": "text"])
             #expect(failed.status == 503 && failed.json["reason"] == "unreachable")
             #expect(try await peers[0].call("GET", "/api/v1/memories").json["count"] == 1)
-            try await eventually("A gives up") { peers[0].errands.isIdle }
+            try await eventually("A gives up") { peers[0].tasks.isIdle }
             peers[0].inject(nil)
             for peer in peers[1...] {
                 await peer.catchUp()

@@ -8,7 +8,7 @@ import Testing
 @Suite struct SenderTests {
     /// Returns the idempotency key and body of the last push that `peer` received, without the fields common to all
     /// pushes.
-    private func news(_ peer: FormerPeer, from sender: FormerPeer) throws -> (key: String?, fields: JSONObject) {
+    private func lastPush(_ peer: LegacyNode, from sender: LegacyNode) throws -> (key: String?, fields: JSONObject) {
         let call = try #require(peer.receivedPushes.last)
         #expect(call.header("X-Agent-Id") == nil && call.header("X-API-Key") == nil)
         #expect(call.header("Content-Type") == "application/json")
@@ -25,35 +25,35 @@ import Testing
         try await withPeers(2) { peers in
             let (a, b) = (peers[0], peers[1])
             let one = try await a.remember("one", "text", JSONObject([("priority", 7)]))
-            var push = try news(b, from: a)
+            var push = try lastPush(b, from: a)
             #expect(push.key == one && push.fields["memories"]?.arrayValue?.first?["priority"] == 7)
             #expect(push.fields.count == 1)
             let two = try await a.remember("two")
 
             let link: JSONValue = ["source_id": .string(one), "target_id": .string(two), "relation": "contradicts"]
             #expect(try await a.call("POST", "/api/v1/links", link).status == 201)
-            push = try news(b, from: a)
+            push = try lastPush(b, from: a)
             // The header contains a non-ASCII arrow, encoded as UTF-8.
             #expect(push.key == "\(one)\u{2192}\(two)")
             #expect(push.fields["links"]?.arrayValue?.first?.objectValue?.count == 4 && push.fields.count == 1)
             #expect(b.links.count == 1)
 
             #expect(try await a.call("POST", "/api/v1/archive", ["ids": [.string(two), "none"]]).json["count"] == 1)
-            push = try news(b, from: a)
+            push = try lastPush(b, from: a)
             #expect(push.key == two && push.fields == JSONObject([("archives", [.string(two)])]))
             #expect(try await a.call("POST", "/api/v1/archive/\(two)/restore").status == 200)
-            push = try news(b, from: a)
+            push = try lastPush(b, from: a)
             #expect(push.key == two && push.fields == JSONObject([("restores", [.string(two)])]))
 
             let both: JSONValue = ["ids": [.string(one), .string(two)], "title": "sum", "summary": "both"]
             let sum = try await a.call("POST", "/api/v1/consolidate", both)
-            push = try news(b, from: a)
+            push = try lastPush(b, from: a)
             #expect(sum.status == 201 && push.key == sum.json["id"]?.stringValue)
             #expect(push.fields["deletions"] == both["ids"] && push.fields["memories"]?.arrayValue?.count == 1)
 
             let id = try #require(push.key)
             #expect(try await a.call("DELETE", "/api/v1/memories/\(id)").json == ["deleted": true])
-            push = try news(b, from: a)
+            push = try lastPush(b, from: a)
             #expect(push.key == id && push.fields == JSONObject([("deletions", [.string(id)])]))
             #expect(a.memories.isEmpty && b.memories.isEmpty)
         }
@@ -64,7 +64,7 @@ import Testing
             let (a, b) = (peers[0], peers[1])
             let policy: JSONValue = ["governance": ["write": "approve"]]
             #expect(try await a.call("POST", "/api/v1/namespaces/ops%2Feu/standard", policy).status == 201)
-            var push = try news(b, from: a)
+            var push = try lastPush(b, from: a)
             #expect(push.key == "ops/eu" && push.fields["namespace_meta"]?.arrayValue?.count == 1)
             #expect(a.standards.map(\.standardID) == b.standards.map(\.standardID) && b.standards.count == 1)
 
@@ -72,7 +72,7 @@ import Testing
             let queued = try await a.call("POST", "/api/v1/memories", request)
             #expect(queued.status == 202 && queued.json["action"] == "store")
             let id = try #require(queued.json["pending_id"]?.stringValue)
-            push = try news(b, from: a)
+            push = try lastPush(b, from: a)
             #expect(push.key == id && push.fields["pendings"]?.arrayValue?.first?["status"] == "pending")
 
             let approved = try await a.call(
@@ -81,13 +81,13 @@ import Testing
             let decisions = b.receivedPushes.compactMap { $0.json["pending_decisions"] }
             #expect(decisions == [[["id": .string(id), "approved": true, "decider": "alice"]]])
             // The resulting memory is pushed next, although B has already created it under another id.
-            push = try news(b, from: a)
+            push = try lastPush(b, from: a)
             #expect(push.key == approved.json["memory_id"]?.stringValue)
             let made = try #require(b.memory(title: "rota", namespace: "ops/eu"))
             #expect(made.id != push.key && a.memory(title: "rota", namespace: "ops/eu")?.id == push.key)
 
             #expect(try await a.call("DELETE", "/api/v1/namespaces/ops%2Feu/standard").json["cleared"] == true)
-            push = try news(b, from: a)
+            push = try lastPush(b, from: a)
             #expect(push.key == "ops/eu" && push.fields == JSONObject([("namespace_meta_clears", ["ops/eu"])]))
         }
     }
@@ -100,7 +100,7 @@ import Testing
             for (path, body) in [("memories/\(id)/promote", nil), ("agents", agent), ("notify", message)] {
                 let reply = try await peers[0].call("POST", "/api/v1/\(path)", body)
                 #expect((200...201).contains(reply.status))
-                let push = try news(peers[1], from: peers[0])
+                let push = try lastPush(peers[1], from: peers[0])
                 #expect(push.key == reply.json["id"]?.stringValue)
                 #expect(push.fields["memories"]?.arrayValue?.count == 1 && push.fields.count == 1)
             }
@@ -141,9 +141,9 @@ import Testing
         status: Int, body: String, isAcknowledged: Bool, attempts: Int
     ) async throws {
         try await withPeers(1) { peers in
-            let tasks = Errands()
+            let tasks = TaskTracker()
             let counter = Mutex(0)
-            let other = try await PeerServer(host: "127.0.0.1", port: 0, errands: tasks) { _ in
+            let other = try await PeerServer(host: "127.0.0.1", port: 0, tasks: tasks) { _ in
                 counter.withLock { $0 += 1 }
                 return .reply(.text(status, body))
             }
@@ -201,7 +201,7 @@ import Testing
             try await eventually("the second attempt arrives after the answer") { peers[2].memories.count == 1 }
 
             peers[2].inject(PeerFault(.error, times: 1))
-            peers[2].forgetReceived()
+            peers[2].clearReceived()
             try await peers[0].remember("U")
             try await eventually("the first attempt arrives") { !peers[2].receivedPushes.isEmpty }
             await peers[0].stop()
@@ -234,9 +234,9 @@ import Testing
     }
 
     @Test func `a duplicate peer URL is rejected`() throws {
-        var options = FormerPeerOptions()
+        var options = LegacyNodeOptions()
         options.quorumPeers = ["http://a:1/", "http://A:1"]
-        #expect(throws: FormerPeerError.self) { try options.peers() }
+        #expect(throws: LegacyNodeError.self) { try options.peers() }
         options.quorumPeers = ["http://a:1//", " http://b:1"]
         #expect(try options.peers() == ["http://a:1", "http://b:1"])
     }

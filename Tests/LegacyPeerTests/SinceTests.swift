@@ -5,7 +5,7 @@ import Testing
 
 /// Tests `GET /api/v1/sync/since`, the route through which peers pull from a v0.6.3 node.
 @Suite struct SinceTests {
-    private func withRows(_ body: (FormerPeer) async throws -> Void) async throws {
+    private func withRows(_ body: (LegacyNode) async throws -> Void) async throws {
         try await withPeers(1, quorum: 0) { peers in
             let rows = [
                 row("c", "3", at: "2026-05-20T10:00:02+00:00"), row("a", "1", at: "2026-05-20T10:00:00+00:00"),

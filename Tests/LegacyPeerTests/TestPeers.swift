@@ -12,16 +12,16 @@ import Testing
 /// trigger it explicitly.
 func withPeers(
     _ count: Int, quorum: Int = 2, timeout: Duration = .seconds(20),
-    _ configure: (Int, inout FormerPeerOptions) -> Void = { _, _ in },
-    _ body: ([FormerPeer]) async throws -> Void
+    _ configure: (Int, inout LegacyNodeOptions) -> Void = { _, _ in },
+    _ body: ([LegacyNode]) async throws -> Void
 ) async throws {
     let peers = (0..<count).map { index in
-        var options = FormerPeerOptions(port: 0)
+        var options = LegacyNodeOptions(port: 0)
         options.quorumWrites = quorum
         options.quorumTimeout = timeout
         options.catchupInterval = .zero
         configure(index, &options)
-        return FormerPeer(options)
+        return LegacyNode(options)
     }
     for peer in peers { try await peer.start() }
     for (index, peer) in peers.enumerated() {
@@ -50,7 +50,7 @@ func eventually(
     Issue.record(words, sourceLocation: sourceLocation)
 }
 
-extension FormerPeer {
+extension LegacyNode {
     /// Creates a memory with `POST /memories`, expects success, and returns its id.
     @discardableResult
     func remember(_ title: String, _ content: String = "text", _ more: JSONObject = JSONObject()) async throws -> String

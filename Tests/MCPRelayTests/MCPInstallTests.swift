@@ -67,7 +67,7 @@ struct MCPInstallTests {
     }
 
     @Test func `a damaged file is either rejected or edited into one that parses again`() throws {
-        var random = Dice(seed: 7)
+        var random = SeededRNG(seed: 7)
         for _ in 0..<1_500 {
             var text = Array(#"{"a":[1,"\""],"mcpServers":{"b":{},"mneme":{"c":1}}}"#)
             text.replaceSubrange(
@@ -95,19 +95,19 @@ struct MCPInstallTests {
     }
 }
 
-struct LineCutterTests {
+struct LineSplitterTests {
     @Test func `lines are the same however their bytes arrive`() {
-        var random = Dice(seed: 3)
+        var random = SeededRNG(seed: 3)
         for _ in 0..<200 {
             var (splitter, lines, rest) = (
-                LineCutter(bytesMax: 4), [LineCutter.Line](), Array("a\n \r\n\nbbbbb\ncccc\n".utf8)[...]
+                LineSplitter(bytesMax: 4), [LineSplitter.Line](), Array("a\n \r\n\nbbbbb\ncccc\n".utf8)[...]
             )
             while !rest.isEmpty {
                 let count = random.pick([1, 2, 3, 9])
                 lines += splitter.take(rest.prefix(count))
                 rest = rest.dropFirst(count)
             }
-            #expect(lines == [.whole([0x61]), .tooLong, .whole(Array("cccc".utf8))])
+            #expect(lines == [.complete([0x61]), .tooLong, .complete(Array("cccc".utf8))])
         }
     }
 }

@@ -8,9 +8,9 @@ import Testing
 /// An MCP call with malformed arguments is refused and writes nothing.
 struct MCPArgumentTests {
     private static let nonObjects: [JSONValue] = [#"{"dry_run":true}"#, "", [], [["dry_run": true]], 1, true, false]
-    private let fixture: Contract
+    private let fixture: APIFixture
 
-    init() throws { fixture = try Contract() }
+    init() throws { fixture = try APIFixture() }
 
     private func expectInvalid(_ method: String, _ parameters: JSONValue) async {
         let response = await fixture.rpc(method, parameters)

@@ -9,14 +9,14 @@ import Testing
 @testable import TestSupport
 
 extension APIResponse {
-    fileprivate var verdict: String {
+    fileprivate var summary: String {
         "\(status) \(json["error"]?["code"]?.text ?? "result") \(json["id"]?.text ?? "")"
     }
 }
 
 struct MCPProtocolTests {
     @Test func `initialize echoes a known version, or else returns the newest handshake version`() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         for (asked, agreed) in ["2024-11-05": "2024-11-05", "2025-06-18": "2025-06-18", "1.0": "2025-11-25"] {
             let response = await fixture.rpc("initialize", ["protocolVersion": .string(asked)])
             #expect(response.json["result"]?["protocolVersion"]?.stringValue == agreed)
@@ -26,7 +26,7 @@ struct MCPProtocolTests {
     }
 
     @Test func `each kind of invalid message returns its specified error code`() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let cases: [String: String] = [
             "{": "400 -32700 null", "{}{}": "400 -32700 null", #"{"id":1,"method":"ping"}"#: "400 -32700 null",
             #"[{"jsonrpc":"2.0","id":1,"method":"ping"}]"#: "400 -32700 null",
@@ -39,39 +39,39 @@ struct MCPProtocolTests {
                 "200 -32002 1",
         ]
         for (body, expected) in cases {
-            #expect(await fixture.send("POST", "/mcp", json: body).verdict == expected, "\(body)")
+            #expect(await fixture.send("POST", "/mcp", json: body).summary == expected, "\(body)")
         }
     }
 
     @Test func `a call without an id gets no result and is not executed`() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let body = #"{"jsonrpc":"2.0","id":null,"method":"tools/call","params":{"name":"memory_archive_purge"}}"#
         let response = await fixture.send("POST", "/mcp", json: body)
         #expect(response.status == 202 && response.body.isEmpty && fixture.service.submitted.isEmpty)
     }
 
     @Test func `a stateless request must have a valid envelope and matching headers`() async throws {
-        let (fixture, parameters): (Contract, JSONValue) = (try Contract(), ["_meta": Contract.statelessMeta])
+        let (fixture, parameters): (APIFixture, JSONValue) = (try APIFixture(), ["_meta": APIFixture.statelessMeta])
         let result = try await fixture.stateless("server/discover").json["result"]
         #expect(result?["resultType"] == "complete")
         #expect(result?["cacheScope"] == "private")
-        #expect(try await fixture.stateless("ping").verdict == "404 -32601 7")
-        #expect(try await fixture.stateless("tools/call", ["name": "ü"]).verdict == "400 -32602 7")
-        #expect(await fixture.rpc("server/discover").verdict == "400 -32602 7")
-        #expect(await fixture.rpc("tools/list", parameters).verdict == "400 -32020 7")
+        #expect(try await fixture.stateless("ping").summary == "404 -32601 7")
+        #expect(try await fixture.stateless("tools/call", ["name": "ü"]).summary == "400 -32602 7")
+        #expect(await fixture.rpc("server/discover").summary == "400 -32602 7")
+        #expect(await fixture.rpc("tools/list", parameters).summary == "400 -32020 7")
         func listTools(_ version: String, _ method: String, _ parameters: JSONValue) async -> String {
             await fixture.rpc(
                 "tools/list", parameters, headers: [("MCP-Protocol-Version", version), ("Mcp-Method", method)]
-            ).verdict
+            ).summary
         }
         #expect(await listTools("2026-07-28", "ping", parameters) == "400 -32020 7")
         #expect(await listTools("2025-11-25", "tools/list", parameters) == "200 result 7")
-        let future = Contract.statelessMeta.adding("io.modelcontextprotocol/protocolVersion", "2099")
+        let future = APIFixture.statelessMeta.adding("io.modelcontextprotocol/protocolVersion", "2099")
         #expect(await listTools("2099", "tools/list", ["_meta": future]) == "400 -32022 7")
     }
 
     @Test func `only loopback origins are allowed, and only the POST method`() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let statuses = [
             "http://localhost:6274": 200, "http://[::1]": 200, "http://localhost.example": 403, "null": 403,
         ]
@@ -94,19 +94,21 @@ struct MCPProtocolTests {
     }
 
     @Test func `the core profile lists seven tools compactly and refuses calls to others`() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let response = await fixture.rpc("tools/list", at: "/mcp?profile=core")
         #expect(response.json["result"]?["tools"]?.arrayValue?.count == 7)
         // About 1,500 tokens at three bytes per token.
         #expect(response.body.count <= 4_500)
         #expect(
-            await fixture.rpc("tools/call", ["name": "memory_gc"], at: "/mcp?profile=core").verdict == "200 -32601 7")
+            await fixture.rpc("tools/call", ["name": "memory_gc"], at: "/mcp?profile=core").summary == "200 -32601 7")
     }
 
     @Test func `a listen is acknowledged, reports only its resources, and ends with the server`() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let uris: JSONValue = ["memory://namespaces/a", "memory://namespaces/b", "file:///x"]
-        let parameters: JSONValue = ["_meta": Contract.statelessMeta, "notifications": ["resourceSubscriptions": uris]]
+        let parameters: JSONValue = [
+            "_meta": APIFixture.statelessMeta, "notifications": ["resourceSubscriptions": uris],
+        ]
         let headers = APIHeaders([("content-type", "application/json"), ("mcp-protocol-version", "2025-11-25")])
         var request = APIRequest(
             method: "POST", path: "/mcp", headers: headers,

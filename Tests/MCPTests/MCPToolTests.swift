@@ -9,7 +9,7 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
-extension Contract {
+extension APIFixture {
     fileprivate func tool(_ name: String, _ arguments: String, headers: [(String, String)] = []) async throws -> String
     {
         let parameters: JSONValue = ["arguments": try JSONValue.parse(arguments), "name": .string("memory_" + name)]
@@ -21,7 +21,7 @@ extension Contract {
 
 struct MCPToolTests {
     @Test func `an argument of the wrong type counts as absent`() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let stored = try await fixture.tool(
             "store", #"{"title":"t","content":"c","priority":9.0,"tags":["a",1],"metadata":3,"x":1}"#)
         #expect(stored.contains(#""namespace": "global""#))
@@ -41,7 +41,7 @@ struct MCPToolTests {
     }
 
     @Test func `a null expires_at keeps the expiry, and tags and as_agent filter a call`() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(#"{"title":"t","content":"lamp","namespace":"n"}"#)
         #expect(try await fixture.tool("update", #"{"id":"\#(id)","expires_at":null}"#).contains("expires_at"))
         #expect(try await fixture.tool("recall", #"{"context":"lamp","tags":["x"]}"#).hasPrefix("count:0"))
@@ -56,7 +56,7 @@ struct MCPToolTests {
     }
 
     @Test func `a call with an unknown or invalid condition removes and overwrites nothing`() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let id = try await fixture.create(#"{"title":"t","content":"c","namespace":"n"}"#)
         let calls: [(String, String)] = [
             ("forget", #"{"namespace":"n","patern":"x"}"#), ("forget", #"{"namespace":"n","dry_run":"true"}"#),
@@ -72,7 +72,7 @@ struct MCPToolTests {
     }
 
     @Test func `an idempotency key in a header or argument deduplicates calls, a request id does not`() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let first = try await fixture.tool(
             "store", #"{"title":"t","content":"c"}"#, headers: [("Idempotency-Key", "k")])
         #expect(try await fixture.tool("store", #"{"content":"c","title":"t","idempotency_key":"k"}"#) == first)
@@ -83,7 +83,7 @@ struct MCPToolTests {
     }
 
     @Test func `an oversized JSON list is marked as truncated, and its table form is complete`() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         let content = String(repeating: ".", count: 60_000)
         for number in 0..<45 { _ = try await fixture.create(#"{"title":"t\#(number)","content":"\#(content)"}"#) }
         #expect(try await fixture.tool("list", #"{"limit":200}"#).hasPrefix("count:45\n"))
@@ -95,7 +95,7 @@ struct MCPToolTests {
             #"["a","a","b","ai:x","related_to","mid"," ","\u0000","*","2026-01-01","#
                 + #"0,1,-1,9223372036854775807,1e308,true,null,[],["a","b"],{}]"#
         )
-        var rng = Dice(seed: 24)
+        var rng = SeededRNG(seed: 24)
         for permissions in [Access.read, .all] {
             let service = try LocalService()
             let operations = MemoryOperations(service: service)
@@ -105,7 +105,8 @@ struct MCPToolTests {
                 let arguments = JSONObject(given.map { ($0.name, rng.pick(values.arrayValue ?? [])) })
                 do {
                     _ = try await tool.run(
-                        ToolCall(arguments: arguments, caller: Caller(rights: permissions), operations: operations))
+                        ToolCall(arguments: arguments, caller: Caller(permissions: permissions), operations: operations)
+                    )
                 } catch {
                     #expect(!"\(CallFailure(error))".contains("internal"), "\(tool.name) \(arguments.text): \(error)")
                 }
@@ -127,7 +128,7 @@ struct MCPToolTests {
     }
 
     @Test func `every namespace round-trips through its resource URI`() {
-        var rng = Dice(seed: 1)
+        var rng = SeededRNG(seed: 1)
         for _ in 0..<500 {
             let name =
                 "n" + (0..<5).map { _ in rng.pick(["a", "/b", "%", "%2F", "#", "?", "ü", "記", "*", "+"]) }.joined()

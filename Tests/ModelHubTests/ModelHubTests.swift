@@ -32,7 +32,7 @@ import TextFormats
         return .rawThenClose("HTTP/1.1 \(status)\r\nContent-Length: \(body.count)\r\n\r\n\(body)")
     }
 
-    private struct Stage {
+    private struct Fixture {
         var hub: ModelHub
         var server: ScriptedNode
         var folder: String
@@ -51,13 +51,13 @@ import TextFormats
 
     private static func run(
         _ reply: @escaping @Sendable (ScriptedNode.Request) -> ScriptedNode.Reply,
-        body: (inout Stage) async throws -> Void
+        body: (inout Fixture) async throws -> Void
     ) async throws {
         let (server, directory) = try (ScriptedNode(reply), TemporaryDirectory(prefix: "mneme-hub"))
         defer { server.stop() }
         var hub = try ModelHub(environment: ["HF_ENDPOINT": " \(server.endpoint.url)/mirror/\n"])
         hub.options.pause = .zero
-        var fixture = Stage(hub: hub, server: server, folder: directory.path)
+        var fixture = Fixture(hub: hub, server: server, folder: directory.path)
         try await body(&fixture)
         try directory.remove()
     }
@@ -162,7 +162,7 @@ import TextFormats
         try await Self.run { _ in
             .silence
         } body: { fixture in
-            fixture.hub.options.silenceMillisecondsMax = 10
+            fixture.hub.options.idleTimeoutMilliseconds = 10
             let failure = await fixture.failure()
             #expect(failure.contains("no response within 10 ms"))
         }

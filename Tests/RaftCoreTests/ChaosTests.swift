@@ -28,14 +28,14 @@ import Testing
     @Test("Random drops, delays, duplicates, partitions and crashes break no invariant", arguments: [1, 2, 3, 5])
     func chaos(nodes: Int) {
         let coverage = run(.plain, nodes: nodes, seeds: nodes == 3 ? 30 : 8, events: 2500)
-        #expect(nodes < 3 || coverage.least > 0, "a rare code path was never reached: \(coverage)")
+        #expect(nodes < 3 || coverage.minimumCount > 0, "a rare code path was never reached: \(coverage)")
     }
 
     @Test(
         "Membership changes, leadership transfers and full disks under faults break no invariant", arguments: [1, 3, 4])
     func membership(nodes: Int) {
         let coverage = run(.membership, nodes: nodes, seeds: nodes == 3 ? 12 : 4, events: 3500)
-        #expect(nodes != 3 || coverage.leastOfMembers > 0, "a rare code path was never reached: \(coverage)")
+        #expect(nodes != 3 || coverage.minimumMembershipCount > 0, "a rare code path was never reached: \(coverage)")
     }
 
     @Test("Leader lease reads are never stale despite clock drift, late ticks and pauses", arguments: [1, 3, 5])

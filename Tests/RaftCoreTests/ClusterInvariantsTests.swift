@@ -49,7 +49,7 @@ import Testing
 
     @Test func `invariant 11: committed configurations whose quorums may be disjoint are reported`() {
         func violations(_ next: Configuration) -> [Invariant] {
-            var checker = ClusterInvariants(founding: voters(1, 2, 3))
+            var checker = ClusterInvariants(initialConfiguration: voters(1, 2, 3))
             let views = (1...5).map { id in
                 view(
                     id, id == 1 ? .leader : .follower, term: 1, terms: [], commit: id == 1 ? 1 : 0,

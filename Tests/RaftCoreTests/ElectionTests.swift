@@ -18,7 +18,7 @@ import Testing
 
     @Test func `bug 2: stepping down within a term keeps the vote`() {
         var node = CoreDriver()
-        node.runOutOfPatience()
+        node.tickUntilElectionTimeout()
         node.receive(.preVoteReply(VoteReply(granted: true)), term: 1)
         node.append(after: (0, 0), terms: [1], from: 2, term: 1)
         #expect(node.core.role == .follower)
@@ -112,7 +112,7 @@ import Testing
     @Test func `a candidate sends vote requests only after its own vote is durable`() {
         var node = CoreDriver()
         node.diskIsFast = false
-        node.runOutOfPatience()
+        node.tickUntilElectionTimeout()
         node.sent.removeAll()
         node.receive(.preVoteReply(VoteReply(granted: true)), term: 1)
         #expect(node.core.role == .candidate)
@@ -124,7 +124,7 @@ import Testing
     @Test func `a candidate with a majority becomes leader only after its own vote is durable`() {
         var node = CoreDriver()
         node.diskIsFast = false
-        node.runOutOfPatience()
+        node.tickUntilElectionTimeout()
         node.receive(.preVoteReply(VoteReply(granted: true)), term: 1)
         node.receive(.voteReply(VoteReply(granted: true)), term: 1)
         #expect(node.core.role == .candidate)
@@ -136,7 +136,7 @@ import Testing
         var node = CoreDriver()
         node.lead()
         node.append(after: (0, 0), terms: [1], from: 3, term: 1)
-        #expect(node.contradictions.map(\.finding) == [.secondLeader(leader: CoreDriver.one)])
+        #expect(node.rollbackEvidence.map(\.finding) == [.secondLeader(leader: CoreDriver.one)])
         #expect(node.core.role == .leader && node.terms == [1])
     }
 
@@ -146,7 +146,7 @@ import Testing
         node.append(after: (1, 1), terms: [1], from: 3, term: 1)
         #expect(node.terms == [1])
         #expect(node.core.leader == CoreDriver.two)
-        #expect(node.contradictions.map(\.finding) == [.secondLeader(leader: CoreDriver.two)])
+        #expect(node.rollbackEvidence.map(\.finding) == [.secondLeader(leader: CoreDriver.two)])
     }
 
     // MARK: PreVote and stickiness
@@ -211,7 +211,7 @@ import Testing
         var cluster = TestCluster(nodes: 3, options: options, disks: disks)
         cluster.crash(2)
         cluster.tickAll(times: 100)
-        #expect(cluster.leaderPlace == 0)
+        #expect(cluster.leaderIndex == 0)
         #expect(cluster.nodes[0].core.term > Term(6))
         cluster.expectNoProblems()
     }
@@ -233,7 +233,7 @@ import Testing
         cluster.tickAll(times: 2 * options.electionTimeoutTicks)
         #expect(cluster.nodes[0].core.role != .leader)
         cluster.tickAll(times: 6 * options.electionTimeoutTicks)
-        #expect(cluster.leaderPlace != nil && cluster.leaderPlace != 0)
+        #expect(cluster.leaderIndex != nil && cluster.leaderIndex != 0)
         cluster.expectNoProblems()
     }
 
@@ -288,7 +288,7 @@ import Testing
             for nodeIndex in down { cluster.crash(nodeIndex) }
             for nodeIndex in down { cluster.restart(nodeIndex) }
             cluster.tickAll(times: 5 * options.electionTimeoutTicks)
-            #expect(cluster.leaderPlace != nil)
+            #expect(cluster.leaderIndex != nil)
             cluster.expectNoProblems()
         }
     }
@@ -304,7 +304,7 @@ import Testing
         var node = CoreDriver(options: CoreOptions(heartbeatTicks: 1, electionTimeoutTicks: 50))
         var seen: Set<Int> = []
         for _ in 0..<400 {
-            node.core.drawElectionDeadline()
+            node.core.randomizeElectionDeadline()
             #expect((50..<100).contains(node.core.electionDeadlineTicks))
             seen.insert(node.core.electionDeadlineTicks)
         }

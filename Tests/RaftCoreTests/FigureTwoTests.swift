@@ -125,7 +125,7 @@ import Testing
 
     @Test func `Candidates 1: a candidate increments its term, votes for itself and requests all votes`() {
         var node = CoreDriver(terms: [1, 1], term: 4)
-        node.runOutOfPatience()
+        node.tickUntilElectionTimeout()
         #expect(node.core.term == Term(4))
         #expect(node.takeSent().preVoteRequests.count == 2)
         node.receive(.preVoteReply(VoteReply(granted: true)), term: 5)
@@ -139,7 +139,7 @@ import Testing
         winner.lead()
         #expect(winner.core.role == .leader)
         var loser = CoreDriver()
-        loser.runOutOfPatience()
+        loser.tickUntilElectionTimeout()
         loser.receive(.preVoteReply(VoteReply(granted: true)), term: 1)
         #expect(loser.core.role == .candidate)
         loser.append(after: (0, 0), terms: [1], from: 3, term: 1)
@@ -149,7 +149,7 @@ import Testing
 
     @Test func `Candidates 4: a new election starts if no majority is reached in time`() {
         var node = CoreDriver()
-        node.runOutOfPatience()
+        node.tickUntilElectionTimeout()
         node.receive(.preVoteReply(VoteReply(granted: true)), term: 1)
         #expect(node.core.role == .candidate)
         node.sent.removeAll()
@@ -165,7 +165,7 @@ import Testing
 
     @Test func `Leaders 1: heartbeats are sent immediately after the election and then periodically`() {
         var node = CoreDriver(options: CoreOptions(heartbeatTicks: 2, electionTimeoutTicks: 10))
-        node.runOutOfPatience()
+        node.tickUntilElectionTimeout()
         node.receive(.preVoteReply(VoteReply(granted: true)), term: 1)
         node.sent.removeAll()
         node.receive(.voteReply(VoteReply(granted: true)), term: 1)
@@ -187,7 +187,7 @@ import Testing
     @Test func `Leaders 3: missing entries are sent; success advances match and next, conflict lowers next`() {
         var node = CoreDriver(terms: [1, 1, 1, 1], term: 1)
         node.lead()
-        let index = node.core.placeOfPeer(CoreDriver.two) ?? 0
+        let index = node.core.indexOfPeer(CoreDriver.two) ?? 0
         #expect(node.core.peers[index].next == LogIndex(5))
         node.receive(
             .appendReply(

@@ -58,7 +58,7 @@ import Testing
     @Test func `bug 26: a new leader stays in an inherited joint configuration until it commits in its term`() {
         var found = disk(terms: [1])
         found.entries.append(entry(2, 1, voters(1, 2, outgoing: [1, 2, 3])))
-        var node = CoreDriver(recovering: found, founding: voters(1, 2, 3), options: options)
+        var node = CoreDriver(recovering: found, initialConfiguration: voters(1, 2, 3), options: options)
         node.lead()
         #expect(node.core.role == .leader && node.core.log.lastIndex == LogIndex(3))
         // Node 2 has the joint entry, but no entry of the current term yet.
@@ -172,7 +172,7 @@ import Testing
         var found = disk(terms: [1, 1])
         found.entries.append(entry(3, 1, voters(1, 2, outgoing: [1, 2, 3])))
         let node = CoreDriver(
-            recovering: found, founding: .none,
+            recovering: found, initialConfiguration: .none,
             configuration: LoggedConfiguration(index: LogIndex(1), configuration: voters(1, 2, 3)), options: options)
         #expect(node.core.configuration.isJoint)
         #expect(node.core.history.items.map(\.index) == [LogIndex(1), LogIndex(3)])

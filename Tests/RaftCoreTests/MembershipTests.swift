@@ -26,7 +26,7 @@ import Testing
 
     @Test func `bug 9: the entry that promotes a learner records its incarnation`() throws {
         var cluster = TestCluster(nodes: 3)
-        cluster.nameDirectories()
+        cluster.assignIncarnations()
         cluster.elect(0)
         cluster.tickAll(times: 8)
         cluster.startJoiner()
@@ -70,7 +70,7 @@ import Testing
         cluster.change(0, MembershipChange(remove: [NodeID(3)]))
         cluster.settle()
         #expect(cluster.members(0) == [[1, 2], [], []])
-        #expect(cluster.nodes[2].wasToldOfRemoval && cluster.nodes[2].core.status.isExcluded)
+        #expect(cluster.nodes[2].wasNotifiedOfRemoval && cluster.nodes[2].core.status.isExcluded)
         cluster.tickAll(times: 4)
         #expect(cluster.nodes[0].core.status.departing.isEmpty)
         cluster.propose(1)
@@ -98,7 +98,7 @@ import Testing
         #expect(cluster.members(0) == [[1, 4, 5], [], []])
         let seen = cluster.nodes[0].configurations.filter { $0.isJoint }
         #expect(seen.map(\.outgoing) == [[NodeID(1), NodeID(2), NodeID(3)]])
-        #expect(cluster.nodes[1].wasToldOfRemoval && cluster.nodes[2].wasToldOfRemoval)
+        #expect(cluster.nodes[1].wasNotifiedOfRemoval && cluster.nodes[2].wasNotifiedOfRemoval)
         #expect(cluster.nodes[4].digests == cluster.nodes[0].digests)
         cluster.expectNoProblems()
     }
@@ -109,9 +109,9 @@ import Testing
         cluster.settle()
         #expect(cluster.members(1) == [[2, 3], [], []])
         #expect(cluster.nodes[1].appliedProposals.contains(id))
-        #expect(cluster.nodes[0].core.role == .follower && cluster.nodes[0].wasToldOfRemoval)
+        #expect(cluster.nodes[0].core.role == .follower && cluster.nodes[0].wasNotifiedOfRemoval)
         // Leadership was transferred immediately, without waiting for an election timeout.
-        #expect(cluster.leaderPlace == 1 && cluster.nodes[1].core.term == Term(2))
+        #expect(cluster.leaderIndex == 1 && cluster.nodes[1].core.term == Term(2))
         cluster.tickAll(times: 100)
         #expect(cluster.nodes[1].core.term == Term(2))
         cluster.expectNoProblems()
@@ -122,8 +122,8 @@ import Testing
         cluster.change(0, MembershipChange(add: [cluster.joiner(2, replaces: 1)]))
         cluster.tickAll(times: 15)
         #expect(cluster.members(1) == [[2], [], []])
-        #expect(cluster.leaderPlace == 1)
-        #expect(cluster.nodes[0].wasToldOfRemoval)
+        #expect(cluster.leaderIndex == 1)
+        #expect(cluster.nodes[0].wasNotifiedOfRemoval)
         cluster.expectNoProblems()
     }
 
@@ -153,7 +153,7 @@ import Testing
         cluster.tickAll(times: 40)
         cluster.heal()
         cluster.tickAll(times: 20)
-        #expect(cluster.leaderPlace != 0)
+        #expect(cluster.leaderIndex != 0)
         for nodeIndex in 0..<3 { #expect(cluster.members(nodeIndex) == [[1, 2, 3], [], []]) }
         cluster.expectNoProblems()
     }
@@ -184,13 +184,13 @@ import Testing
         #expect(cluster.members(0) == [[2], [], []] && cluster.members(1) == [[2], [1], []])
         cluster.tickAll(times: 60)
         #expect(cluster.members(1) == [[2], [], []])
-        #expect(cluster.leaderPlace == 1)
-        #expect(cluster.nodes[0].wasToldOfRemoval)
+        #expect(cluster.leaderIndex == 1)
+        #expect(cluster.nodes[0].wasNotifiedOfRemoval)
         cluster.expectNoProblems()
     }
 
     @Test func `a sole voter campaigns once its removed leader stops sending`() {
-        var node = CoreDriver(recovering: disk(terms: [1]), founding: voters(1))
+        var node = CoreDriver(recovering: disk(terms: [1]), initialConfiguration: voters(1))
         node.append(after: (1, 1), terms: [], from: 2, term: 1)
         #expect(node.core.leader == CoreDriver.two)
         node.tick(5)

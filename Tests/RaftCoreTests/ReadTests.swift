@@ -88,7 +88,7 @@ import Testing
         #expect(node.sent.contains { $0.body == .readReply(ReadReply(context: 77, index: nil)) })
     }
 
-    private func answers(_ node: CoreDriver) -> [ReadReply] {
+    private func readReplies(_ node: CoreDriver) -> [ReadReply] {
         node.sent.compactMap { if case .readReply(let reply) = $0.body { reply } else { nil } }
     }
 
@@ -97,7 +97,7 @@ import Testing
         node.step(.read(ReadID(1)))
         node.sent.removeAll()
         node.receive(.readRequest(ReadRequest(context: 77)), term: 1)
-        #expect(answers(node) == [ReadReply(context: 77, index: LogIndex(1))])
+        #expect(readReplies(node) == [ReadReply(context: 77, index: LogIndex(1))])
         #expect(node.sent.heartbeats().isEmpty)
         // The follower may have sent its request before the leader's own read arrived.
         #expect(node.ready.isEmpty)
@@ -105,7 +105,7 @@ import Testing
 
     @Test func `with five voters a follower's read request waits for a heartbeat round`() {
         var node = CoreDriver(voters: [1, 2, 3, 4, 5])
-        node.runOutOfPatience()
+        node.tickUntilElectionTimeout()
         for peer: UInt64 in [2, 3] { node.receive(.preVoteReply(VoteReply(granted: true)), from: peer, term: 1) }
         for peer: UInt64 in [2, 3] { node.receive(.voteReply(VoteReply(granted: true)), from: peer, term: 1) }
         for peer: UInt64 in [2, 3] {
@@ -113,9 +113,9 @@ import Testing
         }
         node.receive(.readRequest(ReadRequest(context: 77)), term: 1)
         node.receive(.heartbeatReply(HeartbeatReply(round: 1)), term: 1)
-        #expect(answers(node).isEmpty)
+        #expect(readReplies(node).isEmpty)
         node.receive(.heartbeatReply(HeartbeatReply(round: 1)), from: 3, term: 1)
-        #expect(answers(node) == [ReadReply(context: 77, index: LogIndex(1))])
+        #expect(readReplies(node) == [ReadReply(context: 77, index: LogIndex(1))])
     }
 
     @Test func `bug 45: a follower's read request waits until the leader has committed in its own term`() {
@@ -123,7 +123,7 @@ import Testing
         node.lead()
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(2)))), term: 2)
         node.receive(.readRequest(ReadRequest(context: 77)), term: 2)
-        #expect(answers(node).isEmpty)
+        #expect(readReplies(node).isEmpty)
     }
 
     private func contexts(_ messages: [Message]) -> [UInt64] {

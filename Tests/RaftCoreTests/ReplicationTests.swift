@@ -47,7 +47,7 @@ import Testing
 
     @Test func `bug 10: an old-term entry on a majority commits only with an entry of the current term`() {
         var node = CoreDriver(voters: [1, 2, 3, 4, 5], terms: [1, 2], term: 3)
-        node.runOutOfPatience()
+        node.tickUntilElectionTimeout()
         for peer: UInt64 in [2, 3] { node.receive(.preVoteReply(VoteReply(granted: true)), from: peer, term: 4) }
         for peer: UInt64 in [2, 3] { node.receive(.voteReply(VoteReply(granted: true)), from: peer, term: 4) }
         #expect(node.core.role == .leader)
@@ -75,7 +75,7 @@ import Testing
 
     @Test func `invariant 9: the leader counts towards a majority only once its own copy is durable`() {
         var node = CoreDriver(voters: [1, 2, 3, 4, 5])
-        node.runOutOfPatience()
+        node.tickUntilElectionTimeout()
         for peer: UInt64 in [2, 3] { node.receive(.preVoteReply(VoteReply(granted: true)), from: peer, term: 1) }
         node.receive(.voteReply(VoteReply(granted: true)), from: 2, term: 1)
         node.diskIsFast = false
@@ -137,7 +137,7 @@ import Testing
         let terms = node.terms
         node.receive(.heartbeat(Heartbeat(commit: .zero, round: 0)), from: 3, term: 9)
         #expect(node.core.role == .follower)
-        node.runOutOfPatience()
+        node.tickUntilElectionTimeout()
         node.receive(.preVoteReply(VoteReply(granted: true)), from: 3, term: 10)
         #expect(node.core.role == .candidate)
         #expect(node.terms == terms)

@@ -41,13 +41,13 @@ import Testing
     @Test func `a failed snapshot transfer is retried after a short delay`() {
         var cluster = lagging(options: TestCluster.smallOptions, compacted: true)
         cluster.heal()
-        for _ in 0..<4 where cluster.nodes[0].snapshotsOwed.isEmpty {
+        for _ in 0..<4 where cluster.nodes[0].pendingSnapshots.isEmpty {
             cluster.tick(0)
             while !cluster.network.isEmpty { cluster.deliver(0) }
         }
-        #expect(cluster.nodes[0].snapshotsOwed == [NodeID(3)])
+        #expect(cluster.nodes[0].pendingSnapshots == [NodeID(3)])
         cluster.sendSnapshot(0, fails: true)
-        #expect(cluster.nodes[0].snapshotsOwed.isEmpty)
+        #expect(cluster.nodes[0].pendingSnapshots.isEmpty)
         cluster.tickAll(times: 20)
         #expect(cluster.nodes[2].applied == cluster.nodes[0].applied)
         cluster.expectNoProblems()
@@ -56,7 +56,7 @@ import Testing
     @Test func `no appends are sent to a follower during its snapshot transfer`() {
         var cluster = lagging(options: TestCluster.smallOptions, compacted: true)
         cluster.heal()
-        for _ in 0..<4 where cluster.nodes[0].snapshotsOwed.isEmpty {
+        for _ in 0..<4 where cluster.nodes[0].pendingSnapshots.isEmpty {
             cluster.tick(0)
             while !cluster.network.isEmpty { cluster.deliver(0) }
         }
@@ -112,7 +112,7 @@ import Testing
 
     @Test func `a candidate whose log is replaced by a snapshot gives up its candidacy`() {
         var node = CoreDriver(terms: [1, 1, 3], term: 3)
-        node.runOutOfPatience()
+        node.tickUntilElectionTimeout()
         node.receive(.preVoteReply(VoteReply(granted: true)), term: 4)
         #expect(node.core.role == .candidate)
         node.step(.snapshotInstalled(position: position(5, 2), configuration: nil))
@@ -153,7 +153,7 @@ import Testing
         cluster.write(0)
         cluster.compact(0, keeping: 2)
         cluster.load(0)
-        #expect(cluster.nodes[0].snapshotsOwed == [NodeID(3)])
+        #expect(cluster.nodes[0].pendingSnapshots == [NodeID(3)])
         cluster.tickAll(times: 20)
         #expect(cluster.nodes[2].applied == cluster.nodes[0].applied)
         cluster.expectNoProblems()

@@ -17,7 +17,7 @@ import Testing
         return node
     }
 
-    private func told(_ node: CoreDriver) -> [NodeID] {
+    private func timeoutNowTargets(_ node: CoreDriver) -> [NodeID] {
         node.sent.compactMap { if case .timeoutNow = $0.body { $0.to } else { nil } }
     }
 
@@ -27,7 +27,7 @@ import Testing
         let id = cluster.propose(0)
         cluster.step(0, .transferLeadership(target: NodeID(3)))
         cluster.settle()
-        #expect(cluster.leaderPlace == 2 && cluster.nodes[2].core.term == Term(2))
+        #expect(cluster.leaderIndex == 2 && cluster.nodes[2].core.term == Term(2))
         #expect(cluster.nodes[0].core.role == .follower && cluster.nodes[0].core.leader == NodeID(3))
         #expect(cluster.nodes[1].appliedProposals.contains(id))
         cluster.expectNoProblems()
@@ -40,10 +40,10 @@ import Testing
         cluster.elect(0)
         cluster.step(1, .transferLeadership(target: NodeID(2)))
         cluster.settle()
-        #expect(cluster.leaderPlace == 1)
+        #expect(cluster.leaderIndex == 1)
         cluster.step(2, .transferLeadership(target: nil))
         cluster.settle()
-        #expect(cluster.leaderPlace == 0)
+        #expect(cluster.leaderIndex == 0)
         cluster.expectNoProblems()
     }
 
@@ -51,7 +51,7 @@ import Testing
         var node = leader()
         node.propose(1)
         node.step(.transferLeadership(target: CoreDriver.two))
-        #expect(told(node).isEmpty && node.core.status.isTransferring)
+        #expect(timeoutNowTargets(node).isEmpty && node.core.status.isTransferring)
         node.propose(2)
         #expect(node.proposalsRefused.map(\.reason) == [.transferring])
         let forwarded = Proposal(id: ProposalID(origin: CoreDriver.three, nonce: 1), payload: [])
@@ -59,10 +59,10 @@ import Testing
         let refusals = node.sent.compactMap { if case .forwardRefused(let it) = $0.body { it.reason } else { nil } }
         #expect(refusals == [.transferring])
         node.receive(.appendReply(AppendReply(result: .matched(LogIndex(2)))), term: 1)
-        #expect(told(node) == [CoreDriver.two])
+        #expect(timeoutNowTargets(node) == [CoreDriver.two])
         node.sent.removeAll()
         node.tick(options.heartbeatTicks)
-        #expect(told(node) == [CoreDriver.two])
+        #expect(timeoutNowTargets(node) == [CoreDriver.two])
     }
 
     @Test func `bug 40: an unfinished transfer is aborted after one election timeout`() {
@@ -110,7 +110,7 @@ import Testing
             founding = Configuration(
                 members: founding.members.enumerated().map { Member(id: $1.id, priority: priorities[$0]) },
                 voters: founding.voters)
-            var node = CoreDriver(recovering: SimulatedDisk(), founding: founding, options: options)
+            var node = CoreDriver(recovering: SimulatedDisk(), initialConfiguration: founding, options: options)
             for _ in 0..<40 where node.core.role == .follower { node.tick() }
             node.receive(.preVoteReply(VoteReply(granted: true)), term: 1)
             node.receive(.voteReply(VoteReply(granted: true)), term: 1)
@@ -142,26 +142,26 @@ import Testing
     @Test func `the highest-priority voter becomes leader once it has kept up for an election timeout`() {
         var cluster = prioritised([90, 100, 110], options: options)
         cluster.tickAll(times: options.electionTimeoutTicks / 2)
-        #expect(cluster.leaderPlace == 0)
+        #expect(cluster.leaderIndex == 0)
         for _ in 0..<(3 * options.electionTimeoutTicks) {
             cluster.propose(1)
             cluster.tickAll()
         }
-        #expect(cluster.leaderPlace == 2 && cluster.nodes[2].core.term == Term(2))
+        #expect(cluster.leaderIndex == 2 && cluster.nodes[2].core.term == Term(2))
         cluster.crash(2)
         cluster.tickAll(times: 12 * options.electionTimeoutTicks)
-        #expect(cluster.leaderPlace == 1)
+        #expect(cluster.leaderIndex == 1)
         cluster.restart(2)
         cluster.tickAll(times: 12 * options.electionTimeoutTicks)
-        #expect(cluster.leaderPlace == 2)
+        #expect(cluster.leaderIndex == 2)
         cluster.expectNoProblems()
     }
 
     @Test func `a lower-priority voter waits one more election timeout before it campaigns`() {
         var cluster = prioritised([110, 100, 100], options: options)
         for _ in 0..<50 {
-            cluster.nodes[0].core.drawElectionDeadline()
-            cluster.nodes[1].core.drawElectionDeadline()
+            cluster.nodes[0].core.randomizeElectionDeadline()
+            cluster.nodes[1].core.randomizeElectionDeadline()
             #expect((10..<20).contains(cluster.nodes[0].core.electionDeadlineTicks))
             #expect((20..<30).contains(cluster.nodes[1].core.electionDeadlineTicks))
         }
@@ -180,7 +180,7 @@ import Testing
         cluster.elect(0)
         cluster.step(0, .storageLow(true))
         cluster.tickAll(times: 2)
-        #expect(cluster.leaderPlace == 1)
+        #expect(cluster.leaderIndex == 1)
         cluster.propose(1)
         cluster.tickAll(times: 2)
         // The old leader accepts no entries but still follows and votes. It catches up once it has disk space.
@@ -208,7 +208,7 @@ import Testing
         cluster.elect(0)
         for nodeIndex in 0..<3 { cluster.step(nodeIndex, .storageLow(true)) }
         cluster.tickAll(times: 100 * options.electionTimeoutTicks)
-        #expect(cluster.leaderPlace == 0 && cluster.nodes[0].core.term == Term(1))
+        #expect(cluster.leaderIndex == 0 && cluster.nodes[0].core.term == Term(1))
         let tries = cluster.coverage.transfers
         #expect(tries < 60)
         cluster.expectNoProblems()

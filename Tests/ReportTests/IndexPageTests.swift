@@ -35,7 +35,7 @@ import Testing
 
     @Test func `a row takes its figures from the run`() {
         let row = IndexPage.Row(
-            history: SampleRun.history("pause"), judgements: SampleRun.judgements(), recoveryP99Milliseconds: nil,
+            history: SampleRun.history("pause"), judgements: SampleRun.results(), recoveryP99Milliseconds: nil,
             path: "run.html")
         #expect(row.operationCount == 3)
         #expect(row.unknownShare == 1.0 / 3)

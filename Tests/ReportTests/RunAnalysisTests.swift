@@ -84,15 +84,15 @@ import Testing
                 process: number, function: "write", key: number % 2 == 0 ? "even" : "odd",
                 outcome: [4, 5].contains(number) ? .unknown : .ok, invoked: number, completed: number)
         }
-        #expect(Surroundings.calls(around: [60], in: calls, before: 2, after: 1) == [4, 56, 58, 60, 62])
-        #expect(Surroundings.calls(around: [], in: calls).isEmpty)
+        #expect(RelatedCalls.calls(around: [60], in: calls, before: 2, after: 1) == [4, 56, 58, 60, 62])
+        #expect(RelatedCalls.calls(around: [], in: calls).isEmpty)
     }
 
     @Test func `a sampled long run keeps the calls that findings refer to`() {
         let embedded = EmbeddedCalls(count: 1_000, needed: [501, 503], countMax: 100)
         #expect(embedded.interval == 10)
         #expect(embedded.numbers.count == 102)
-        #expect([500, 501, 503, 510].map(embedded.place) == [50, 51, 52, 53])
+        #expect([500, 501, 503, 510].map(embedded.pageIndex) == [50, 51, 52, 53])
         let whole = EmbeddedCalls(count: 100, needed: [], countMax: 100)
         #expect(whole.numbers == Array(0..<100))
     }

@@ -81,18 +81,18 @@ import Testing
 
     @Test func `the summary sentence says whether the checks passed`() {
         let run = RunAnalysis(SampleRun.history("kill"))
-        let summary = { (results: [Judgement]) in Story(header: JSONObject(), run: run, judgements: results) }
-        var inconclusive = Judgement("set")
-        inconclusive.doubt("nothing was read")
-        var broken = Judgement("bank")
-        broken.violated("money is gone")
-        #expect(summary([Judgement("a"), Judgement("b")]).result == "All 2 guarantees held.")
-        #expect(summary([Judgement("a"), inconclusive]).result.hasPrefix("No violation was found, but 1 of 2"))
-        #expect(summary([Judgement("a"), inconclusive, broken]).result == "1 of 3 guarantees was violated.")
+        let summary = { (results: [CheckResult]) in RunSummary(header: JSONObject(), run: run, judgements: results) }
+        var inconclusive = CheckResult("set")
+        inconclusive.markUnknown("nothing was read")
+        var broken = CheckResult("bank")
+        broken.addViolation("money is gone")
+        #expect(summary([CheckResult("a"), CheckResult("b")]).result == "All 2 guarantees held.")
+        #expect(summary([CheckResult("a"), inconclusive]).result.hasPrefix("No violation was found, but 1 of 2"))
+        #expect(summary([CheckResult("a"), inconclusive, broken]).result == "1 of 3 guarantees was violated.")
         #expect(summary([broken]).events.hasSuffix("for 3 operations, while nodes were killed once."))
-        #expect([Judgement("a"), inconclusive].overallResult == .unknown)
-        #expect([inconclusive, broken].overallResult == .invalid)
-        #expect([Judgement]().overallResult == .unknown)
+        #expect([CheckResult("a"), inconclusive].overallValidity == .unknown)
+        #expect([inconclusive, broken].overallValidity == .invalid)
+        #expect([CheckResult]().overallValidity == .unknown)
     }
 
     @Test func `a history that cannot be paired is reported with its error`() {

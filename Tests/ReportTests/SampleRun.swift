@@ -35,19 +35,19 @@ enum SampleRun {
         return RunHistory(header: header, events: events)
     }
 
-    static func judgements(_ text: String = "plain") -> [Judgement] {
-        var registers = Judgement("registers")
-        registers.violated("a read missed a write\n\(text)", events: [1, 4])
-        registers.fact("keys", 12345)
-        var other = Judgement(text)
-        other.doubt("nobody looked\n\(text)", events: [2])
-        other.facts.append((text, [text: [text: .string(text)]]))
-        return [Judgement("counter"), other, registers]
+    static func results(_ text: String = "plain") -> [CheckResult] {
+        var registers = CheckResult("registers")
+        registers.addViolation("a read missed a write\n\(text)", events: [1, 4])
+        registers.addStatistic("keys", 12345)
+        var other = CheckResult(text)
+        other.markUnknown("nobody looked\n\(text)", events: [2])
+        other.statistics.append((text, [text: [text: .string(text)]]))
+        return [CheckResult("counter"), other, registers]
     }
 
     static func report(_ text: String = "plain") -> RunReport {
         RunReport(
-            history: history(text), judgements: judgements(text), command: "run \(text)",
+            history: history(text), judgements: results(text), command: "run \(text)",
             extras: [RunReport.Extra(title: text, text: text)])
     }
 

@@ -8,7 +8,7 @@ import Testing
 /// One client's long read does not block other clients. The long reads here never finish by themselves, so no test
 /// depends on measuring time.
 @Suite(.serialized, .timeLimit(.minutes(2))) struct ReadSchedulerTests {
-    private final class Visitor: WaitingClient {
+    private final class FakeClient: WaitingClient {
         let number: UInt64
         let isGone = Atomic(false)
         let attempts = Atomic(0)
@@ -18,10 +18,11 @@ import Testing
     }
 
     private static func endless(
-        _ client: Visitor, _ scheduler: ReadScheduler, _ service: LocalService, deadline: ContinuousClock.Instant? = nil
+        _ client: FakeClient, _ scheduler: ReadScheduler, _ service: LocalService,
+        deadline: ContinuousClock.Instant? = nil
     ) -> Task<Void, any Error> {
         Task {
-            try await scheduler.run(ReadTurn(client: client, deadline: deadline)) { interruption in
+            try await scheduler.run(ReadContext(client: client, deadline: deadline)) { interruption in
                 client.attempts.add(1, ordering: .relaxed)
                 try service.store.read(until: interruption) { (reader) throws(StoreError) in
                     while true { _ = try reader.count() }
@@ -31,10 +32,10 @@ import Testing
     }
 
     @Test func `a short read overtakes long reads, which end when their clients disconnect`() async throws {
-        let (service, scheduler, clients) = (try LocalService(), ReadScheduler(), (1...12).map(Visitor.init))
+        let (service, scheduler, clients) = (try LocalService(), ReadScheduler(), (1...12).map(FakeClient.init))
         let reads = clients.map { Self.endless($0, scheduler, service) }
         try await waitUntil("each has had its first turn") { clients.allSatisfy(\.hasBegun) }
-        #expect(try await scheduler.run(ReadTurn(client: Visitor(99))) { _ in 7 } == 7)
+        #expect(try await scheduler.run(ReadContext(client: FakeClient(99))) { _ in 7 } == 7)
         #expect(try service.store.readIfIdle { (reader) throws(StoreError) in try reader.count() } == 0)
         for client in clients { client.isGone.store(true, ordering: .relaxed) }
         for read in reads {
@@ -46,13 +47,13 @@ import Testing
     }
 
     @Test func `a read that waits past its deadline is refused, and stop ends running reads`() async throws {
-        let (service, scheduler, clients) = (try LocalService(), ReadScheduler(), (1...8).map(Visitor.init))
+        let (service, scheduler, clients) = (try LocalService(), ReadScheduler(), (1...8).map(FakeClient.init))
         var reads = clients.map { Self.endless($0, scheduler, service) }
         try await waitUntil("each has had its first turn") { clients.allSatisfy(\.hasBegun) }
-        let impatient = Visitor(20)
+        let impatient = FakeClient(20)
         let late = Self.endless(impatient, scheduler, service, deadline: .now + .seconds(3))
         try await waitUntil("it has begun") { impatient.hasBegun }
-        reads.append(Self.endless(Visitor(21), scheduler, service))
+        reads.append(Self.endless(FakeClient(21), scheduler, service))
         await #expect(throws: ServiceError.overloaded(reason: "too many reads are waiting for the store")) {
             try await late.value
         }
@@ -63,23 +64,23 @@ import Testing
     }
 
     @Test func `cheap reads overtake costly ones, but get only half of the time`() {
-        var queue = FairQueue<UInt64>(longPlaces: 2)
+        var queue = FairQueue<UInt64>(longSlots: 2)
         for number in UInt64(0)..<9 {
-            let turn = ReadTurn(client: Visitor(number))
-            queue.note(cost: .milliseconds(number < 3 ? 8 : 4), of: turn)
+            let turn = ReadContext(client: FakeClient(number))
+            queue.record(cost: .milliseconds(number < 3 ? 8 : 4), of: turn)
             queue.add(number, turn)
         }
         #expect((0..<9).map { _ in queue.take()?.job } == [0, 3, 4, 1, 5, 6, 2, 7, 8])
     }
 
     @Test func `encoding runs before reads of unknown cost, and after a read known to be tiny`() {
-        var queue = FairQueue<UInt64>(longPlaces: 2)
+        var queue = FairQueue<UInt64>(longSlots: 2)
         let turns = (0..<4).map { number in
-            var turn = ReadTurn(client: Visitor(UInt64(number)))
-            turn.isFinishing = number == 2
+            var turn = ReadContext(client: FakeClient(UInt64(number)))
+            turn.isEncoding = number == 2
             return turn
         }
-        queue.note(cost: .microseconds(100), of: turns[3])
+        queue.record(cost: .microseconds(100), of: turns[3])
         queue.add(0, turns[0])
         #expect(queue.take()?.job == 0)
         for number in 1..<4 { queue.add(UInt64(number), turns[number]) }
@@ -87,7 +88,7 @@ import Testing
     }
 
     @Test func `a read that is interrupted at any point leaves its connection usable`() async throws {
-        let fixture = try Contract()
+        let fixture = try APIFixture()
         for number in 0..<150 {
             _ = try await fixture.create(#"{"title":"t\#(number)","content":"common w\#(number % 7)"}"#)
         }

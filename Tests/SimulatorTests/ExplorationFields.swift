@@ -1,7 +1,7 @@
 @testable import RaftCore
 
 /// Lists the stored properties that the model checker's state encoding accounts for. Each is encoded, reset by
-/// `forgetElapsedTime`, empty between steps, or irrelevant to later steps.
+/// `resetElapsedTime`, empty between steps, or irrelevant to later steps.
 ///
 /// The list is compared with the types' actual properties, so that the encoding cannot miss a new one.
 extension RaftCore {
@@ -20,12 +20,12 @@ extension RaftCore {
         found += difference(core, "RaftCore", coreFields)
         found += difference(progress, "Progress", progressFields)
         found += difference(progress.catchUp, "CatchUp", ["target", "startedTicks", "isCaughtUp"])
-        found += difference(departure, "Departure", ["index", "deadlineTicks", "farewellRound"])
-        found += difference(transfer, "Transfer", ["target", "deadlineTicks", "isTold"])
+        found += difference(departure, "Departure", ["index", "deadlineTicks", "finalRound"])
+        found += difference(transfer, "Transfer", ["target", "deadlineTicks", "sentTimeoutNow"])
         found += difference(write, "PendingWrite", ["sequence", "lastIndex", "issuedTicks"])
-        found += difference(core.history, "ConfigurationHistory", ["items", "committedPlace"])
+        found += difference(core.history, "ConfigurationHistory", ["items", "committedOffset"])
         found += difference(core.reads, "ReadQueue", readFields)
-        found += difference(core.lease, "LeaseState", leaseFields)
+        found += difference(core.leaderLease, "LeaseState", leaseFields)
         return found
     }
 
@@ -42,31 +42,33 @@ extension RaftCore {
         "verified", "acknowledged", "refusedForSpace", "storageIsLow", "granted", "refused", "leaderTerm", "peers",
         "commitCheckNeeded", "seenProposals", "transfer", "reads",
         // Derived from the configurations.
-        "standing",
+        "ownStatus",
         // Timers and randomness, which are reset to fixed values.
         "nowTicks", "electionElapsedTicks", "electionDeadlineTicks", "heartbeatElapsedTicks", "quorumElapsedTicks",
-        "random", "nextHandoverTicks", "handoverFailures", "applyStalledTicks", "lastIndexBefore", "lastIndexLately",
+        "random", "nextHandoverTicks", "handoverFailures", "applyStalledTicks", "lastIndexAtPreviousHeartbeat",
+        "lastIndexAtLastHeartbeat",
         // Explorations start from a bootstrapped cluster.
         "isFresh",
         // Always zero, because explorations leave `graceEntriesMax` at zero.
         "graceEntries",
         // Empty between steps, or used only by observers.
-        "staged", "outbox", "ignoredMessages", "reported", "configurationIsNews", "reportedConfiguration",
+        "staged", "outbox", "ignoredMessages", "reported", "configurationNeedsReport", "reportedConfiguration",
         "removalIsReported",
         // Explorations do not use leader leases, which would need clocks.
-        "lease",
+        "leaderLease",
     ]
     private static let progressFields = [
-        "peer", "match", "next", "state", "inflight", "recentActive", "hasAnswered", "silentTicks", "isLearner",
+        "peer", "match", "next", "state", "inflight", "recentActive", "hasResponded", "silentTicks", "isLearner",
         "catchUp",
-        "departure", "incarnation", "featureLevelMax", "steadyTicks", "probeOutstanding", "waitedTicks", "toldCommit",
-        "confirmedRound", "promisedRound", "hasNoRoom", "storageIsLow",
+        "departure", "incarnation", "featureLevelMax", "steadyTicks", "probeOutstanding", "waitedTicks", "sentCommit",
+        "confirmedRound", "promisedRound", "isRejectingEntries", "storageIsLow",
         // Timers and randomness, which are reset to fixed values.
-        "failedTransfers", "sentBefore", "sentLately",
+        "failedTransfers", "sentAtPreviousHeartbeat", "sentAtLastHeartbeat",
     ]
     private static let readFields = [
-        "waiting", "leased", "remoteWaiting", "confirming", "remoteConfirming", "confirmingIndex", "confirmingRound",
-        "round", "asked", "askedNames", "askedTicks", "nextContext",
+        "waiting", "underLeaderLease", "remoteWaiting", "confirming", "remoteConfirming", "confirmingIndex",
+        "confirmingRound",
+        "round", "requested", "sentRequests", "ticksSinceRequest", "nextContext",
     ]
     private static let leaseFields = [
         "nowNanoseconds", "promisedUntilNanoseconds", "startNanoseconds", "rounds", "isForfeit", "checkNeeded",

@@ -22,7 +22,7 @@ import Testing
         for seed in 0..<10_000 as Range<UInt64> {
             var synthetic = SyntheticHistory(seed: seed &+ 1_000_000)
             synthetic.content = .lists
-            let history = synthetic.anything()
+            let history = synthetic.arbitrary()
             let expected = BruteForce.isLinearizable(history.operations)
             let verdict = ListChecker.check(history)
             #expect(verdict.isValid == expected, "seed \(seed): \(verdict)\n\(history.operations)")
@@ -31,7 +31,7 @@ import Testing
         #expect(right > 2_000 && wrong > 1_000, "\(right) right, \(wrong) wrong")
     }
 
-    private enum Spoil: CaseIterable { case lostElement, swapped, phantom, doubled, shortened }
+    private enum Anomaly: CaseIterable { case lostElement, swapped, phantom, doubled, shortened }
 
     @Test("lost, swapped, phantom, duplicate and stale elements are detected", arguments: 0..<5)
     func anomalies(kind: Int) throws {
@@ -50,7 +50,7 @@ import Testing
                 })
             else { continue }
             var changed = history.operations[read]
-            switch Spoil.allCases[kind] {
+            switch Anomaly.allCases[kind] {
             case .lostElement: changed.list.remove(at: 1)
             case .swapped: changed.list.swapAt(0, 2)
             case .phantom: changed.list.append(9_999)
@@ -59,7 +59,7 @@ import Testing
             }
             injectedCount += 1
             let verdict = ListChecker.check(history.replacing([read: changed]))
-            #expect(!verdict.violations.isEmpty, "seed \(seed) \(Spoil.allCases[kind])")
+            #expect(!verdict.violations.isEmpty, "seed \(seed) \(Anomaly.allCases[kind])")
         }
         #expect(injectedCount >= 40)
     }
@@ -80,7 +80,7 @@ import Testing
 
     @Test("a stale read may return a prefix, but not another order or a future element")
     func staleReads() {
-        func history(stale: [UInt32], appendLater: Bool) -> Verdict {
+        func history(stale: [UInt32], appendLater: Bool) -> CheckerReport {
             var history = History()
             func append(_ value: UInt32, position: UInt32) {
                 let number = history.invoke(

@@ -99,15 +99,15 @@ import Testing
 
     @Test func `a second leader, a second vote and a missing committed entry are violations`() throws {
         var history = History(nodeCount: 3, termMax: 3)
-        let facts = NodeFacts(
+        let facts = NodeStateInfo(
             id: NodeID(1), role: .leader, term: Term(2), commit: .zero, log: [], durableLog: [],
             configuration: Configuration(voters: [NodeID(1), NodeID(2), NodeID(3)]))
-        try history.take(facts, StepFacts(node: 0, votes: [History.Promise(term: Term(2), vote: NodeID(1))]))
+        try history.record(facts, StepResult(node: 0, votes: [History.SentVote(term: Term(2), vote: NodeID(1))]))
         var rival = facts
         rival.id = NodeID(2)
-        #expect(throws: Violation.self) { try history.take(rival, StepFacts(node: 0)) }
+        #expect(throws: Violation.self) { try history.record(rival, StepResult(node: 0)) }
         #expect(throws: Violation.self) {
-            try history.take(facts, StepFacts(node: 0, votes: [History.Promise(term: Term(2), vote: NodeID(3))]))
+            try history.record(facts, StepResult(node: 0, votes: [History.SentVote(term: Term(2), vote: NodeID(3))]))
         }
         history.committed = [History.Committed(entry: 7, knownIn: Term(1))]
         #expect(throws: Violation.self) { try history.check(leader: facts) }

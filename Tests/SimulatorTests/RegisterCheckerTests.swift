@@ -45,7 +45,7 @@ import Testing
         for seed in 0..<10_000 as Range<UInt64> {
             var synthetic = SyntheticHistory(seed: seed)
             synthetic.content = .registers
-            let history = synthetic.anything()
+            let history = synthetic.arbitrary()
             let expected = BruteForce.isLinearizable(history.operations)
             let verdict = RegisterChecker.check(history)
             #expect(verdict.isValid == expected, "seed \(seed): \(verdict)\n\(history.operations)")

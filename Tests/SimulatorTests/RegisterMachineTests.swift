@@ -59,7 +59,7 @@ import Testing
         #expect(try reopened.apply(append) == outcome)
 
         // Install a snapshot on an empty machine.
-        let (file, image) = try PretendCluster.image(of: reopened.machine)
+        let (file, image) = try FakeCluster.image(of: reopened.machine)
         let target = RegisterMachine(storage: RegisterMachine.Storage(), limits: limits, node: NodeID(2), log: nil)
         try target.writeIncoming(identifier: 5, atBytes: 0, bytes: Array(image.prefix(20)))
         try target.writeIncoming(identifier: 5, atBytes: 20, bytes: Array(image.dropFirst(20)))
@@ -135,7 +135,7 @@ import Testing
         #expect(RegisterCommand.decodeOutcome(try log.apply(.command, [9]))?.status == .malformed)
         let expected = AppliedConfiguration(index: LogIndex(1), bytes: [1, 2, 3])
         #expect(log.machine.appliedPosition().configuration == expected)
-        let (file, image) = try PretendCluster.image(of: log.machine)
+        let (file, image) = try FakeCluster.image(of: log.machine)
         let target = RegisterMachine(
             storage: RegisterMachine.Storage(), limits: RegisterLimits(), node: NodeID(2), log: nil)
         // A corrupted snapshot is rejected, and the old state is kept.

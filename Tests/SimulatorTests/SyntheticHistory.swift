@@ -110,7 +110,7 @@ struct SyntheticHistory {
 
     /// Generates a short history on one key with some random results. Only a search can tell whether it is
     /// linearizable.
-    mutating func anything() -> History {
+    mutating func arbitrary() -> History {
         keys = 1
         clients = 2 + random.next(below: 3)
         operations = 2 + random.next(below: 7)

@@ -7,24 +7,24 @@ import Testing
 @Suite struct WorkloadTests {
     private struct Run {
         var isFinished: Bool
-        var verdict: Verdict
+        var verdict: CheckerReport
         var statistics: Workload.Statistics
         var history: History
         var injectedCount: Int
     }
 
     private func run(
-        _ seed: UInt64, _ bug: PretendCluster.Lie, _ adjust: (inout WorkloadOptions) -> Void = { _ in }
+        _ seed: UInt64, _ bug: FakeCluster.Bug, _ adjust: (inout WorkloadOptions) -> Void = { _ in }
     )
         throws -> Run
     {
         var options = WorkloadOptions.drawn(seed: seed)
         adjust(&options)
-        let cluster = PretendCluster(seed: seed, limits: options.limits, bug: bug)
+        let cluster = FakeCluster(seed: seed, limits: options.limits, bug: bug)
         let workload = Workload(seed: seed, options: options, cluster: cluster)
         let isFinished = try cluster.run(workload)
         return Run(
-            isFinished: isFinished, verdict: workload.judge(cluster.canonical), statistics: workload.statistics,
+            isFinished: isFinished, verdict: workload.check(cluster.canonical), statistics: workload.statistics,
             history: workload.history, injectedCount: cluster.injectedCount)
     }
 
@@ -60,12 +60,12 @@ import Testing
     @Test(
         "each injected bug is detected by the matching check",
         arguments: [
-            (PretendCluster.Lie.losesAcknowledged, "acknowledged write lost"),
+            (FakeCluster.Bug.losesAcknowledged, "acknowledged write lost"),
             (.readsWithoutWaiting, "real time"), (.appliesRefused, "refused, yet in the log"),
             (.appendsTwice, "one proposal, two entries"), (.reordersOnOneNode, "invariant 17"),
             (.answersAnother, "answer differs from the log"), (.forgetsOnRestart, "invariant 17"),
         ])
-    func injectedBugs(bug: PretendCluster.Lie, property: String) throws {
+    func injectedBugs(bug: FakeCluster.Bug, property: String) throws {
         var (injected, caught, named) = (0, 0, 0)
         for seed in 0..<20 as Range<UInt64> {
             let run = try run(seed, bug) {

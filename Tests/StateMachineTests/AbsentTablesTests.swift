@@ -25,7 +25,7 @@ import Testing
         found.append(try reader.archivedIDs(after: "", id: "", limit: 9).isEmpty)
         found.append(try reader.archivedMemory(id: "a") == nil)
         found.append(try !reader.isArchived("a"))
-        found.append(try reader.news(among: [storing("new").memory(version: 0)], now: now).count == 1)
+        found.append(try reader.rowsToMerge(among: [storing("new").memory(version: 0)], now: now).count == 1)
         found.append(try reader.pendingActions(status: "pending", limit: 9, before: 9).isEmpty)
         found.append(try reader.pendingAction(id: "p") == nil)
         found.append(try reader.pendingCount() == 0)

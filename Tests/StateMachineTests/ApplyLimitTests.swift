@@ -101,7 +101,7 @@ import Testing
     }
 
     @Test func `consolidating into too many tags is refused and keeps the source memories`() throws {
-        let test = try Self.store(level: FeatureLevel.changes)
+        let test = try Self.store(level: FeatureLevel.changeStream)
         for part in 0..<3 {
             let tags = (0..<400).map { "t\(part)-\($0)" }
             try test.apply(.store(storing("m\(part)", tags: tags)))

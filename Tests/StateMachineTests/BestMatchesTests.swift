@@ -11,18 +11,18 @@ import struct RaftCore.SplitMix64
 
     /// The reference result: scores every match with FTS5's built-in rank.
     private static func scoringAll(
-        _ reader: StoreReader, _ match: String, standing: String, limit: Int
+        _ reader: StoreReader, _ match: String, bonus: String, limit: Int
     ) throws(StoreError) -> [Int64] {
         let statement = try reader.database.statement(
             """
             SELECT memories.row FROM memories_fts CROSS JOIN memories ON memories.row = memories_fts.rowid
-            WHERE memories_fts MATCH ?1 ORDER BY -(memories_fts.rank) + \(standing) DESC, memories.id LIMIT \(limit)
+            WHERE memories_fts MATCH ?1 ORDER BY -(memories_fts.rank) + \(bonus) DESC, memories.id LIMIT \(limit)
             """)
         return try reader.rows(statement, [.text(match), .double(try reader.julianDay(time(0)))])
     }
 
-    private static let searchStanding = "\(StoreReader.weights) + \(StoreReader.recency)"
-    private static let recallStanding =
+    private static let searchBonus = "\(StoreReader.weights) + \(StoreReader.recency)"
+    private static let recallBonus =
         "\(StoreReader.weights) + \(StoreReader.tierBonus) + coalesce(\(StoreReader.recency), 0.0)"
 
     /// Builds a store of rows that were stored, updated and recalled. Some have future dates, and many differ only in
@@ -62,11 +62,11 @@ import struct RaftCore.SplitMix64
                 for text in ["sea", "hill", "town sea", "港口 hill x"] {
                     for limit in [1, 4, 30] {
                         let all = reader.fullTextQuery(text, join: .all)
-                        let wanted = try Self.scoringAll(reader, all, standing: Self.searchStanding, limit: limit)
+                        let wanted = try Self.scoringAll(reader, all, bonus: Self.searchBonus, limit: limit)
                         let found = try reader.rowNumbers(SearchQuery(text: text, limit: limit), now: time(0))
                         #expect(found == wanted && !found.isEmpty, "\(text) \(limit)")
                         let any = reader.fullTextQuery(text, join: .any, isLoose: true)
-                        let best = try Self.scoringAll(reader, any, standing: Self.recallStanding, limit: limit)
+                        let best = try Self.scoringAll(reader, any, bonus: Self.recallBonus, limit: limit)
                         let query = RecallQuery(context: text, limit: limit)
                         let recalled = try reader.compatCandidates(query, reader.index.view(), now: time(0))
                         #expect(recalled.map(\.row) == best, "\(text) \(limit)")
@@ -83,7 +83,7 @@ import struct RaftCore.SplitMix64
         try test.apply(
             (0..<1_000).map { envelope(.store(storing("m\($0)", content: "sea", at: 60 * Int64($0 - 1_000)))) })
         try test.read { (reader) throws(StoreError) in
-            _ = try Self.scoringAll(reader, "sea", standing: Self.searchStanding, limit: 5)
+            _ = try Self.scoringAll(reader, "sea", bonus: Self.searchBonus, limit: 5)
             let stepsOfAll = takeSteps(reader.database)
             _ = try reader.rowNumbers(SearchQuery(text: "sea", limit: 5), now: time(0))
             #expect(takeSteps(reader.database) < stepsOfAll / 4)

@@ -104,8 +104,8 @@ import struct RaftCore.SplitMix64
                     outcome.append(UInt8.random(in: 0...20, using: &random))
                 }
             } else {
-                CodecTests.damage(&command, &random)
-                CodecTests.damage(&outcome, &random)
+                CodecTests.corrupt(&command, &random)
+                CodecTests.corrupt(&outcome, &random)
             }
             // Every accepted input must be the canonical encoding, so that equal commands have equal bytes.
             if let decoded = CodecTests.orNil({ () throws(CodecError) in try CommandCodec.decode(command) }) {
@@ -124,7 +124,7 @@ import struct RaftCore.SplitMix64
         do { return try body() } catch { return nil }
     }
 
-    private static func damage(_ bytes: inout [UInt8], _ random: inout SplitMix64) {
+    private static func corrupt(_ bytes: inout [UInt8], _ random: inout SplitMix64) {
         let position = Int.random(in: bytes.indices, using: &random)
         switch Int.random(in: 0..<4, using: &random) {
         case 0: bytes[position] = UInt8.random(in: 0...255, using: &random)

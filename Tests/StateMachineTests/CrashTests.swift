@@ -176,8 +176,9 @@ import Testing
 
     @Test func `a CURRENT file that is malformed or refers to a missing generation is refused`() throws {
         for (text, expected) in [
-            (String(decoding: CheckedLine.encode("7"), as: UTF8.self), "does not exist"), ("7\n", "does not contain"),
-            (String(decoding: CheckedLine.encode("seven"), as: UTF8.self), "does not contain a generation number"),
+            (String(decoding: ChecksummedLine.encode("7"), as: UTF8.self), "does not exist"),
+            ("7\n", "does not contain"),
+            (String(decoding: ChecksummedLine.encode("seven"), as: UTF8.self), "does not contain a generation number"),
             ("", "does not contain"),
         ] {
             let test = try TestStore()

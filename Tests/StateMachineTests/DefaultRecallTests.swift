@@ -84,7 +84,7 @@ import struct RaftCore.SplitMix64
         #expect(try late("changed") == .counted(1))
         try test.reopen()
         #expect(try Self.ids(test, query) == ["b", "a"])
-        test.store.noticeWithoutVector(try test.read { reader throws(StoreError) in try reader.allRows() })
+        test.store.enqueueRowsWithoutVector(try test.read { reader throws(StoreError) in try reader.allRows() })
         #expect(test.store.takeRowsWithoutVector(limit: 9) == [3])
         try test.apply(.delete(DeleteCommand(id: "b")))
         #expect(try Self.ids(test, query) == ["a"])
@@ -256,14 +256,14 @@ import struct RaftCore.SplitMix64
             Self.storing(StateMachineTests.storing("own", namespace: "b"), [0.5, 1, 0, 0]),
         ])
         let nearest = try test.read { reader throws(StoreError) in
-            try reader.looking(from: "b").nearest([1, 0, 0, 0], namespace: nil, now: time(0))
+            try reader.viewed(from: "b").nearest([1, 0, 0, 0], namespace: nil, now: time(0))
         }
         #expect(nearest.found?.memory.id == "own")
     }
 
     @Test func `false positives of the in-memory filter do not crowd out real matches`() throws {
         let test = try Self.store()
-        let alike = try tagAlike("wanted")
+        let alike = try collidingTag("wanted")
         try test.apply(
             (0..<400).map { number in
                 Self.storing(
@@ -309,7 +309,7 @@ import struct RaftCore.SplitMix64
         var directory = RowDirectory()
         directory.write(
             1,
-            RowFacts(
+            RowAttributes(
                 namespace: "n", tier: .mid, scope: "private", createdAt: "2026-01-15T10:00:00+00:00", expiresAt: nil,
                 tags: [], version: 1))
         var query = RecallQuery(context: "x", limit: 1)
@@ -324,7 +324,7 @@ import struct RaftCore.SplitMix64
     }
 
     @Test func `the embedding queue returns each row once and in order, even if added repeatedly`() {
-        var queue = NoticedRows()
+        var queue = EmbeddingQueue()
         for row in 1...3_000 { queue.add(Int64(row)) }
         queue.add(5)
         queue.remove(2)
@@ -343,7 +343,7 @@ import struct RaftCore.SplitMix64
             queue.remove(Int64(row))
         }
         #expect(queue.take(2) == [-1] && queue.count == 0 && !queue.isPartial)
-        for row in 0...NoticedRows.countMax { queue.add(Int64(row)) }
-        #expect(queue.isPartial && queue.count == NoticedRows.countMax)
+        for row in 0...EmbeddingQueue.countMax { queue.add(Int64(row)) }
+        #expect(queue.isPartial && queue.count == EmbeddingQueue.countMax)
     }
 }

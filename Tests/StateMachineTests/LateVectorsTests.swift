@@ -29,7 +29,7 @@ import VectorIndex
             })
     }
 
-    private static func ask(
+    private static func recall(
         _ test: TestStore, _ vectors: [String: [Float]] = [:], final: Bool = false,
         ranking: RecallQuery.Ranking = .vector, namespace: String? = nil
     ) throws -> RecallResult {
@@ -43,22 +43,22 @@ import VectorIndex
 
     @Test func `recall requests exactly the rows without a vector, also after inserts and deletes`() throws {
         let test = try Self.store()
-        let many = (0..<AwaitingRows.countMax).map { "late\($0)" }
+        let many = (0..<UnembeddedRows.countMax).map { "late\($0)" }
         try Self.write(test, many)
         // The row is written before its vector, so it briefly counts as unembedded too.
         try Self.write(test, ["whole"], vector: [0, 1, 0, 0])
-        #expect(try Self.ask(test).wantedTexts.count == many.count)
-        #expect(try Self.ask(test, final: true).hits.map(\.memory.id) == ["whole"])
+        #expect(try Self.recall(test).wantedTexts.count == many.count)
+        #expect(try Self.recall(test, final: true).hits.map(\.memory.id) == ["whole"])
 
-        let more = (0..<AwaitingRows.followedMax + 9).map { "more\($0)" }
+        let more = (0..<UnembeddedRows.trackedMax + 9).map { "more\($0)" }
         try Self.write(test, more)
-        #expect(try Self.ask(test).wantedTexts.count == SinglyWrittenRows.newestCount, "too many to wait for")
+        #expect(try Self.recall(test).wantedTexts.count == SinglyWrittenRows.newestCount, "too many to wait for")
         for id in more { try test.apply(.delete(DeleteCommand(id: id))) }
-        let wanted = try Self.ask(test).wantedTexts
+        let wanted = try Self.recall(test).wantedTexts
         #expect(wanted.count == many.count && Set(wanted).count == many.count)
         let brought = Dictionary(uniqueKeysWithValues: wanted.map { ($0, [Float]([0, 1, 0, 0])) })
         for ranking in [RecallQuery.Ranking.vector, .compat, .default] {
-            let found = try Self.ask(test, brought, ranking: ranking).hits.map(\.memory.id)
+            let found = try Self.recall(test, brought, ranking: ranking).hits.map(\.memory.id)
             #expect(found.count == many.count + 1 && Set(found) == Set(many + ["whole"]), "\(ranking)")
         }
     }
@@ -68,9 +68,9 @@ import VectorIndex
         try Self.write(test, (0..<100).map { "single\($0)" })
         try test.apply(.storeBatch((0..<500).map { storing("bulk\($0)") }))
         try test.apply(.store(storing("own", namespace: "mine")))
-        let wanted = try Self.ask(test).wantedTexts
+        let wanted = try Self.recall(test).wantedTexts
         #expect(wanted.count == 101 && !wanted.contains { $0.contains("bulk") })
-        #expect(try Self.ask(test, namespace: "mine").wantedTexts == ["title own content"])
+        #expect(try Self.recall(test, namespace: "mine").wantedTexts == ["title own content"])
     }
 
     @Test func `the embedding backlog reserves slots for the newest rows and returns each row once`() throws {
@@ -84,20 +84,20 @@ import VectorIndex
     @Test func `a late vector is matched by text, so it does not apply to an updated row`() throws {
         let test = try Self.store()
         try Self.write(test, ["a"])
-        let old = try #require(try Self.ask(test).wantedTexts.first)
+        let old = try #require(try Self.recall(test).wantedTexts.first)
         try test.apply(.update(UpdateCommand(id: "a", content: "something else", at: time(1))))
         let late = [old: [Float]([0, 1, 0, 0])]
-        let new = try Self.ask(test, late).wantedTexts
+        let new = try Self.recall(test, late).wantedTexts
         #expect(new.count == 1 && new != [old])
-        #expect(try Self.ask(test, late, final: true).hits.isEmpty)
-        #expect(try Self.ask(test, late.merging([new[0]: [0, 1, 0, 0]]) { $1 }).hits.map(\.memory.id) == ["a"])
+        #expect(try Self.recall(test, late, final: true).hits.isEmpty)
+        #expect(try Self.recall(test, late.merging([new[0]: [0, 1, 0, 0]]) { $1 }).hits.map(\.memory.id) == ["a"])
     }
 
     /// A query's view is fixed, but the underlying vector index keeps changing.
     @Test func `a row whose vector arrives during a query is returned once`() throws {
         let test = try Self.store()
         try Self.write(test, ["a", "b"])
-        let wanted = try Self.ask(test).wantedTexts
+        let wanted = try Self.recall(test).wantedTexts
         var late = LateVectors()
         late.vectors = Dictionary(uniqueKeysWithValues: wanted.map { ($0, [0, 1, 0, 0]) })
         let view = try test.read { [late] reader throws(StoreError) in
@@ -112,7 +112,7 @@ import VectorIndex
                     vector: VectorBytes.bytes([0, 1, 0, 0])))
         }
         try test.apply(.setVectors(SetVectorsCommand(model: "test", items: items)))
-        #expect(try Self.ask(test).hits.count == 2)
+        #expect(try Self.recall(test).hits.count == 2)
         let filter = RowFilter(RecallQuery(context: "", limit: 9), now: time(0), directory: view.directory)
         let rows = try view.nearest([0, 1, 0, 0], count: 9, filter).map(\.row)
         #expect(rows.sorted() == [1, 2])

@@ -15,13 +15,13 @@ import Testing
         var options = StoreOptions()
         options.vectorModel = Self.old
         test = try TestStore(options: options)
-        try test.raise(to: FeatureLevel.keys)
+        try test.raise(to: FeatureLevel.accessKeys)
         try test.apply(["a", "b"].map { envelope(.store(storing($0))) })
         let items = zip(["a", "b"], [[1, 0, 0, 0], [0, 1, 0, 0]] as [[Float]]).map { id, vector in
             SetVectorsCommand.Item(id: id, entry: .init(text: Self.digest(id), vector: VectorBytes.bytes(vector)))
         }
         try test.apply(.setVectors(SetVectorsCommand(model: "old", items: items)))
-        try test.raise(to: FeatureLevel.models)
+        try test.raise(to: FeatureLevel.embeddingModels)
     }
 
     private static func digest(_ id: String) -> TextDigest { TextDigest(title: "title \(id)", content: "content") }
@@ -79,7 +79,7 @@ import Testing
 
         test.options.vectorModel = Self.new
         try test.reopen()
-        #expect(test.store.modelStanding().current == "new" && test.store.modelStanding().next == nil)
+        #expect(test.store.modelState().current == "new" && test.store.modelState().next == nil)
         #expect(try nearest([1, 0, 0, 0], by: "new") == ["b"])
     }
 
@@ -110,7 +110,7 @@ import Testing
 
     @Test func `installing a snapshot unloads dropped vectors even if another model has the row`() throws {
         try set("a", [0, 0, 1, 0], of: "new")
-        try test.apply(.modelStep(.tell(node: 2, ModelStanding.Node(files: ["new", "old"], loaded: ["old"]))))
+        try test.apply(.modelStep(.report(node: 2, ModelState.Node(files: ["new", "old"], loaded: ["old"]))))
         var options = StoreOptions()
         options.vectorModel = Self.new
         let behind = try TestStore(options: options)
@@ -119,7 +119,7 @@ import Testing
         try dropAll(but: ["old"])
         try behind.install(from: test)
         #expect(try behind.store.vectorReport().vectors == 0 && behind.store.problems() == [])
-        #expect(behind.store.modelStanding().lacking("new", among: [1, 2, 3]) == [1, 3])
+        #expect(behind.store.modelState().nodesMissing("new", among: [1, 2, 3]) == [1, 3])
         #expect(try behind.store.contentDigest() == test.store.contentDigest())
     }
 

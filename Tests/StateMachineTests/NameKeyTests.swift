@@ -6,8 +6,8 @@ import struct RaftCore.SplitMix64
 
 /// The composed and decomposed forms of `é` give the same name, which keeps the spelling it was first stored with.
 @Suite struct NameKeyTests {
-    private static let one = "caf\u{E9}"
-    private static let two = "cafe\u{301}"
+    private static let composed = "caf\u{E9}"
+    private static let decomposed = "cafe\u{301}"
 
     private static func raise(_ index: UInt64, to level: UInt16) -> LogCommand {
         LogCommand(index: index, term: 1, kind: .configuration(featureLevel: level), command: [UInt8(level)])
@@ -21,7 +21,7 @@ import struct RaftCore.SplitMix64
 
     private static func bytes(_ text: String?) -> [UInt8] { Array((text ?? "").utf8) }
 
-    @Test(arguments: [(one, two), (two, one)])
+    @Test(arguments: [(composed, decomposed), (decomposed, composed)])
     func `a title matches in either form and keeps its original spelling`(_ first: String, _ second: String) throws {
         let test = try Self.store()
         try test.apply(.store(storing("a", title: first, content: "old")))
@@ -46,7 +46,7 @@ import struct RaftCore.SplitMix64
         #expect(try test.store.problems() == [])
     }
 
-    @Test(arguments: [(one, two), (two, one)])
+    @Test(arguments: [(composed, decomposed), (decomposed, composed)])
     func `a namespace and a tag are found in either form`(_ first: String, _ second: String) throws {
         let test = try Self.store()
         try test.apply(.store(storing("a", content: "word", namespace: first, tags: [first])))
@@ -71,12 +71,12 @@ import struct RaftCore.SplitMix64
 
     @Test func `equivalent titles stored before level 3 are neither merged nor lost`() throws {
         let test = try Self.store(level: 2)
-        try test.apply(.store(storing("a", title: Self.one, content: "1")))
-        try test.apply(.store(storing("b", title: Self.two, content: "2")))
+        try test.apply(.store(storing("a", title: Self.composed, content: "1")))
+        try test.apply(.store(storing("b", title: Self.decomposed, content: "2")))
         _ = try test.store.apply([Self.raise(test.store.applied().index + 1, to: 3)])
         #expect(try test.memory("a")?.content == "1" && test.memory("b")?.content == "2")
-        try test.apply(.store(storing("c", title: Self.one, content: "3")))
-        try test.apply(.store(storing("d", title: Self.two, content: "4")))
+        try test.apply(.store(storing("c", title: Self.composed, content: "3")))
+        try test.apply(.store(storing("d", title: Self.decomposed, content: "4")))
         #expect(try test.memory("a")?.content == "3" && test.memory("b")?.content == "4")
         guard case .updated = try test.apply(.update(UpdateCommand(id: "a", content: "5", at: time(1)))) else {
             Issue.record("a memory with an equivalent title could not be updated")
@@ -84,7 +84,8 @@ import struct RaftCore.SplitMix64
         }
         try test.reopen()
         try test.apply(.delete(DeleteCommand(id: "a")))
-        #expect(try test.apply(.store(storing("e", title: Self.one))) == .stored(id: "b", version: 9, created: false))
+        #expect(
+            try test.apply(.store(storing("e", title: Self.composed))) == .stored(id: "b", version: 9, created: false))
         #expect(try test.store.problems() == [])
     }
 

@@ -17,7 +17,7 @@ import Testing
         try test.apply(many.map { envelope(.store($0)) })
     }
 
-    private func answer(_ commands: Command...) throws {
+    private func applyLeavingOpen(_ commands: Command...) throws {
         try test.apply(commands.map { envelope($0) }, mayStayOpen: true)
     }
 
@@ -35,30 +35,30 @@ import Testing
     }
 
     @Test func `a read sees acknowledged entries and makes the next batch commit immediately`() throws {
-        try answer(.store(storing("a")), .store(storing("b")))
+        try applyLeavingOpen(.store(storing("a")), .store(storing("b")))
         #expect(test.store.hasOpenTransaction)
         #expect(try test.store.readIfIdle { $0.appliedIndex } == nil)
         #expect(try test.memory("b") != nil && !test.store.hasOpenTransaction)
-        try answer(.store(storing("c")))
+        try applyLeavingOpen(.store(storing("c")))
         #expect(!test.store.hasOpenTransaction)
-        try answer(.store(storing("d")))
+        try applyLeavingOpen(.store(storing("d")))
         #expect(test.store.hasOpenTransaction)
         try expectSameAsReplay()
     }
 
     @Test func `entries and bytes of an open transaction are bounded`() throws {
-        for number in 1..<50 { try answer(.store(storing("small\(number)"))) }
+        for number in 1..<50 { try applyLeavingOpen(.store(storing("small\(number)"))) }
         #expect(test.store.hasOpenTransaction)
-        try answer(.store(storing("last")))
+        try applyLeavingOpen(.store(storing("last")))
         #expect(!test.store.hasOpenTransaction)
-        try answer(.store(storing("large", content: String(repeating: "word ", count: 4_000))))
+        try applyLeavingOpen(.store(storing("large", content: String(repeating: "word ", count: 4_000))))
         #expect(!test.store.hasOpenTransaction)
     }
 
     @Test func `a checkpoint and a snapshot include the entries of an open transaction`() throws {
-        try answer(.store(storing("a")))
+        try applyLeavingOpen(.store(storing("a")))
         #expect(try test.store.checkpoint().index == test.store.applied().index)
-        try answer(.store(storing("b")))
+        try applyLeavingOpen(.store(storing("b")))
         let answered = test.store.applied().index
         #expect(try test.store.prepareSnapshot()().get().index == answered)
         try test.reopen()
@@ -75,22 +75,22 @@ import Testing
 
     @Test func `acknowledged entries survive a disk-full rollback, and no read misses them`() throws {
         let words = (0..<1_500).map { "w\($0)" }.joined(separator: " ")
-        try answer(.store(storing("a", content: words)))
+        try applyLeavingOpen(.store(storing("a", content: words)))
         // The rows already have their pages, but the full-text index allocates its pages at commit.
         try #require(test.store.writerForTests).database.execute("PRAGMA max_page_count = 1")
         let error = #expect(throws: StoreError.self) { try test.memory("a") }
-        #expect(error?.isWantOfRoom == true && test.store.hasOpenTransaction)
+        #expect(error?.isDiskFull == true && test.store.hasOpenTransaction)
         #expect(try similar(to: "w7") == ["a"])
         #expect(throws: StoreError.self, "only the apply queue retries the commit") { try test.memory("a") }
         // The page limit belonged to the failed connection, which has been replaced.
-        try answer(.store(storing("b")))
+        try applyLeavingOpen(.store(storing("b")))
         #expect(try test.memory("a")?.content == words)
         try expectSameAsReplay()
     }
 
     @Test func `similar titles are found in an open transaction without committing it`() throws {
         try test.apply(.store(storing("indexed", title: "Deploy window")))
-        try answer(
+        try applyLeavingOpen(
             .store(storing("both", title: "deploy DAY")), .store(storing("text", title: "x", content: "a good day")),
             .store(storing("other", title: "deploy day", namespace: "else")), .store(storing("none", title: "lunch")),
             .store(storing("again", title: "deploy DAY", content: "changed")))
@@ -104,7 +104,7 @@ import Testing
         ("Café Zürich", "zurich"), ("Straße", "strasse"), ("Ёлка", "елка"), ("ＡＢＣ１", "abc1"), ("明日の会議", "会議室"),
     ])
     func `words in an open transaction are normalized as in the index`(stored: String, asked: String) throws {
-        try answer(.store(storing("a", title: stored)))
+        try applyLeavingOpen(.store(storing("a", title: stored)))
         #expect(try similar(to: asked) == ["a"] && test.store.hasOpenTransaction)
     }
 
@@ -125,8 +125,8 @@ import Testing
     }
 
     @Test func `a deletion commits immediately, so that no hint refers to the deleted row`() throws {
-        try answer(.store(storing("a", title: "deploy day")))
-        try answer(.delete(DeleteCommand(id: "a", expectedVersion: nil)))
+        try applyLeavingOpen(.store(storing("a", title: "deploy day")))
+        try applyLeavingOpen(.delete(DeleteCommand(id: "a", expectedVersion: nil)))
         #expect(try similar(to: "deploy") == [] && !test.store.hasOpenTransaction)
     }
 
@@ -147,7 +147,7 @@ import Testing
             }
         }
         for number in 0..<600 {
-            try answer(.store(storing("m\(number)")))
+            try applyLeavingOpen(.store(storing("m\(number)")))
             if number % 4 == 0 { progress.asked.signal() }
         }
         progress.isDone.store(true, ordering: .releasing)

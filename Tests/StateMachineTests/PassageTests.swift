@@ -12,7 +12,7 @@ import Testing
     init() throws {
         var options = StoreOptions()
         options.vectorModel = VectorModel(tag: "test", dimension: 4)
-        options.vectorKeeper.saveAtEndMin = 1
+        options.vectorIndexing.saveAtEndMin = 1
         test = try TestStore(options: options)
         try test.raise(to: FeatureLevel.max)
     }

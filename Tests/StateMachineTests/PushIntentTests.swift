@@ -159,8 +159,9 @@ import Testing
     @Test func `a new peer evicts the peer that has been inactive longest`() throws {
         let test = try Self.store()
         for number in 0..<101 {
-            let note = NotePeersCommand.Note(address: "http://\(number)", acked: 1, hasTaken: number == 0)
-            try test.apply(.notePeers(NotePeersCommand(notes: [note], at: time(Int64(number == 0 ? 900 : number)))))
+            let note = RecordProgressCommand.PeerUpdate(address: "http://\(number)", acked: 1, hasAccepted: number == 0)
+            try test.apply(
+                .recordProgress(RecordProgressCommand(peers: [note], at: time(Int64(number == 0 ? 900 : number)))))
         }
         let peers = try test.read { reader throws(StoreError) in try reader.peers().map(\.address) }
         #expect(peers.count == 100 && peers.contains("http://0") && !peers.contains("http://1"))
@@ -172,14 +173,15 @@ import Testing
         try test.apply(.store(storing("m", namespace: "n")))
         let change = try #require(
             try test.read { reader throws(StoreError) in try reader.changes(after: 0, limit: 9).changes.first })
-        let items = [change.number, 7].map { ParkedItem(change: $0, kind: "stored", id: "m", reason: "full") }
-        func note(_ note: NotePeersCommand.Note) throws -> [Change] {
-            try test.apply(.notePeers(NotePeersCommand(notes: [note], at: time(1))))
-            return try test.read { reader throws(StoreError) in try reader.parkedChanges(of: "http://a", limit: 9) }
+        let items = [change.number, 7].map { DeadLetter(change: $0, kind: "stored", id: "m", reason: "full") }
+        func note(_ note: RecordProgressCommand.PeerUpdate) throws -> [Change] {
+            try test.apply(.recordProgress(RecordProgressCommand(peers: [note], at: time(1))))
+            return try test.read { reader throws(StoreError) in try reader.deadLetteredChanges(of: "http://a", limit: 9)
+            }
         }
-        let parked = try note(.init(address: "http://a", parked: items))
+        let parked = try note(.init(address: "http://a", deadLetters: items))
         #expect(parked.map(\.number) == [7, change.number] && parked.map(\.other) == [nil, "n"])
-        #expect(try note(.init(address: "http://a", unparked: [7, 8])).map(\.number) == [change.number])
-        #expect(try test.read { reader throws(StoreError) in try reader.peers().first?.parkedCount } == 1)
+        #expect(try note(.init(address: "http://a", resolved: [7, 8])).map(\.number) == [change.number])
+        #expect(try test.read { reader throws(StoreError) in try reader.peers().first?.deadLetterCount } == 1)
     }
 }

@@ -146,7 +146,7 @@ import Testing
         try test.apply(.archive(ArchiveCommand(ids: ["m"], reason: "r", at: time(300))))
         let before = try Self.changes(test).last?.number ?? 0
         let row = Self.row("m", title: "t", at: 200)
-        let news = try test.read { reader throws(StoreError) in try reader.news(among: [row], now: time(400)) }
+        let news = try test.read { reader throws(StoreError) in try reader.rowsToMerge(among: [row], now: time(400)) }
         #expect(news.map(\.id) == ["m"], "the row must be proposed to the log")
         _ = try Self.push(test, row)
         #expect(try Self.changes(test, after: before).isEmpty, "the sender of a push may have archived it since")
@@ -307,23 +307,24 @@ import Testing
     @Test func `peer progress never decreases and survives a restart`() throws {
         let test = try Self.store()
         func note(_ acked: Int64?, _ failed: Int64? = nil) throws {
-            let item = ParkedItem(change: 7, kind: "stored", id: "m", reason: "no")
+            let item = DeadLetter(change: 7, kind: "stored", id: "m", reason: "no")
             try test.apply(
-                .notePeers(
-                    NotePeersCommand(
-                        notes: [.init(address: "http://a", acked: acked, failed: failed, parked: [item])], at: time(1)))
+                .recordProgress(
+                    RecordProgressCommand(
+                        peers: [.init(address: "http://a", acked: acked, failed: failed, deadLetters: [item])],
+                        at: time(1)))
             )
         }
         try note(20)
         try note(10, 30)
-        #expect(test.store.peerStanding().peers == ["http://a": .init(acked: 20, failed: 30)])
+        #expect(test.store.peerProgress().peers == ["http://a": .init(acked: 20, failed: 30)])
         try test.reopen()
-        #expect(test.store.peerStanding().peers == ["http://a": .init(acked: 20, failed: 30)])
+        #expect(test.store.peerProgress().peers == ["http://a": .init(acked: 20, failed: 30)])
         let peer = try #require(try test.read { reader throws(StoreError) in try reader.peers().first })
-        #expect(peer.parkedCount == 1 && peer.addedAt == time(1))
-        try test.apply(.notePeers(NotePeersCommand(notes: [], dropped: ["http://a"], at: time(2))))
-        #expect(test.store.peerStanding().peers.isEmpty)
-        #expect(try test.read { reader throws(StoreError) in try reader.parked(of: "http://a", limit: 10) } == [])
+        #expect(peer.deadLetterCount == 1 && peer.addedAt == time(1))
+        try test.apply(.recordProgress(RecordProgressCommand(peers: [], dropped: ["http://a"], at: time(2))))
+        #expect(test.store.peerProgress().peers.isEmpty)
+        #expect(try test.read { reader throws(StoreError) in try reader.deadLetters(of: "http://a", limit: 10) } == [])
     }
 
     @Test func `the number of stored sender clocks is bounded`() throws {

@@ -45,7 +45,7 @@ import struct RaftCore.SplitMix64
     }
 
     @Test func `a rare tag is found without reading the tags of other rows`() throws {
-        let alike = try tagAlike("rare")
+        let alike = try collidingTag("rare")
         try fill { storing("m\($0)", tags: $0 == 7 ? ["rare"] : $0 == 8 ? [alike] : ["a", "b", "c"]) }
         let (found, steps) = try list(ListQuery(tag: "rare"))
         #expect(found.map(\.id) == ["m7"])

@@ -205,7 +205,7 @@ import Testing
         throws
     {
         let test = try DefaultRecallTests.store()
-        let alike = try tagAlike("wanted")
+        let alike = try collidingTag("wanted")
         func store(_ count: Int, _ name: String, _ content: String, tags: [String] = []) throws {
             try test.apply(
                 (0..<count).map { number in
@@ -232,10 +232,10 @@ import Testing
     }
 
     @Test func `only a common word's frequency is cached, until the store changes significantly`() throws {
-        let counts = WordCounts()
+        let counts = DocumentFrequencyCache()
         var asked: [String] = []
         func rows(_ word: String, total: Int, ever: Int? = nil, are rows: Int) throws -> Int {
-            let store = WordCounts.StoreSize(rows: total, rowsEver: ever ?? total)
+            let store = DocumentFrequencyCache.StoreSize(rows: total, allocatedRowCount: ever ?? total)
             return try counts.rows(of: word, in: store) { () throws(StoreError) in
                 asked.append(word)
                 return rows

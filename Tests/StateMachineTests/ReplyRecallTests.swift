@@ -33,7 +33,7 @@ import Testing
     }
 
     @Test func `a reply must come within an hour, and both memories must pass the filters`() throws {
-        let turn = storing("turn", content: "Who has the lantern?", tags: [try tagAlike("wanted")])
+        let turn = storing("turn", content: "Who has the lantern?", tags: [try collidingTag("wanted")])
         #expect(try Self.ids(turn, then: storing("next", at: 7_200)) == ["turn"])
         #expect(try Self.ids(turn, then: storing("next", at: 60)) { $0.until = time(1) } == ["turn"])
         #expect(try Self.ids(turn, then: storing("next", tags: ["wanted"])) { $0.tags = ["wanted"] } == [])

@@ -29,7 +29,7 @@ import Testing
     }
 
     private static func events(_ test: TestStore, after number: Int64) throws -> [Change] {
-        try test.read { reader throws(StoreError) in try reader.announcements(after: number, limit: 100).changes }
+        try test.read { reader throws(StoreError) in try reader.webhookEvents(after: number, limit: 100).changes }
     }
 
     @Test func `a single store emits an event with the requester's name, even if another approved it`() throws {
@@ -61,14 +61,15 @@ import Testing
         try Self.subscribe(test, "s")
         for id in ["a", "b"] { try Self.storeAlone(test, id, caller: "bob") }
         let events = try Self.events(test, after: 0)
-        let refused = ParkedItem(change: events[0].number, kind: "stored", id: "a", reason: "answered 400")
-        func note(_ note: SubscriberNote) throws -> Outcome {
-            try test.apply(.notePeers(NotePeersCommand(subscribers: [note], at: time(2))))
+        let refused = DeadLetter(change: events[0].number, kind: "stored", id: "a", reason: "answered 400")
+        func note(_ note: SubscriberUpdate) throws -> Outcome {
+            try test.apply(.recordProgress(RecordProgressCommand(subscribers: [note], at: time(2))))
         }
         #expect(
-            try note(.init(id: "s", told: events[1].number, deliveredCount: 1, parked: [refused])) == .counted(1))
-        #expect(try note(.init(id: "s", told: 5)) == .counted(1))
-        #expect(try note(.init(id: "nobody", told: 5)) == .counted(0))
+            try note(.init(id: "s", cursor: events[1].number, deliveredCount: 1, deadLetters: [refused])) == .counted(1)
+        )
+        #expect(try note(.init(id: "s", cursor: 5)) == .counted(1))
+        #expect(try note(.init(id: "nobody", cursor: 5)) == .counted(0))
         #expect(try test.read { reader throws(StoreError) in try reader.cursors() } == ["s": events[1].number])
         func counts() throws -> [Int64] {
             let row = try test.read { reader throws(StoreError) in try reader.subscriptions(owner: nil) }.first
@@ -76,30 +77,31 @@ import Testing
         }
         #expect(try counts() == [2, 1])
 
-        #expect(try note(.init(id: "s", again: [events[0].number, 77])) == .counted(1))
-        let again = try test.read { reader throws(StoreError) in try reader.announcementsAgain(limit: 9) }
+        #expect(try note(.init(id: "s", retries: [events[0].number, 77])) == .counted(1))
+        let again = try test.read { reader throws(StoreError) in try reader.webhookEventsToRetry(limit: 9) }
         #expect(again["s"]?.map(\.id) == ["a"])
-        #expect(try note(.init(id: "s", taken: [events[0].number, 77])) == .counted(1))
+        #expect(try note(.init(id: "s", redelivered: [events[0].number, 77])) == .counted(1))
         #expect(try counts() == [3, 1])
-        #expect(try test.read { reader throws(StoreError) in try reader.parked(of: "s", limit: 9) } == [])
+        #expect(try test.read { reader throws(StoreError) in try reader.deadLetters(of: "s", limit: 9) } == [])
     }
 
     @Test func `unsubscribing removes the subscription's cursor and dead letters`() throws {
         let test = try Self.store()
         try Self.subscribe(test, "s")
-        let refused = ParkedItem(change: 3, kind: "stored", id: "a", reason: "answered 400")
-        try test.apply(.notePeers(NotePeersCommand(subscribers: [.init(id: "s", parked: [refused])], at: time(2))))
+        let refused = DeadLetter(change: 3, kind: "stored", id: "a", reason: "answered 400")
+        try test.apply(
+            .recordProgress(RecordProgressCommand(subscribers: [.init(id: "s", deadLetters: [refused])], at: time(2))))
         try test.apply(.unsubscribe(UnsubscribeCommand(id: "s")))
         #expect(try test.read { reader throws(StoreError) in try reader.cursors() } == [:])
-        #expect(try test.read { reader throws(StoreError) in try reader.parked(of: "s", limit: 9) } == [])
+        #expect(try test.read { reader throws(StoreError) in try reader.deadLetters(of: "s", limit: 9) } == [])
     }
 
     @Test func `webhook events are read in pages, with no gap reported while nothing was trimmed`() throws {
         let test = try Self.store()
         for number in 0..<20 { try Self.storeAlone(test, "m\(number)", caller: "ada") }
-        let all = try test.read { reader throws(StoreError) in try reader.announcements(after: 0, limit: 7) }
+        let all = try test.read { reader throws(StoreError) in try reader.webhookEvents(after: 0, limit: 7) }
         #expect(all.changes.count == 7 && all.end == all.changes.last?.number && all.removedThrough == nil)
-        let rest = try test.read { reader throws(StoreError) in try reader.announcements(after: all.end, limit: 99) }
+        let rest = try test.read { reader throws(StoreError) in try reader.webhookEvents(after: all.end, limit: 99) }
         #expect(rest.changes.count == 13 && rest.end >= rest.changes.last?.number ?? .max)
     }
 }

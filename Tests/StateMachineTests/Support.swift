@@ -152,7 +152,7 @@ func takeSteps(_ database: Database) -> Int {
 }
 
 /// Returns a different tag that the in-memory tag filter cannot distinguish from `tag`.
-func tagAlike(_ tag: String) throws -> String {
+func collidingTag(_ tag: String) throws -> String {
     let bits = RowDirectory.tagBits(tag)
     return try #require((0..<2_000_000).lazy.map { "tag\($0)" }.first { RowDirectory.tagBits($0) & bits == bits })
 }

@@ -168,10 +168,14 @@ import Testing
             .decide(DecideCommand(pendingID: "p2", isApproval: true, caller: "judge", freshID: "made", at: time(1))))
         let approved = try test.read { reader throws(StoreError) in try reader.deliveries(limit: 10).suffix(2) }
         #expect(approved.allSatisfy { $0.memoryID == "made" && $0.agentID == "eve" })
-        let more = approved.map { SettleCommand.Result(number: $0.number, isDelivered: true) }
-        #expect(try test.apply(.settle(SettleCommand(results: more, at: time(2)))) == .counted(2))
-        let results = waiting.enumerated().map { SettleCommand.Result(number: $1.number, isDelivered: $0 == 0) }
-        #expect(try test.apply(.settle(SettleCommand(results: results + results, at: time(2)))) == .counted(2))
+        let more = approved.map { SettleDeliveriesCommand.Result(number: $0.number, isDelivered: true) }
+        #expect(try test.apply(.settleDeliveries(SettleDeliveriesCommand(results: more, at: time(2)))) == .counted(2))
+        let results = waiting.enumerated().map {
+            SettleDeliveriesCommand.Result(number: $1.number, isDelivered: $0 == 0)
+        }
+        #expect(
+            try test.apply(.settleDeliveries(SettleDeliveriesCommand(results: results + results, at: time(2))))
+                == .counted(2))
         let rows = try test.read { reader throws(StoreError) in try reader.subscriptions(owner: nil) }
         let counts = rows.sorted { $0.id < $1.id }.map { [$0.dispatchCount, $0.failureCount] }
         #expect(counts == [[2, 0], [0, 0], [2, 1], [0, 0]])

@@ -13,7 +13,7 @@ import Testing
     private static func store(level: UInt16 = FeatureLevel.max) throws -> TestStore {
         let test = try TestStore()
         try test.raise(to: level)
-        try test.apply(.notePeers(NotePeersCommand(notes: [.init(address: "http://peer")], at: time(0))))
+        try test.apply(.recordProgress(RecordProgressCommand(peers: [.init(address: "http://peer")], at: time(0))))
         return test
     }
 
@@ -49,12 +49,12 @@ import Testing
             .map { "\($0.memory.id) \($0.memory.title) \($0.memory.content)" }.sorted()
     }
 
-    private static func orders(_ messages: [Message]) -> [[Message]] {
+    private static func permutations(_ messages: [Message]) -> [[Message]] {
         guard messages.count > 1 else { return [messages] }
         return messages.indices.flatMap { first in
             var rest = messages
             let message = rest.remove(at: first)
-            return orders(rest).map { [message] + $0 }
+            return permutations(rest).map { [message] + $0 }
         }
     }
 
@@ -80,7 +80,7 @@ import Testing
     func `a memory that reuses a deleted title is stored unchanged, in any order`(isFetched: Bool) throws {
         let new = Self.row("B", "token", priority: 1, at: 20, expires: 5_000)
         let old = Self.row("A", "token", tier: .long, priority: 9, at: 10)
-        for order in Self.orders([.row(old), .deletion("A"), .row(new)]) {
+        for order in Self.permutations([.row(old), .deletion("A"), .row(new)]) {
             let test = try Self.store()
             for message in order { try Self.push(test, [message], isFetched: isFetched) }
             let stored = try #require(try test.memory("B"), "\(order)")
@@ -107,7 +107,7 @@ import Testing
             (.archiving("A"), ["B blue text B"]),
         ]
         for (change, expected) in cases {
-            for order in Self.orders([change, .row(new), .row(old)]) {
+            for order in Self.permutations([change, .row(new), .row(old)]) {
                 let test = try Self.store()
                 for message in [.row(old)] + order { try Self.push(test, [message]) }
                 #expect(try Self.live(test) == expected, "\(order)")
@@ -120,7 +120,9 @@ import Testing
             .row(Self.row("A", "spare", at: 20)), .row(Self.row("B", "blue", at: 21)),
             .row(Self.row("A", "green", at: 22)),
         ]
-        let separately = (Self.orders(renames) + Self.orders(Array(renames.dropFirst()))).map { $0.map { [$0] } }
+        let separately = (Self.permutations(renames) + Self.permutations(Array(renames.dropFirst()))).map {
+            $0.map { [$0] }
+        }
         for pushes in separately + [[Array(renames.dropFirst())]] {
             let test = try Self.store()
             try Self.push(test, [.row(Self.row("A", "blue", at: 10)), .row(Self.row("B", "green", at: 11))]) {
@@ -142,7 +144,9 @@ import Testing
         let renamed = Self.row("B", "blue", "edited", at: 20)
         try Self.push(test, [.row(renamed)])
         #expect(try Self.live(test) == ["A blue mine", "B red edited"])
-        #expect(try test.read { reader throws(StoreError) in try reader.news(among: [renamed], now: time(30)) }.isEmpty)
+        #expect(
+            try test.read { reader throws(StoreError) in try reader.rowsToMerge(among: [renamed], now: time(30)) }
+                .isEmpty)
     }
 
     @Test func `a fetched text under another memory's title is not applied, as it may be that memory's`() throws {
@@ -261,7 +265,10 @@ import Testing
         try test.apply(.store(storing("B", title: "t", content: "secret", at: 20)))
         try test.apply(.delete(DeleteCommand(id: "B")))
         let copy = Self.row("A", "t", "secret", at: 20)
-        #expect(try test.read { reader throws(StoreError) in try reader.news(among: [copy], now: time(30)) } == [copy])
+        #expect(
+            try test.read { reader throws(StoreError) in try reader.rowsToMerge(among: [copy], now: time(30)) } == [
+                copy
+            ])
         try Self.push(test, [.row(copy)], isFetched: true)
         let last = try test.read { reader throws(StoreError) in try reader.changes(through: .max, limit: 1) }
         #expect(last.map { "\($0.kind) \($0.id)" } == ["deleted A"] && last.first?.origin == nil)
@@ -285,7 +292,8 @@ import Testing
         try test.apply(.update(UpdateCommand(id: "A", priority: 2, expiresAt: time(5_000), at: time(20))))
         let lowered = try test.memory("A")
         let rows = [10, 20].map { Self.row("A", "t", "content", tier: .long, priority: 9, at: $0) } + [merged]
-        #expect(try test.read { reader throws(StoreError) in try reader.news(among: rows, now: time(30)) }.isEmpty)
+        #expect(
+            try test.read { reader throws(StoreError) in try reader.rowsToMerge(among: rows, now: time(30)) }.isEmpty)
         try Self.push(test, rows.map(Message.row))
         #expect(try test.memory("A") == lowered)
     }

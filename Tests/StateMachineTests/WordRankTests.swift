@@ -30,7 +30,7 @@ import Testing
                 "SELECT rowid, word_rank(memories_fts) FROM memories_fts WHERE memories_fts MATCH ?1")
             try found.bind(1, query)
             var ranks: [Int64: Double] = [:]
-            try reader.database.wordRank.with(words, reader.cutter) { () throws(StoreError) in
+            try reader.database.wordRank.with(words, reader.segmenter) { () throws(StoreError) in
                 while try found.step() { ranks[found.int64(0)] = found.double(1) }
             }
             found.reset()
@@ -38,7 +38,7 @@ import Testing
             let read = try reader.database.statement(
                 "SELECT word_rank(memories_fts) FROM memories_fts WHERE rowid = ?1")
             let columns = try reader.database.statement("SELECT title, content, tags FROM memories WHERE row = ?1")
-            try reader.database.wordRank.with(words, reader.cutter) { () throws(StoreError) in
+            try reader.database.wordRank.with(words, reader.segmenter) { () throws(StoreError) in
                 for row in 1...Int64(texts.count) {
                     try read.bind(1, row)
                     #expect(try read.step())

@@ -49,7 +49,7 @@ import Testing
         }
     }
 
-    private func expectSavedAnswers(of store: MemoryStore) throws {
+    private func expectSavedResponses(of store: MemoryStore) throws {
         // Query at the time of the export, because some memories have expired since.
         let now = try #require(answers.objectValue?["export"]?.objectValue?["exported_at"]?.stringValue)
         let found = try store.read { reader throws(StoreError) in
@@ -80,11 +80,11 @@ import Testing
         let store = try MemoryStore.open(directory: path + "/node/store", options: StoreOptions())
         defer { store.close() }
         try expectSavedTables(of: store)
-        try expectSavedAnswers(of: store)
+        try expectSavedResponses(of: store)
         let applied = store.applied()
         let raise = LogCommand.Kind.configuration(featureLevel: FeatureLevel.max)
         _ = try store.apply([LogCommand(index: applied.index + 1, term: applied.term, kind: raise, command: [1])])
-        try expectSavedAnswers(of: store)
+        try expectSavedResponses(of: store)
     }
 
     @Test func `replaying the log from index 1 gives the saved digest after every entry`() throws {
@@ -94,7 +94,7 @@ import Testing
         let digests = try saved("digests", "recent").compactMap { $0.arrayValue?.last?.stringValue }
         #expect(store.recentDigests().map { hex($0.digest) } == digests)
         try expectSavedTables(of: store)
-        try expectSavedAnswers(of: store)
+        try expectSavedResponses(of: store)
     }
 
     @Test func `commands of versions 1 to 3 re-encode to the same bytes`() throws {

@@ -7,7 +7,7 @@ import Testing
     @Test(arguments: Array(UInt64(1)...20) + [329, 480])
     func `no acknowledged memory is lost`(seed: UInt64) async throws {
         let check = try await MeshRun(seed: seed).perform()
-        #expect(check.result == .valid, "\(check.violations.first?.text ?? "")")
+        #expect(check.validity == .valid, "\(check.violations.first?.text ?? "")")
     }
 
     @Test func `the merge rules of feature level 7 are detected as losing memories`() async throws {

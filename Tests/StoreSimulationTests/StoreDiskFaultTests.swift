@@ -13,7 +13,7 @@ import Testing
     private static func run(_ history: StoreHistory, on disk: MemoryDisk) -> (script: StoreScript, failure: String?) {
         var script = StoreScript(history)
         do {
-            let machine = try MemoryStoreHome(disk: disk, seed: 1).openStore()
+            let machine = try MemoryStoreHost(disk: disk, seed: 1).openStore()
             try script.run(on: machine)
             return (script, nil)
         } catch {
@@ -71,9 +71,9 @@ import Testing
         for _ in 0..<2 {
             let disk = MemoryDisk()
             var script = StoreScript(history)
-            let machine = try MemoryStoreHome(disk: disk, seed: 5).openStore()
+            let machine = try MemoryStoreHost(disk: disk, seed: 5).openStore()
             try script.run(on: machine)
-            let mark = try StoreHistory.mark(machine)
+            let mark = try StoreHistory.digests(machine)
             machine.store.close()
             disk.powerLoss(.torn(seed: 3))
             var trace = ["\(disk.operationCount) \(disk.syncCount) \(mark.content)"]

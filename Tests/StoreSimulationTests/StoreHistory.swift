@@ -7,14 +7,14 @@ import Testing
 
 /// A log and the expected store state after each of its entries, computed on a disk without faults.
 struct StoreHistory {
-    struct Mark: Hashable {
+    struct Digests: Hashable {
         var digest: [UInt8]
         var content: [UInt8]
     }
     /// The log. The first element has index 1.
     let entries: [CommittedCommand]
     /// The expected digests by log index. Element 0 is the empty store.
-    let marks: [Mark]
+    let expected: [Digests]
     /// A snapshot of the whole log.
     let snapshot: [UInt8]
     let snapshotDigest: [UInt8]
@@ -28,25 +28,25 @@ struct StoreHistory {
                 ? CommittedCommand(position: position(index), kind: .noop, command: [])
                 : CommittedCommand(position: position(index), kind: .command, command: workload.nextBytes())
         }
-        let machine = try MemoryStoreHome(disk: MemoryDisk(), seed: seed).openStore()
-        var marks = [try mark(machine)]
+        let machine = try MemoryStoreHost(disk: MemoryDisk(), seed: seed).openStore()
+        var marks = [try digests(machine)]
         for entry in entries {
             _ = try machine.apply([entry])
-            marks.append(try mark(machine))
+            marks.append(try digests(machine))
         }
         let file = try machine.prepareSnapshot()().get()
         let bytes = try machine.readSnapshot(file, atBytes: 0, count: Int(file.sizeBytes))
         #expect(try machine.store.problems() == [])
         machine.store.close()
         return StoreHistory(
-            entries: entries, marks: marks, snapshot: bytes, snapshotDigest: file.digest,
+            entries: entries, expected: marks, snapshot: bytes, snapshotDigest: file.digest,
             snapshotFormat: file.format)
     }
 
     static func position(_ index: UInt64) -> LogPosition { LogPosition(index: LogIndex(index), term: Term(1)) }
 
-    static func mark(_ machine: MemoryMachine) throws -> Mark {
-        Mark(digest: machine.appliedPosition().digest, content: try machine.store.contentDigest())
+    static func digests(_ machine: MemoryMachine) throws -> Digests {
+        Digests(digest: machine.appliedPosition().digest, content: try machine.store.contentDigest())
     }
 }
 
@@ -140,14 +140,14 @@ struct StoreScript {
     /// snapshot, produces the expected final state.
     /// - Parameter isProcessOnly: Only the process died, so every applied entry must be present.
     func verify(_ disk: MemoryDisk, seed: UInt64, isProcessOnly: Bool, _ context: String) throws {
-        let machine = try MemoryStoreHome(disk: disk, seed: seed).openStore()
+        let machine = try MemoryStoreHost(disk: disk, seed: seed).openStore()
         let found = machine.appliedPosition()
         let index = found.position.index.rawValue
         let least = isProcessOnly ? max(applied, durable) : durable
         let isInstalled = installing == index
         #expect(
             isInstalled || (least...max(attempted, least)).contains(index), "\(context): at \(index), least \(least)")
-        #expect(try StoreHistory.mark(machine) == history.marks[Int(index)], "\(context): state at \(index)")
+        #expect(try StoreHistory.digests(machine) == history.expected[Int(index)], "\(context): state at \(index)")
         #expect(try machine.store.problems() == [], "\(context)")
         #expect(found.installed == (isInstalled ? StoreHistory.position(index) : .zero), "\(context)")
         if index < UInt64(history.entries.count) {
@@ -159,7 +159,7 @@ struct StoreScript {
             }
         }
         _ = try machine.checkpoint()
-        #expect(try StoreHistory.mark(machine) == history.marks.last, "\(context): after the rest of the log")
+        #expect(try StoreHistory.digests(machine) == history.expected.last, "\(context): after the rest of the log")
         machine.store.close()
     }
 }

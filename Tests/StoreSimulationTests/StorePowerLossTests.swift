@@ -15,7 +15,7 @@ import Testing
     /// Returns the number of disk operations after opening and after the whole script, without faults.
     private static func operationCount(_ history: StoreHistory) throws -> (opened: Int, all: Int) {
         let disk = MemoryDisk()
-        let machine = try MemoryStoreHome(disk: disk, seed: 1).openStore()
+        let machine = try MemoryStoreHost(disk: disk, seed: 1).openStore()
         let opened = disk.operationCount
         var script = StoreScript(history)
         try script.run(on: machine)
@@ -36,7 +36,7 @@ import Testing
             disk.inject(DiskFault(.powerLoss, after: operation))
             var script = StoreScript(history)
             do {
-                let machine = try MemoryStoreHome(disk: disk, seed: 1).openStore()
+                let machine = try MemoryStoreHost(disk: disk, seed: 1).openStore()
                 try script.run(on: machine)
                 // Errors while closing the connections are not reported.
                 machine.store.close()

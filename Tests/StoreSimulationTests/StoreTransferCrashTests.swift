@@ -8,13 +8,13 @@ import Testing
 /// Cuts the power at every disk operation while the real store receives and installs a snapshot. The next process must
 /// resume from the durable data and end with the complete state.
 @Suite struct StoreTransferCrashTests {
-    private static let pieceBytes = 12 << 10
+    private static let chunkBytes = 12 << 10
 
     /// Opens a store that syncs the incoming snapshot after every second chunk.
     private func open(_ disk: MemoryDisk, seed: UInt64) throws -> MemoryMachine {
-        var options = MemoryStoreHome.options
-        options.incomingSyncBytes = UInt64(2 * Self.pieceBytes)
-        return try MemoryStoreHome(disk: disk, seed: seed, options: options).openStore()
+        var options = MemoryStoreHost.options
+        options.incomingSyncBytes = UInt64(2 * Self.chunkBytes)
+        return try MemoryStoreHost(disk: disk, seed: seed, options: options).openStore()
     }
     private func content(_ history: StoreHistory) -> IncomingSnapshot {
         IncomingSnapshot(
@@ -31,7 +31,7 @@ import Testing
         let begin = Int(try machine.beginIncoming(identifier: identifier, content: content))
         var offset = begin
         while offset < history.snapshot.count {
-            let end = min(offset + Self.pieceBytes, history.snapshot.count)
+            let end = min(offset + Self.chunkBytes, history.snapshot.count)
             // Count the chunk before writing it, because an interrupted write may leave part of it.
             written(end)
             try machine.writeIncoming(
@@ -48,7 +48,7 @@ import Testing
         fate: UnsyncedFate
     ) throws {
         let history = try StoreHistory.make(seed: 21, count: 40)
-        try #require(history.snapshot.count > 5 * Self.pieceBytes, "\(history.snapshot.count) bytes")
+        try #require(history.snapshot.count > 5 * Self.chunkBytes, "\(history.snapshot.count) bytes")
         let last = UInt64(history.entries.count)
         var resumed = 0
         var cuts = 0
@@ -75,7 +75,7 @@ import Testing
                 [3, last].contains(applied.position.index.rawValue),
                 "operation \(operation): the state must be entirely old or entirely new")
             #expect(
-                try StoreHistory.mark(machine) == history.marks[Int(applied.position.index.rawValue)],
+                try StoreHistory.digests(machine) == history.expected[Int(applied.position.index.rawValue)],
                 "operation \(operation)")
             if applied.position.index.rawValue == 3 {
                 let begin = try receive(machine, history, identifier: 2) { _ in }
@@ -83,14 +83,14 @@ import Testing
                 // An install that was interrupted between moving the file and switching to it has consumed the file.
                 let isConsumed = handed == history.snapshot.count && begin == 0
                 #expect(
-                    begin >= handed - 3 * Self.pieceBytes || isConsumed,
+                    begin >= handed - 3 * Self.chunkBytes || isConsumed,
                     "operation \(operation): resumed at \(begin) of \(handed)")
                 if begin > 0 { resumed += 1 }
             } else {
                 #expect(applied.installed == applied.position)
             }
-            #expect(try StoreHistory.mark(machine) == history.marks[Int(last)], "operation \(operation)")
-            #expect(try disk.names(in: MemoryStoreHome.directory).filter { $0.hasPrefix("incoming") } == [])
+            #expect(try StoreHistory.digests(machine) == history.expected[Int(last)], "operation \(operation)")
+            #expect(try disk.names(in: MemoryStoreHost.directory).filter { $0.hasPrefix("incoming") } == [])
             #expect(try machine.store.problems() == [])
             machine.store.close()
             operation += operation < 60 ? 1 : 3
@@ -117,6 +117,6 @@ import Testing
         // Discard the rejected snapshot, as the receiver does.
         machine.discardIncoming(identifier: 1)
         #expect(try receive(machine, history, identifier: 2) { _ in } == 0)
-        #expect(try StoreHistory.mark(machine) == history.marks[20])
+        #expect(try StoreHistory.digests(machine) == history.expected[20])
     }
 }

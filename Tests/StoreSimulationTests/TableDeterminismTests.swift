@@ -30,8 +30,8 @@ import Testing
         return entries
     }
 
-    private static func machine(_ disk: MemoryDisk = MemoryDisk()) throws -> (MemoryStoreHome, MemoryMachine) {
-        let home = MemoryStoreHome(disk: disk, seed: 1)
+    private static func machine(_ disk: MemoryDisk = MemoryDisk()) throws -> (MemoryStoreHost, MemoryMachine) {
+        let home = MemoryStoreHost(disk: disk, seed: 1)
         return (home, try home.openStore())
     }
 
@@ -88,7 +88,7 @@ import Testing
                 // A restart loses nothing that a checkpoint covers.
                 _ = try other.checkpoint()
                 disk.processKill()
-                home = MemoryStoreHome(disk: disk, seed: 2)
+                home = MemoryStoreHost(disk: disk, seed: 2)
                 other = try home.openStore()
             }
         }

@@ -61,10 +61,10 @@ struct FilesTests {
         let made = try await TestCertificates.made()
         let empty = try made.write("", to: "empty.pem")
         let folder = String(empty.dropLast("/empty.pem".count))
-        #expect(SystemAuthorities(file: "/none", directories: []).areMissing)
-        #expect(SystemAuthorities(file: empty, directories: ["/none", "/nowhere"]).areMissing)
-        #expect(!SystemAuthorities(file: made.authority, directories: ["/none"]).areMissing)
-        #expect(!SystemAuthorities(file: "/none", directories: ["/nowhere", folder]).areMissing)
+        #expect(SystemTrustStore(file: "/none", directories: []).areMissing)
+        #expect(SystemTrustStore(file: empty, directories: ["/none", "/nowhere"]).areMissing)
+        #expect(!SystemTrustStore(file: made.authority, directories: ["/none"]).areMissing)
+        #expect(!SystemTrustStore(file: "/none", directories: ["/nowhere", folder]).areMissing)
         let message = TLSError.noAuthorities(file: "/none", directories: ["/nowhere"]).description
         #expect(message.contains("no CA certificates in /none or /nowhere. Install ca-certificates"))
     }

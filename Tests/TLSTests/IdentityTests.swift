@@ -15,7 +15,7 @@ struct IdentityTests {
 
     private static func outcome(_ pair: Pair) throws -> Outcome {
         defer { pair.end() }
-        try pair.carry()
+        try pair.transferBytes()
         if let error = pair.atClient.tlsErrors.first {
             // The server sees the error too, because the alert is sent before the connection is closed.
             guard case .refused? = pair.atServer.tlsErrors.first else {
@@ -107,7 +107,7 @@ struct IdentityTests {
         let listed = try pair(made.client)
         defer { listed.end() }
         listed.client.writeAndFlush(ByteBuffer(string: "in"), promise: nil)
-        try listed.carry()
+        try listed.transferBytes()
         #expect(String(buffer: listed.atServer.received) == "in")
         let seen = try #require(listed.atServer.established?.clientFingerprint)
         #expect(
@@ -121,7 +121,7 @@ struct IdentityTests {
             let refused = try pair(presented)
             defer { refused.end() }
             refused.client.writeAndFlush(ByteBuffer(string: "let me in"), promise: nil)
-            try refused.carry()
+            try refused.transferBytes()
             #expect(refused.atServer.tlsErrors == [reason])
             #expect(refused.atServer.received.readableBytes == 0 && refused.atServer.established == nil)
             guard case .refused(let message)? = refused.atClient.tlsErrors.first else {

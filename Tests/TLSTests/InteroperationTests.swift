@@ -10,7 +10,7 @@ struct InteroperationTests {
     private static let body = String(repeating: "0123456789", count: 100_000)
 
     /// Implements just enough HTTP for curl, and echoes any other text.
-    @Sendable private static func answer(_ context: ChannelHandlerContext, _ text: String) {
+    @Sendable private static func respond(_ context: ChannelHandlerContext, _ text: String) {
         guard text.hasPrefix("GET ") else {
             return context.writeAndFlush(NIOAny(ByteBuffer(string: text)), promise: nil)
         }
@@ -22,7 +22,7 @@ struct InteroperationTests {
     @Test("curl receives a complete response that is delimited by closing the connection", arguments: ["1.2", "1.3"])
     func curl(_ version: String) async throws {
         let made = try await TestCertificates.made()
-        let transcripts = try await Sockets.serve(Sockets.server(), answer: Self.answer) { port in
+        let transcripts = try await Sockets.serve(Sockets.server(), answer: Self.respond) { port in
             let arguments = [
                 "-sS", "--cacert", made.authority, "--tlsv\(version)", "--tls-max", version, "--noproxy", "*",
             ]
@@ -46,7 +46,7 @@ struct InteroperationTests {
         let transcripts = try await Sockets.serve(
             Sockets.server(),
             answer: { context, text in
-                Self.answer(context, text)
+                Self.respond(context, text)
                 if text.contains("bye") { context.close(promise: nil) }
             }
         ) { port in
@@ -79,7 +79,7 @@ struct InteroperationTests {
                     print(private.version(), got == sent)
                     private.unwrap()
             """, to: "client.py")
-        let transcripts = try await Sockets.serve(Sockets.server(), answer: Self.answer) { port in
+        let transcripts = try await Sockets.serve(Sockets.server(), answer: Self.respond) { port in
             for version in ["TLSv1_2", "TLSv1_3"] {
                 let result = try await Tool.run("python3", [script, "\(port)", made.authority, version])
                 #expect(result.output == "\(version.replacing("_", with: ".")) True\n", "\(result.errors)")
@@ -109,7 +109,7 @@ struct InteroperationTests {
         let list = try await CertificateAllowlist(parsing: made.fingerprint(of: made.client))
         let tls = try TLSContext.server(
             certificateFile: made.server.certificate, keyFile: made.server.key, allowlist: list)
-        _ = try await Sockets.serve(tls, answer: Self.answer) { port in
+        _ = try await Sockets.serve(tls, answer: Self.respond) { port in
             for version in ["TLSv1_2", "TLSv1_3"] {
                 let result = try await Tool.run(
                     "python3",
@@ -129,7 +129,7 @@ struct InteroperationTests {
                 "-tls\(version)",
             ])
         let port = try await server.port(after: "ACCEPT")
-        let transcript = try await Sockets.call(port: port, Sockets.client(), saying: "GET / HTTP/1.0\r\n\r\n")
+        let transcript = try await Sockets.call(port: port, Sockets.client(), sending: "GET / HTTP/1.0\r\n\r\n")
         #expect(transcript.version == "TLSv\(version.replacing("_", with: "."))")
         #expect(
             transcript.text.contains("</HTML>") || transcript.text.contains("</html>"), "\(transcript.text.suffix(200))"
@@ -170,11 +170,11 @@ struct InteroperationTests {
                     [script, made.server.certificate, made.server.key, made.stranger.certificate, version, way])
                 let port = try await server.port(after: "port")
                 let transcript = try await Sockets.call(
-                    port: port, Sockets.client(showing: way == "judge" ? \.stranger : nil), saying: "GET /")
+                    port: port, Sockets.client(presenting: way == "judge" ? \.stranger : nil), sending: "GET /")
                 #expect(transcript.text.hasSuffix("all of it"), "\(version) \(way) \(transcript.errors)")
                 #expect(transcript.errors == (way == "cut" ? ["\(TLSError.truncated)"] : []), "\(version) \(way)")
                 guard way == "judge" else { continue }
-                let refused = try await Sockets.call(port: port, Sockets.client(), saying: "GET /")
+                let refused = try await Sockets.call(port: port, Sockets.client(), sending: "GET /")
                 #expect(refused.text.isEmpty && refused.errors.first?.contains("refused") == true, "\(refused)")
             }
         }

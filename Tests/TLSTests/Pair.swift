@@ -10,7 +10,7 @@ import Testing
 @testable import TLS
 
 /// Records everything that comes up the pipeline.
-final class Listener: ChannelInboundHandler {
+final class InboundRecorder: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     var received = ByteBuffer()
     var errors: [any Error] = []
@@ -18,27 +18,27 @@ final class Listener: ChannelInboundHandler {
     var inputEnded = false
     var isInactive = false
     /// The events in order. Consecutive reads count as one.
-    var story: [String] = []
+    var events: [String] = []
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var buffer = unwrapInboundIn(data)
         received.writeBuffer(&buffer)
-        if story.last != "read" { story.append("read") }
+        if events.last != "read" { events.append("read") }
     }
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if let event = event as? TLSEstablished { established = event }
         if case ChannelEvent.inputClosed = event {
             inputEnded = true
-            story.append("input ended")
+            events.append("input ended")
         }
     }
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         errors.append(error)
-        story.append("\(error)")
+        events.append("\(error)")
     }
     func channelInactive(context: ChannelHandlerContext) {
         isInactive = true
-        story.append("inactive")
+        events.append("inactive")
     }
     var tlsErrors: [TLSError] { errors.compactMap { $0 as? TLSError } }
 }
@@ -51,8 +51,8 @@ final class Pair {
     let loop = EmbeddedEventLoop()
     let client: EmbeddedChannel
     let server: EmbeddedChannel
-    let atClient = Listener()
-    let atServer = Listener()
+    let atClient = InboundRecorder()
+    let atServer = InboundRecorder()
 
     init(
         server tls: TLSContext, client clientTLS: TLSContext, host: String = "localhost",
@@ -83,20 +83,20 @@ final class Pair {
     }
 
     /// The results of writes, in order.
-    final class Fates {
-        var told: [String] = []
+    final class WriteResults {
+        var values: [String] = []
     }
 
     /// Writes `text`, flushes it unless `flush` is false, and records the result of the write.
     func write(
-        _ text: String, on channel: EmbeddedChannel, into results: Fates = Fates(), flush: Bool = true,
+        _ text: String, on channel: EmbeddedChannel, into results: WriteResults = WriteResults(), flush: Bool = true,
         then next: @escaping () -> Void = {}
     ) {
         let promise = channel.eventLoop.makePromise(of: Void.self)
         promise.futureResult.assumeIsolated().whenComplete { result in
             switch result {
-            case .success: results.told.append("written")
-            case .failure(let error): results.told.append("\(error)")
+            case .success: results.values.append("written")
+            case .failure(let error): results.values.append("\(error)")
             }
             next()
         }
@@ -106,7 +106,7 @@ final class Pair {
 
     /// Moves bytes in both directions until neither side has any to send.
     /// - Parameter step: The maximum number of bytes per read.
-    func carry(step: Int = .max, change: (inout ByteBuffer) -> Void = { _ in }) throws {
+    func transferBytes(step: Int = .max, change: (inout ByteBuffer) -> Void = { _ in }) throws {
         var isSilent = false
         while !isSilent {
             loop.run()

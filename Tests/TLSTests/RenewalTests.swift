@@ -41,8 +41,8 @@ import Testing
         return files
     }
 
-    private func serve(_ files: CertificateFiles, list: String? = nil) throws -> WatchedContext {
-        try WatchedContext(files: files.all + [list].compactMap { $0 }) { () throws(TLSError) in
+    private func serve(_ files: CertificateFiles, list: String? = nil) throws -> ReloadingContext {
+        try ReloadingContext(files: files.all + [list].compactMap { $0 }) { () throws(TLSError) in
             try .server(
                 certificateFile: files.certificate, keyFile: files.key,
                 allowlist: list.map { file throws(TLSError) in try CertificateAllowlist(file: file) },
@@ -51,12 +51,12 @@ import Testing
     }
 
     private func connect(
-        _ files: CertificateFiles, to server: WatchedContext, _ version: Pair.Version = .tls13
+        _ files: CertificateFiles, to server: ReloadingContext, _ version: Pair.Version = .tls13
     ) throws -> Pair {
         let client = try TLSContext.client(
             authorityFile: files.authority, certificateFile: files.certificate, keyFile: files.key, trustsSystem: false)
         let pair = try Pair(server: server.context, client: client, version: version)
-        try pair.carry()
+        try pair.transferBytes()
         return pair
     }
 
@@ -71,7 +71,7 @@ import Testing
     @Test func `invalid files are reported, and the old certificate is used until valid ones appear`() throws {
         let good = try authority.issue("n", to: Self.node, valid: Self.valid)
         let files = try save(good)
-        let watched = try WatchedContext(files: files.all) { () throws(TLSError) in
+        let watched = try ReloadingContext(files: files.all) { () throws(TLSError) in
             try .node(files, number: 1, cluster: "c")
         }
         let cases: [String: CertificateAuthority.Issued] = try [
@@ -86,15 +86,16 @@ import Testing
         ]
         for (fragment, issued) in cases {
             try save(issued, over: files)
-            #expect([watched.look(), watched.look()] == [false, false])
+            #expect([watched.reloadIfChanged(), watched.reloadIfChanged()] == [false, false])
             let problem = watched.problem ?? ""
             #expect(problem.contains(fragment) && problem.contains(files.certificate))
             #expect(watched.context.current === watched.context)
         }
         try save(authority.issue("again", to: Self.node, valid: Self.valid), over: files)
-        #expect([watched.look(), watched.look(), watched.look()] == [false, true, false])
+        #expect(
+            [watched.reloadIfChanged(), watched.reloadIfChanged(), watched.reloadIfChanged()] == [false, true, false])
         #expect(watched.problem == nil && watched.context.current.certificate?.commonName == "again")
-        #expect(watched.context.current.firstToExpire == authority.facts)
+        #expect(watched.context.current.firstToExpire == authority.info)
     }
 
     @Test(
@@ -144,7 +145,7 @@ import Testing
     func `a client needs a currently valid certificate from the CA`(version: Pair.Version) throws {
         let server = try serve(save(authority.issue("n", to: Self.node, valid: Self.valid)))
         let known = try connect(save(authority.issue("ai:x", to: .client, valid: Self.valid)), to: server, version)
-        #expect(known.atServer.established?.vouched?.commonName == "ai:x")
+        #expect(known.atServer.established?.verifiedCertificate?.commonName == "ai:x")
         known.end()
         let cases: [String: CertificateAuthority.Issued] = try [
             "expired at": authority.issue("ai:x", to: .client, valid: Self.past),
@@ -172,16 +173,16 @@ import Testing
         let files = try save(authority.issue("n", to: Self.node, valid: Self.valid))
         let clients = try [authority, foreign].map { try save($0.issue("ai:x", to: .client, valid: Self.valid)) }
         let lines = try clients.map { client in
-            try CertificateFacts(file: client.certificate).fingerprint.map { String(format: "%02x", $0) }.joined()
+            try CertificateInfo(file: client.certificate).fingerprint.map { String(format: "%02x", $0) }.joined()
         }
         let list = files.directory + "/list"
         try write(lines.joined(separator: "\n").utf8, to: list)
         let server = try serve(files, list: list)
         let pairs = try clients.map { try connect($0, to: server) }
-        #expect(pairs.map { $0.atServer.established?.vouched?.commonName } == ["ai:x", nil])
+        #expect(pairs.map { $0.atServer.established?.verifiedCertificate?.commonName } == ["ai:x", nil])
         func connected(after text: String) throws -> [Bool] {
             try write(text.utf8, to: list)
-            for _ in 0..<2 { server.look() }
+            for _ in 0..<2 { server.reloadIfChanged() }
             for pair in pairs { pair.loop.advanceTime(by: .seconds(2)) }
             return pairs.map { !$0.atServer.isInactive }
         }

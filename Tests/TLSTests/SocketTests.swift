@@ -25,11 +25,11 @@ struct SocketTests {
                 try await channel.close().get()
             }
         }
-        #expect(transcripts.count == 200 && transcripts.allSatisfy { $0.text == text && $0.endedWell })
+        #expect(transcripts.count == 200 && transcripts.allSatisfy { $0.text == text && $0.closedCleanly })
     }
 
     @Test("a client that is refused during a large upload always receives the reason")
-    func refusedInFullFlow() async throws {
+    func refusedDuringUpload() async throws {
         let made = try await TestCertificates.made()
         let list = try await CertificateAllowlist(parsing: made.fingerprint(of: made.client))
         let tls = try TLSContext.server(
@@ -38,7 +38,7 @@ struct SocketTests {
         let text = String(repeating: "w", count: 4_000_000)
         let transcripts = try await Sockets.serve(tls) { port in
             for _ in 0..<20 {
-                let refused = try await Sockets.call(port: port, client, saying: text)
+                let refused = try await Sockets.call(port: port, client, sending: text)
                 #expect(refused.errors.first == "\(TLSError.refused("it requires a client certificate"))")
             }
         }
@@ -46,7 +46,7 @@ struct SocketTests {
     }
 
     /// Responds only after the peer has closed its output.
-    private final class Patient: ChannelInboundHandler {
+    private final class HalfCloseResponder: ChannelInboundHandler {
         typealias InboundIn = ByteBuffer
         func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
             guard case ChannelEvent.inputClosed = event else { return context.fireUserInboundEventTriggered(event) }
@@ -56,13 +56,13 @@ struct SocketTests {
     }
 
     @Test("a half-closed client still receives the response, but cannot write")
-    func halfEnd() async throws {
+    func halfClose() async throws {
         let (serverTLS, tls) = try await (Sockets.server(), Sockets.client())
         let server = try await ServerBootstrap(group: Sockets.loops)
             .childChannelOption(.allowRemoteHalfClosure, value: true)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHandlers(TLSHandler(server: serverTLS), Patient())
+                    try channel.pipeline.syncOperations.addHandlers(TLSHandler(server: serverTLS), HalfCloseResponder())
                 }
             }.bind(host: "127.0.0.1", port: 0).get()
         let loop = Sockets.loops.next()
@@ -84,7 +84,7 @@ struct SocketTests {
     }
 
     /// Pauses reading briefly after each batch of reads.
-    private final class Hesitant: ChannelDuplexHandler {
+    private final class SlowReader: ChannelDuplexHandler {
         typealias InboundIn = ByteBuffer
         typealias OutboundIn = ByteBuffer
         private var isAllowed = true
@@ -120,7 +120,7 @@ struct SocketTests {
                 .channelInitializer { channel in
                     channel.eventLoop.makeCompletedFuture {
                         try channel.pipeline.syncOperations.addHandlers(
-                            TLSHandler(client: tls, host: "localhost"), Hesitant(), Collector(done))
+                            TLSHandler(client: tls, host: "localhost"), SlowReader(), Collector(done))
                     }
                 }.connect(host: "127.0.0.1", port: port).get()
             channel.writeAndFlush(ByteBuffer(string: "all of it, please"), promise: nil)
@@ -131,7 +131,7 @@ struct SocketTests {
     }
 
     /// Opens a connection without TLS and sends `bytes`.
-    private func plain(_ port: Int, saying bytes: [UInt8]) async throws -> (any Channel, EventLoopFuture<Transcript>) {
+    private func plain(_ port: Int, sending bytes: [UInt8]) async throws -> (any Channel, EventLoopFuture<Transcript>) {
         let loop = Sockets.loops.next()
         let done = loop.makePromise(of: Transcript.self)
         let channel = try await ClientBootstrap(group: loop).channelInitializer { channel in
@@ -157,10 +157,10 @@ struct SocketTests {
             let partialHello: [UInt8] = [0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3]
             var ended: [EventLoopFuture<Transcript>] = []
             for bytes in [[], partialHello, Array("GET / HTTP/1.1\r\n\r\n".utf8), Array("SSH-2.0-x\r\n".utf8)] {
-                ended.append(try await plain(port, saying: bytes).1)
+                ended.append(try await plain(port, sending: bytes).1)
             }
-            try await plain(port, saying: partialHello).0.close().get()
-            let served = try await Sockets.call(port: port, Sockets.client(), saying: "me too")
+            try await plain(port, sending: partialHello).0.close().get()
+            let served = try await Sockets.call(port: port, Sockets.client(), sending: "me too")
             #expect(served.text == "me too" && served.errors.isEmpty)
             for each in ended { _ = try await each.get() }
         }
@@ -177,7 +177,7 @@ struct SocketTests {
             return channel.eventLoop.makeSucceededVoidFuture()
         }.bind(host: "127.0.0.1", port: 0).get()
         let transcript = try await Sockets.call(
-            port: #require(server.localAddress?.port), Sockets.client(), saying: "x")
+            port: #require(server.localAddress?.port), Sockets.client(), sending: "x")
         #expect(transcript.errors == ["\(TLSError.notTLS)"])
         try await server.close()
     }

@@ -13,7 +13,7 @@ struct Transcript: Sendable {
     var errors: [String] = []
     var version = ""
     /// Whether the peer shut down TLS cleanly before the socket closed.
-    var endedWell: Bool { errors.isEmpty }
+    var closedCleanly: Bool { errors.isEmpty }
 }
 
 /// Collects inbound data until the connection closes, and optionally responds to it.
@@ -52,7 +52,7 @@ enum Sockets {
 
     /// Connects to a server, sends `text` and reads until the server closes the connection.
     static func call(
-        port: Int, _ tls: TLSContext, host: String = "localhost", saying text: String = "", seconds: Int64 = 30
+        port: Int, _ tls: TLSContext, host: String = "localhost", sending text: String = "", seconds: Int64 = 30
     ) async throws -> Transcript {
         let loop = loops.next()
         let done = loop.makePromise(of: Transcript.self)
@@ -105,8 +105,9 @@ enum Sockets {
             certificateFile: made[keyPath: pair].certificate, keyFile: made[keyPath: pair].key, allowlist: nil)
     }
 
-    static func client(showing pair: KeyPath<TestCertificates, TestCertificates.Pair>? = nil) async throws -> TLSContext
-    {
+    static func client(
+        presenting pair: KeyPath<TestCertificates, TestCertificates.Pair>? = nil
+    ) async throws -> TLSContext {
         let made = try await TestCertificates.made()
         let presented = pair.map { made[keyPath: $0] }
         return try .client(

@@ -20,14 +20,14 @@ struct TLSHandlerTests {
         defer { pair.end() }
         let text = step == 1 ? String(Self.longText.prefix(20_000)) : Self.longText
         // This write precedes the end of the handshake, so it must be buffered.
-        let results = Pair.Fates()
+        let results = Pair.WriteResults()
         pair.write("hello ", on: pair.client, into: results)
-        #expect(results.told.isEmpty)
-        try pair.carry(step: step)
+        #expect(results.values.isEmpty)
+        try pair.transferBytes(step: step)
         pair.write(text, on: pair.client, into: results)
         pair.write("and to you", on: pair.server, into: results)
-        try pair.carry(step: step)
-        #expect(results.told == ["written", "written", "written"])
+        try pair.transferBytes(step: step)
+        #expect(results.values == ["written", "written", "written"])
         #expect(String(buffer: pair.atServer.received) == "hello " + text)
         #expect(String(buffer: pair.atClient.received) == "and to you")
         #expect(pair.atServer.established?.version == (version == .tls12 ? "TLSv1.2" : "TLSv1.3"))
@@ -38,20 +38,20 @@ struct TLSHandlerTests {
     func writes() async throws {
         let pair = try await Pair.make()
         defer { pair.end() }
-        let results = Pair.Fates()
+        let results = Pair.WriteResults()
         for number in 0..<100 {
             // Every tenth write is empty, and must not be passed to OpenSSL.
             pair.write(number % 10 == 0 ? "" : "secret\(number);", on: pair.client, into: results, flush: false)
         }
-        #expect(results.told.isEmpty)
+        #expect(results.values.isEmpty)
         pair.client.flush()
-        try pair.carry { #expect(!$0.readableBytesView.contains(sequence: Array("secret".utf8))) }
-        #expect(results.told == Array(repeating: "written", count: 100))
+        try pair.transferBytes { #expect(!$0.readableBytesView.contains(sequence: Array("secret".utf8))) }
+        #expect(results.values == Array(repeating: "written", count: 100))
         let expected = (0..<100).filter { $0 % 10 != 0 }.map { "secret\($0);" }.joined()
         #expect(String(buffer: pair.atServer.received) == expected)
         // A write's completion callback may start the next write immediately.
         pair.write("a", on: pair.client) { pair.client.writeAndFlush(ByteBuffer(string: "b"), promise: nil) }
-        try pair.carry()
+        try pair.transferBytes()
         #expect(String(buffer: pair.atServer.received) == expected + "ab")
     }
 
@@ -60,15 +60,15 @@ struct TLSHandlerTests {
         for isClean in [true, false] {
             let pair = try await Pair.make()
             defer { pair.end() }
-            try pair.carry()
+            try pair.transferBytes()
             pair.server.writeAndFlush(ByteBuffer(string: "all or part?"), promise: nil)
             if isClean {
                 pair.server.close(promise: nil)
             }
-            try pair.carry()
+            try pair.transferBytes()
             if !isClean { pair.client.pipeline.fireChannelInactive() }
             #expect(
-                pair.atClient.story
+                pair.atClient.events
                     == (isClean ? ["read", "inactive"] : ["read", "\(TLSError.truncated)", "inactive"]))
         }
     }
@@ -78,13 +78,13 @@ struct TLSHandlerTests {
         for cause in ["garbage", "silence", "close", "gone"] {
             let pair = try await Pair.make()
             defer { pair.end() }
-            let results = Pair.Fates()
+            let results = Pair.WriteResults()
             for _ in 0..<3 { pair.write("x", on: pair.client, into: results) }
             switch cause {
             case "garbage": pair.client.pipeline.fireChannelRead(ByteBuffer(string: "HTTP/1.1 400 Bad Request\r\n\r\n"))
             case "silence":
                 pair.loop.advanceTime(by: .milliseconds(9_999))
-                #expect(results.told.isEmpty && pair.client.isActive)
+                #expect(results.values.isEmpty && pair.client.isActive)
                 pair.loop.advanceTime(by: .milliseconds(1))
             case "close": pair.client.close(promise: nil)
             default: pair.client.pipeline.fireChannelInactive()
@@ -97,7 +97,7 @@ struct TLSHandlerTests {
                 case "close": ChannelError.ioOnClosedChannel
                 default: TLSError.closedInHandshake
                 }
-            #expect(results.told == Array(repeating: "\(reason)", count: 3), "\(cause)")
+            #expect(results.values == Array(repeating: "\(reason)", count: 3), "\(cause)")
             #expect(pair.atClient.isInactive)
             #expect(pair.atClient.errors.map { "\($0)" } == (cause == "close" ? [] : ["\(reason)"]), "\(cause)")
         }
@@ -107,7 +107,7 @@ struct TLSHandlerTests {
     func garbage() async throws {
         let steady = try await Pair.make()
         defer { steady.end() }
-        try steady.carry()
+        try steady.transferBytes()
         var random = SplitMix64(seed: 7)
         var noticed = 0
         // Reuse the contexts, because loading the system's CA certificates takes longer than the rest of a round.
@@ -134,11 +134,11 @@ struct TLSHandlerTests {
                     bytes.setInteger(old ^ UInt8.random(in: 1...255, using: &random), at: offset)
                 }
             }
-            try pair.carry(change: corrupt)
+            try pair.transferBytes(change: corrupt)
             pair.client.writeAndFlush(ByteBuffer(string: "question"), promise: nil)
-            try pair.carry(change: corrupt)
+            try pair.transferBytes(change: corrupt)
             pair.server.writeAndFlush(ByteBuffer(string: "answer"), promise: nil)
-            try pair.carry(change: corrupt)
+            try pair.transferBytes(change: corrupt)
             // Data arrives completely or not at all. A corrupt length makes the receiver wait for more, until the
             // caller times out.
             #expect(["", "question"].contains(String(buffer: pair.atServer.received)), "round \(round)")
@@ -146,7 +146,7 @@ struct TLSHandlerTests {
             if !pair.atServer.tlsErrors.isEmpty || !pair.atClient.tlsErrors.isEmpty { noticed += 1 }
             pair.end()
             steady.client.writeAndFlush(ByteBuffer(string: "."), promise: nil)
-            try steady.carry()
+            try steady.transferBytes()
             #expect(steady.atServer.received.readableBytes == round + 1, "round \(round)")
         }
         #expect(steady.atClient.errors.isEmpty && steady.atServer.errors.isEmpty)

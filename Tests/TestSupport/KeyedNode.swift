@@ -17,19 +17,19 @@ struct KeyedNode {
     var headers: [(String, String)] = []
 
     /// - Parameter behind: The older state that this node has applied, while the cluster is at `ahead`.
-    init(_ auth: DoorOptions = DoorOptions(), ahead: LocalService? = nil, behind: LocalService? = nil) throws {
+    init(_ auth: AuthOptions = AuthOptions(), ahead: LocalService? = nil, behind: LocalService? = nil) throws {
         let (service, random, start) = (try ahead ?? LocalService(), SeededRandom(), ContinuousClock.now)
         let clock = self.clock
-        var options = OperationOptions(clockNanoseconds: { clock.nanoseconds }, random: { random.next() }, door: auth)
-        options.steadyClock = { start + .nanoseconds(clock.nanoseconds - TestClock.start) }
+        var options = OperationOptions(clockNanoseconds: { clock.nanoseconds }, random: { random.next() }, auth: auth)
+        options.monotonicClock = { start + .nanoseconds(clock.nanoseconds - TestClock.start) }
         var backend: any MemoryService = service
-        if let behind { backend = NodeBehind(ahead: service, before: behind) }
+        if let behind { backend = LaggingNode(ahead: service, before: behind) }
         self.service = service
         api = MemoryAPI(MemoryOperations(service: backend, options: options))
     }
 
     /// Returns a node whose first key is an admin key of the agent `root`.
-    static func closed(_ auth: DoorOptions = DoorOptions(), _ more: String = "") async throws -> KeyedNode {
+    static func withRootKey(_ auth: AuthOptions = AuthOptions(), _ more: String = "") async throws -> KeyedNode {
         let node = try KeyedNode(auth)
         await node.expect(201, "POST \(keys)", body("root", "admin:**", more), by: nil)
         return node
@@ -64,7 +64,7 @@ struct KeyedNode {
         return node
     }
 
-    func ask(_ line: String, _ json: String? = nil, by agent: String?) async -> APIResponse {
+    func call(_ line: String, _ json: String? = nil, by agent: String?) async -> APIResponse {
         let (method, target) = line.splitOnce(" ") ?? ("", "")
         let path = target.splitOnce("?")?.before ?? target
         var request = APIRequest(
@@ -81,8 +81,8 @@ struct KeyedNode {
     }
 
     func rpc(_ method: String, _ parameters: String, by agent: String?) async -> APIResponse {
-        let meta = method == "subscriptions/listen" ? ",'_meta':\(Contract.statelessMeta.text)" : ""
-        return await with("mcp-protocol-version", "2025-11-25").ask(
+        let meta = method == "subscriptions/listen" ? ",'_meta':\(APIFixture.statelessMeta.text)" : ""
+        return await with("mcp-protocol-version", "2025-11-25").call(
             "POST /mcp", "{'jsonrpc':'2.0','id':1,'method':'\(method)','params':{\(parameters)\(meta)}}", by: agent)
     }
 
@@ -91,7 +91,7 @@ struct KeyedNode {
         _ status: Int, _ line: String, _ json: String? = nil, by agent: String?,
         at location: SourceLocation = #_sourceLocation
     ) async -> JSONValue {
-        let response = await ask(line, json, by: agent)
+        let response = await call(line, json, by: agent)
         #expect(response.status == status, "\(line) \(json ?? ""): \(response.text)", sourceLocation: location)
         return response.text.hasPrefix("{") ? response.json : .null
     }

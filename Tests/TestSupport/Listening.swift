@@ -40,7 +40,7 @@ func waitUntil(_ what: String, _ holds: () async throws -> Bool) async throws {
     }
 }
 
-struct HeldClient {
+struct PausedClient {
     private final class Inbox: ChannelInboundHandler, Sendable {
         typealias InboundIn = ByteBuffer
         let bytes = Mutex(ByteBuffer())
@@ -72,5 +72,5 @@ struct HeldClient {
         return inbox.bytes.withLock { String(buffer: $0) }
     }
 
-    func leave() { channel.close(promise: nil) }
+    func disconnect() { channel.close(promise: nil) }
 }

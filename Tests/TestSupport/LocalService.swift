@@ -22,7 +22,7 @@ final class LocalService: MemoryService {
         var readFailure: ServiceError?
         var barriers: [Consistency] = []
         var touched: [[String]] = []
-        var queuedTouches: [(ids: [String], recaller: Recaller)] = []
+        var queuedTouches: [(ids: [String], recaller: RecallCaller)] = []
         var submitted: [CommandEnvelope] = []
         var afterBarrier: (@Sendable () async -> Void)?
     }
@@ -86,7 +86,7 @@ final class LocalService: MemoryService {
         return try result.get()
     }
 
-    func enqueueTouch(ids: [String], by recaller: Recaller) {
+    func enqueueTouch(ids: [String], by recaller: RecallCaller) {
         state.withLock { state in
             state.touched.append(ids)
             state.queuedTouches.append((ids, recaller))
@@ -186,7 +186,7 @@ final class TestClock: Sendable {
 }
 
 /// The HTTP API over a fresh store, called in process.
-struct Contract {
+struct APIFixture {
     let service: LocalService
     let clock = TestClock()
     let api: MemoryAPI

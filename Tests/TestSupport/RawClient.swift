@@ -13,14 +13,14 @@ import Darwin
 #endif
 
 enum RawClient {
-    struct Answer: Sendable {
+    struct Response: Sendable {
         var status: Int
         var headers: [(name: String, value: String)]
         var body: String
         func header(_ name: String) -> String? { headers.first { $0.name == name }?.value }
     }
     struct Failure: Error {
-        var doing: String
+        var operation: String
         var code: Int32
     }
     private static let deadlineSeconds = 20
@@ -29,26 +29,26 @@ enum RawClient {
     /// connection.
     /// - Parameter headAt: The indexes of responses to HEAD requests, which have a length but no body.
     static func exchange(
-        port: Int, answers: Int, _ chunks: [String], headAt: Set<Int> = []
-    ) async throws -> [Answer] {
+        port: Int, responses: Int, _ chunks: [String], headAt: Set<Int> = []
+    ) async throws -> [Response] {
         try await withCheckedThrowingContinuation { continuation in
             // Blocking calls stay off the threads that run the server.
             Thread.detachNewThread {
-                continuation.resume(with: Result { try blocking(port, answers, chunks, headAt) })
+                continuation.resume(with: Result { try blocking(port, responses, chunks, headAt) })
             }
         }
     }
 
     private static func blocking(
         _ port: Int, _ wanted: Int, _ chunks: [String], _ headAt: Set<Int>
-    ) throws -> [Answer] {
+    ) throws -> [Response] {
         #if canImport(Glibc)
         let kind = Int32(SOCK_STREAM.rawValue)
         #else
         let kind = SOCK_STREAM
         #endif
         let descriptor = socket(AF_INET, kind, 0)
-        guard descriptor >= 0 else { throw Failure(doing: "socket", code: errno) }
+        guard descriptor >= 0 else { throw Failure(operation: "socket", code: errno) }
         defer { close(descriptor) }
         var timeout = timeval(tv_sec: deadlineSeconds, tv_usec: 0)
         setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
@@ -62,7 +62,7 @@ enum RawClient {
                 connect(descriptor, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
             }
         }
-        guard connected == 0 else { throw Failure(doing: "connect", code: errno) }
+        guard connected == 0 else { throw Failure(operation: "connect", code: errno) }
         for text in chunks {
             // A server that has responded and closed may reject the remaining bytes. Its response is still read.
             guard sendAll(descriptor, Array(text.utf8)) else { break }
@@ -74,7 +74,7 @@ enum RawClient {
             if responses.count >= wanted { return responses }
             let count = recv(descriptor, &chunk, chunk.count, 0)
             if count == 0 || (count < 0 && errno == ECONNRESET) { return parse(received, headAt) }
-            guard count > 0 else { throw Failure(doing: "receive", code: errno) }
+            guard count > 0 else { throw Failure(operation: "receive", code: errno) }
             received.append(contentsOf: chunk[..<count])
         }
     }
@@ -98,8 +98,8 @@ enum RawClient {
     }
 
     /// Parses the complete responses at the start of `bytes`.
-    private static func parse(_ bytes: [UInt8], _ headAt: Set<Int>) -> [Answer] {
-        var responses: [Answer] = []
+    private static func parse(_ bytes: [UInt8], _ headAt: Set<Int>) -> [Response] {
+        var responses: [Response] = []
         var rest = bytes[...]
         while let end = rest.firstRange(of: Array("\r\n\r\n".utf8)) {
             let lines = String(decoding: rest[..<end.lowerBound], as: UTF8.self).components(separatedBy: "\r\n")
@@ -116,7 +116,7 @@ enum RawClient {
             let body = rest[end.upperBound...]
             guard body.count >= length else { break }
             responses.append(
-                Answer(status: status, headers: headers, body: String(decoding: body.prefix(length), as: UTF8.self)))
+                Response(status: status, headers: headers, body: String(decoding: body.prefix(length), as: UTF8.self)))
             rest = body.dropFirst(length)
         }
         return responses

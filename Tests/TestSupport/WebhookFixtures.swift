@@ -13,25 +13,25 @@ import Testing
 @testable import Webhooks
 
 /// Wakes a waiting test at every event, so that it can check its condition again.
-final class Bell: Sendable {
-    private let rings: AsyncStream<Void>
-    private let ringing: AsyncStream<Void>.Continuation
+final class EventSignal: Sendable {
+    private let stream: AsyncStream<Void>
+    private let continuation: AsyncStream<Void>.Continuation
 
-    init() { (rings, ringing) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1)) }
+    init() { (stream, continuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1)) }
 
-    func ring() { ringing.yield() }
+    func notify() { continuation.yield() }
 
     /// Waits until `holds` returns true, and fails the test after `seconds`. Supports one waiter at a time.
-    func until(_ what: String, seconds: Int = 20, _ holds: () async throws -> Bool) async throws {
+    func wait(for what: String, seconds: Int = 20, _ holds: () async throws -> Bool) async throws {
         let start = ContinuousClock.now
         // Wake the waiter at the deadline even if no more events arrive.
         let alarm = Task { [self] in
             do { try await Task.sleep(for: .seconds(seconds)) } catch { return }
-            ring()
+            notify()
         }
         defer { alarm.cancel() }
-        ring()
-        for await _ in rings {
+        notify()
+        for await _ in stream {
             if try await holds() { return }
             try #require(ContinuousClock.now - start < .seconds(seconds), "not within \(seconds) s: \(what)")
         }
@@ -40,40 +40,41 @@ final class Bell: Sendable {
 
 /// Records webhook requests and responds as scripted. Requests to a URL in `silent` hang until the sender cancels them.
 final class WebhookReceiver: Sendable {
-    struct Got: Sendable {
+    struct Request: Sendable {
         var url: String
         var body: String
         var headers: [String: String]
         var number: Int64 { headers["x-mneme-delivery"].flatMap { Int64($0) } ?? -1 }
     }
     private struct State {
-        var got: [Got] = []
+        var requests: [Request] = []
         var problems: [String: String] = [:]
         var silent: Set<String> = []
         var running: [String: Int] = [:]
-        var runningMost = 0
-        var runningMostOfOne = 0
+        var peakInFlight = 0
+        var peakInFlightPerURL = 0
     }
     private let state = Mutex(State())
-    let bell: Bell
+    let events: EventSignal
 
-    init(bell: Bell) { self.bell = bell }
+    init(events: EventSignal) { self.events = events }
 
-    func send(_ message: WebhookMessage, _ url: String) async -> WebhookAnswer {
+    func send(_ message: WebhookMessage, _ url: String) async -> WebhookResult {
         let headers = Dictionary(uniqueKeysWithValues: message.headers.map { ($0.name, $0.value) })
         let (problem, isSilent) = state.withLock { state in
-            state.got.append(Got(url: url, body: String(decoding: message.body, as: UTF8.self), headers: headers))
+            state.requests.append(
+                Request(url: url, body: String(decoding: message.body, as: UTF8.self), headers: headers))
             state.running[url, default: 0] += 1
-            state.runningMost = max(state.runningMost, state.running.values.reduce(0, +))
-            state.runningMostOfOne = max(state.runningMostOfOne, state.running[url] ?? 0)
+            state.peakInFlight = max(state.peakInFlight, state.running.values.reduce(0, +))
+            state.peakInFlightPerURL = max(state.peakInFlightPerURL, state.running[url] ?? 0)
             return (state.problems[url], state.silent.contains(url))
         }
-        bell.ring()
+        events.notify()
         if isSilent { await Self.cancellation() }
         state.withLock { $0.running[url, default: 1] -= 1 }
         if isSilent { return .failed(reason: "cancelled") }
-        guard let problem else { return .taken }
-        return Int(problem.drop { !$0.isNumber }).map { WebhookAnswer(status: $0) } ?? .failed(reason: problem)
+        guard let problem else { return .delivered }
+        return Int(problem.drop { !$0.isNumber }).map { WebhookResult(status: $0) } ?? .failed(reason: problem)
     }
 
     private static func cancellation() async {
@@ -84,37 +85,37 @@ final class WebhookReceiver: Sendable {
 
     func fail(_ url: String, _ problem: String?) { state.withLock { $0.problems[url] = problem } }
     func silence(_ url: String) { state.withLock { _ = $0.silent.insert(url) } }
-    func got(_ url: String) -> [Got] { state.withLock { $0.got.filter { $0.url == url } } }
-    var count: Int { state.withLock { $0.got.count } }
-    var runningMost: Int { state.withLock { $0.runningMost } }
-    var runningMostOfOne: Int { state.withLock { $0.runningMostOfOne } }
+    func requests(to url: String) -> [Request] { state.withLock { $0.requests.filter { $0.url == url } } }
+    var count: Int { state.withLock { $0.requests.count } }
+    var peakInFlight: Int { state.withLock { $0.peakInFlight } }
+    var peakInFlightPerURL: Int { state.withLock { $0.peakInFlightPerURL } }
 }
 
-final class HandClock: Clock, TimeSource {
+final class ManualClock: Clock, TimeSource {
     private let now = Mutex<UInt64>(1_000_000_000)
     func monotonicNanoseconds() -> UInt64 { now.withLock { $0 } }
     func wallNanoseconds() -> Int64 { TestClock.start }
-    func after(nanoseconds: UInt64, on lane: any Lane, _ work: @escaping @Sendable () -> Void) {}
+    func after(nanoseconds: UInt64, on lane: any SerialQueue, _ work: @escaping @Sendable () -> Void) {}
     func advance(seconds: UInt64) { now.withLock { $0 += seconds * 1_000_000_000 } }
 }
 
 /// A service that signals every read and write, so that a test can wait for the dispatcher to poll or to settle
 /// deliveries.
-final class RingingService: MemoryService {
+final class SignalingService: MemoryService {
     private let base: LocalService
-    private let bell: Bell
+    private let events: EventSignal
     private let counts = Mutex((reads: 0, failures: 0))
 
-    init(_ base: LocalService, _ events: Bell) {
+    init(_ base: LocalService, _ events: EventSignal) {
         self.base = base
-        self.bell = events
+        self.events = events
     }
     var reads: Int { counts.withLock { $0.reads } }
     /// The number of writes that failed.
     var failures: Int { counts.withLock { $0.failures } }
 
     func submit(_ envelope: CommandEnvelope, timeoutMilliseconds: Int) async throws(ServiceError) -> Committed {
-        defer { bell.ring() }
+        defer { events.notify() }
         do throws(ServiceError) {
             return try await base.submit(envelope, timeoutMilliseconds: timeoutMilliseconds)
         } catch {
@@ -127,14 +128,14 @@ final class RingingService: MemoryService {
     ) async throws(ServiceError) -> Result {
         defer {
             counts.withLock { $0.reads += 1 }
-            bell.ring()
+            events.notify()
         }
         return try await base.read(body)
     }
     func featureLevel() -> UInt16 { base.featureLevel() }
     func keyRing() -> KeyRing { base.keyRing() }
     func recentDigests() -> [RecentDigests.Entry] { base.recentDigests() }
-    func enqueueTouch(ids: [String], by recaller: Recaller) { base.enqueueTouch(ids: ids, by: recaller) }
+    func enqueueTouch(ids: [String], by recaller: RecallCaller) { base.enqueueTouch(ids: ids, by: recaller) }
     func readBarrier(_ consistency: Consistency, timeoutMilliseconds: Int) async throws(ServiceError) -> ReadStamp {
         try await base.readBarrier(consistency, timeoutMilliseconds: timeoutMilliseconds)
     }
@@ -143,12 +144,12 @@ final class RingingService: MemoryService {
 }
 
 /// A running webhook dispatcher over a fresh store.
-struct Dispatching: Sendable {
-    let contract: Contract
-    let bell: Bell
+struct DispatcherFixture: Sendable {
+    let api: APIFixture
+    let events: EventSignal
     let receiver: WebhookReceiver
-    let clock = HandClock()
-    let service: RingingService
+    let clock = ManualClock()
+    let service: SignalingService
     private let leads = LeaderFlag()
 
     private final class LeaderFlag: Sendable {
@@ -156,23 +157,23 @@ struct Dispatching: Sendable {
     }
 
     private init() throws {
-        bell = Bell()
-        contract = try Contract()
-        receiver = WebhookReceiver(bell: bell)
-        service = RingingService(contract.service, bell)
+        events = EventSignal()
+        api = try APIFixture()
+        receiver = WebhookReceiver(events: events)
+        service = SignalingService(api.service, events)
     }
 
     /// - Parameter prepare: Runs before the dispatcher's first poll.
     static func run(
-        prepare: (Dispatching) async throws -> Void = { _ in }, _ body: (Dispatching) async throws -> Void
+        prepare: (DispatcherFixture) async throws -> Void = { _ in }, _ body: (DispatcherFixture) async throws -> Void
     ) async throws {
-        let fixture = try Dispatching()
+        let fixture = try DispatcherFixture()
         try await prepare(fixture)
-        let (receiver, leads, bell) = (fixture.receiver, fixture.leads, fixture.bell)
+        let (receiver, leads, bell) = (fixture.receiver, fixture.leads, fixture.events)
         let dispatcher = WebhookDispatcher(
             service: fixture.service,
             isLeader: {
-                bell.ring()
+                bell.notify()
                 return leads.value.withLock { value in
                     value.asked += 1
                     return value.leads
@@ -192,31 +193,31 @@ struct Dispatching: Sendable {
     }
 
     func subscribe(_ url: String, more: String = "") async throws {
-        let made = await contract.send("POST", "/api/v1/subscriptions", json: #"{"url":"\#(url)"\#(more)}"#)
+        let made = await api.send("POST", "/api/v1/subscriptions", json: #"{"url":"\#(url)"\#(more)}"#)
         try #require(made.status == 201, "\(made.text)")
     }
 
     func store(_ title: String, namespace: String = "global") async throws {
-        _ = try await contract.create(#"{"title":"\#(title)","content":"c","namespace":"\#(namespace)"}"#)
+        _ = try await api.create(#"{"title":"\#(title)","content":"c","namespace":"\#(namespace)"}"#)
     }
 
     /// Returns the subscription's dispatch count and failure count, as the API reports them.
     func counts(_ url: String) async -> [Int] {
-        let rows = await contract.send("GET", "/api/v1/subscriptions").json["subscriptions"]?.arrayValue
+        let rows = await api.send("GET", "/api/v1/subscriptions").json["subscriptions"]?.arrayValue
         let row = rows?.first { $0["url"]?.stringValue == url }
         return [row?["dispatch_count"]?.integerValue ?? -1, row?["failure_count"]?.integerValue ?? -1]
     }
 
     /// Waits until the dispatcher has completed `count` more polls.
-    func looks(_ count: Int = 2) async throws {
+    func waitForPolls(_ count: Int = 2) async throws {
         let before = service.reads
-        try await bell.until("\(count) polls") { service.reads > before + count }
+        try await events.wait(for: "\(count) polls") { service.reads > before + count }
     }
 
     /// Revokes leadership until the dispatcher has noticed, then restores it.
     func loseLeadership() async throws {
         leads.value.withLock { $0 = (false, 0) }
-        try await bell.until("the loss is noticed") { leads.value.withLock { $0.asked } > 4 }
+        try await events.wait(for: "the loss is noticed") { leads.value.withLock { $0.asked } > 4 }
         leads.value.withLock { $0.leads = true }
     }
 }

@@ -43,9 +43,9 @@ import struct RaftCore.SplitMix64
     }
 
     @Test func `a space is read as a plus sign in a URL query`() {
-        #expect(WrittenTime("2026-12-21T16:59:42 01:00", hasFormBlanks: true)?.text == "2026-12-21T15:59:42+00:00")
-        #expect(WrittenTime("2026-12-21 16:59:42 0100", hasFormBlanks: true)?.text == "2026-12-21T15:59:42+00:00")
-        #expect(WrittenTime("2026-12-21 01:00", hasFormBlanks: true)?.text == "2026-12-21T01:00:00+00:00")
+        #expect(WrittenTime("2026-12-21T16:59:42 01:00", spaceMayBePlus: true)?.text == "2026-12-21T15:59:42+00:00")
+        #expect(WrittenTime("2026-12-21 16:59:42 0100", spaceMayBePlus: true)?.text == "2026-12-21T15:59:42+00:00")
+        #expect(WrittenTime("2026-12-21 01:00", spaceMayBePlus: true)?.text == "2026-12-21T01:00:00+00:00")
     }
 
     @Test func `times beyond the supported years are clamped`() {
@@ -64,7 +64,7 @@ import struct RaftCore.SplitMix64
                 seconds: seconds, nanoseconds: Int64.random(in: 0..<1_000_000_000, using: &random) / scale * scale)
             let text = Timestamp.text(instant)
             #expect(WrittenTime(text)?.instant == instant)
-            #expect(Timestamp.normal(text) == text)
+            #expect(Timestamp.normalized(text) == text)
             if let last {
                 #expect((last.instant < instant) == last.text.utf8.lexicographicallyPrecedes(text.utf8))
             }
@@ -103,8 +103,8 @@ import struct RaftCore.SplitMix64
             let text = (0..<Int.random(in: 0...14, using: &random)).map { _ in
                 pieces.randomElement(using: &random) ?? ""
             }
-            if let time = WrittenTime(text.joined(), hasFormBlanks: Bool.random(using: &random)) {
-                #expect(time.instant <= time.end && Timestamp.normal(time.text) == time.text)
+            if let time = WrittenTime(text.joined(), spaceMayBePlus: Bool.random(using: &random)) {
+                #expect(time.instant <= time.end && Timestamp.normalized(time.text) == time.text)
             }
         }
     }

@@ -16,7 +16,7 @@ import Testing
         return index
     }
 
-    static func answers(_ index: VectorIndex) throws -> [[VectorMatch]] {
+    static func searchResults(_ index: VectorIndex) throws -> [[VectorMatch]] {
         try vectors[1_100..<1_140].map { try index.walkOnly($0, count: 10, breadth: 40) }
     }
 
@@ -28,7 +28,7 @@ import Testing
         let opened = try VectorIndexFile.open(path, parameters: index.parameters)
         #expect(opened.coveredIndex == 77)
         let loaded = opened.index
-        #expect(try Self.answers(loaded) == Self.answers(index))
+        #expect(try Self.searchResults(loaded) == Self.searchResults(index))
         #expect(loaded.baseLayerHash == index.baseLayerHash)
         #expect(loaded.liveCount == index.liveCount && loaded.unlinkedCount == 30)
         for both in [index, loaded] {
@@ -37,11 +37,11 @@ import Testing
             try both.linkAll()
         }
         #expect(loaded.baseLayerHash == index.baseLayerHash)
-        #expect(try Self.answers(loaded) == Self.answers(index))
+        #expect(try Self.searchResults(loaded) == Self.searchResults(index))
         // The file can be replaced while the loaded index still maps it.
         try loaded.save(to: path, coveredIndex: 78)
-        #expect(try Self.answers(VectorIndexFile.open(path).index) == Self.answers(index))
-        #expect(try Self.answers(loaded) == Self.answers(index))
+        #expect(try Self.searchResults(VectorIndexFile.open(path).index) == Self.searchResults(index))
+        #expect(try Self.searchResults(loaded) == Self.searchResults(index))
         #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path) == ["vectors"])
     }
 
@@ -82,8 +82,8 @@ import Testing
         let index = try Self.sample()
         try index.save(to: path, coveredIndex: 1)
         let whole = [UInt8](try Data(contentsOf: URL(fileURLWithPath: path)))
-        let expected = try Self.answers(index)
-        var random = Chance(4)
+        let expected = try Self.searchResults(index)
+        var random = SeededGenerator(4)
         var refused = 0
         for round in 0..<500 {
             var bytes = whole
@@ -98,7 +98,7 @@ import Testing
             try Data(bytes).write(to: URL(fileURLWithPath: path))
             do {
                 // If the file is accepted, the corruption was in the padding.
-                #expect(try Self.answers(VectorIndexFile.open(path).index) == expected)
+                #expect(try Self.searchResults(VectorIndexFile.open(path).index) == expected)
             } catch let error as VectorIndexError {
                 refused += 1
                 if case .damaged = error { continue }
@@ -116,8 +116,8 @@ import Testing
         let whole = [UInt8](try Data(contentsOf: URL(fileURLWithPath: path)))
         let good = try VectorIndexFile.Header(
             decoding: Array(whole[..<VectorIndexFile.headerBytes]), slotsMax: 1 << 20)
-        let expected = try Self.answers(Self.sample()).map { Set($0.map(\.key)) }
-        var chance = Chance(6)
+        let expected = try Self.searchResults(Self.sample()).map { Set($0.map(\.key)) }
+        var chance = SeededGenerator(6)
         var opened = 0
         var found = 0
         for round in 0..<300 {
@@ -145,12 +145,12 @@ import Testing
             let index: VectorIndex
             do { index = try VectorIndexFile.open(path, slotsMax: 1 << 16).index } catch { continue }
             opened += 1
-            for (matches, keys) in zip(try Self.answers(index), expected) {
+            for (matches, keys) in zip(try Self.searchResults(index), expected) {
                 found += keys.intersection(matches.map(\.key)).count
             }
             for key in 2_000..<2_020 { try index.append(key: Int64(key), vector: Self.vectors[key - 2_000]) }
             try index.linkAll()
-            #expect(try Self.answers(index).allSatisfy { Set($0.map(\.slot)).count == 10 }, "round \(round)")
+            #expect(try Self.searchResults(index).allSatisfy { Set($0.map(\.slot)).count == 10 }, "round \(round)")
         }
         // Structural damage is rejected. Three changed bytes of a vector or key affect only a few results.
         #expect((30..<300).contains(opened))

@@ -41,7 +41,7 @@ import Testing
     @Test(arguments: [0.5, 0.1, 0.01, 0.001])
     func `a filtered search returns the nearest allowed vectors and no others`(share: Double) throws {
         let index = try Self.shared.get()
-        var random = Chance(UInt64(share * 1_000))
+        var random = SeededGenerator(UInt64(share * 1_000))
         let passing = Set(Self.vectors.indices.filter { _ in Double(random.below(100_000)) < share * 100_000 })
         let bitmap = index.bitmap(keys: passing.map { Int64($0) })
         #expect(bitmap.count == passing.count)

@@ -6,7 +6,7 @@ import Testing
 @testable import VectorIndex
 
 /// SplitMix64, so that every run sees the same cases.
-struct Chance {
+struct SeededGenerator {
     private var state: UInt64
     init(_ seed: UInt64) { state = seed }
 
@@ -36,7 +36,7 @@ enum TestVectors {
     /// Returns vectors clustered around a few centres. They are harder to search than uniform vectors because
     /// neighbours differ little.
     static func clustered(_ count: Int, dimension: Int, clusters: Int = 40, seed: UInt64 = 1) -> [[Float]] {
-        var random = Chance(seed)
+        var random = SeededGenerator(seed)
         let centres = (0..<clusters).map { _ in unit((0..<dimension).map { _ in random.normal() }) }
         return (0..<count).map { _ in
             let centre = centres[random.below(clusters)]

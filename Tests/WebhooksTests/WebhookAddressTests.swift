@@ -51,7 +51,7 @@ import Testing
             ("[2001::1]", "reserved"), ("[2001:2::1]", "reserved"), ("[100::1]", "reserved"),
             ("[5f00::1]", "reserved"),
         ])
-    func givenToNobody(_ host: String, _ kind: String) throws {
+    func reservedAddresses(_ host: String, _ kind: String) throws {
         #expect(
             WebhookURL.problem("https://\(host)/") == "url points to a \(kind) address, which is refused as private")
         let bytes = try #require(IPAddress.v4(host) ?? IPAddress.v6(String(host.dropFirst().dropLast())))
@@ -97,7 +97,7 @@ import Testing
 
     @Test("a subscription accepts a non-ASCII namespace, but a client's URL is still validated")
     func namespaceOnly() async throws {
-        let contract = try Contract()
+        let contract = try APIFixture()
         let made = await contract.send(
             "POST", "/api/v1/subscriptions", json: #"{"namespace":"büro/größe","agent_id":"bob"}"#)
         #expect(made.status == 201, "\(made.text)")

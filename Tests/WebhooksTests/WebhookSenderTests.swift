@@ -16,17 +16,17 @@ import Testing
     private static let message = WebhookMessage(.example(), secretHash: [], nowNanoseconds: TestClock.start)
 
     /// A fake resolver. Lookups of names that start with `stuck` block until `free()` is called.
-    private final class Names: Sendable {
+    private final class FakeResolver: Sendable {
         private let release = DispatchSemaphore(value: 0)
         let asked = Mutex<[String]>([])
-        let bell = Bell()
+        let bell = EventSignal()
         private let addresses: [[UInt8]]
 
         init(_ addresses: [[UInt8]] = [[127, 0, 0, 1]]) { self.addresses = addresses }
 
         func look(up host: String) throws -> [[UInt8]] {
             asked.withLock { $0.append(host) }
-            bell.ring()
+            bell.notify()
             if host.hasPrefix("stuck") {
                 release.wait()
                 release.signal()
@@ -37,7 +37,8 @@ import Testing
     }
 
     private static func withSender(
-        _ names: Names = Names(), threads: Int = 2, waitingMax: Int = 1, stuckAfter: TimeAmount = .hours(1),
+        _ names: FakeResolver = FakeResolver(), threads: Int = 2, waitingMax: Int = 1,
+        stuckAfter: TimeAmount = .hours(1),
         timeout: TimeAmount = .seconds(20), trusting: TLSContext? = nil,
         _ body: (WebhookSender, ResolverPool) async throws -> Void
     ) async throws {
@@ -72,7 +73,7 @@ import Testing
     }
 
     @Test("only 2xx counts as delivered, not other statuses, redirects, disconnects or timeouts")
-    func answers() async throws {
+    func responses() async throws {
         try await Self.withSender { sender, _ in
             try await Self.withServer { port, seen in
                 #expect(await sender.send(Self.message, to: "http://127.0.0.1:\(port)/204").problem == nil)
@@ -125,7 +126,7 @@ import Testing
 
     @Test("a subscriber that listens only on its second address is reached on the first attempt")
     func eachAddress() async throws {
-        let both = Names([[UInt8](repeating: 0, count: 15) + [1], [127, 0, 0, 1]])
+        let both = FakeResolver([[UInt8](repeating: 0, count: 15) + [1], [127, 0, 0, 1]])
         try await Self.withSender(both) { sender, _ in
             try await Self.withServer { port, seen in
                 #expect(await sender.send(Self.message, to: "http://localhost:\(port)/204").problem == nil)
@@ -147,7 +148,7 @@ import Testing
 
     @Test("the deadline includes the name lookup, and a late result is ignored")
     func lateName() async throws {
-        let names = Names()
+        let names = FakeResolver()
         try await Self.withServer { port, seen in
             try await Self.withSender(names, threads: 1, timeout: .milliseconds(500)) { sender, _ in
                 let stuck = await sender.send(Self.message, to: "https://stuck.example.com/").problem
@@ -164,15 +165,15 @@ import Testing
 
     @Test("lookups of one name share a thread, the queue is bounded, and a stuck pool fails fast")
     func bounds() async throws {
-        let names = Names()
+        let names = FakeResolver()
         try await Self.withSender(names, threads: 2, waitingMax: 1) { sender, _ in
             try await withThrowingTaskGroup(of: String?.self) { group in
                 for _ in 0..<5 {
                     group.addTask { await sender.send(Self.message, to: "https://stuck1.example.com/").problem }
                 }
-                try await names.bell.until("one lookup") { names.asked.withLock { $0.count } == 1 }
+                try await names.bell.wait(for: "one lookup") { names.asked.withLock { $0.count } == 1 }
                 group.addTask { await sender.send(Self.message, to: "https://stuck2.example.com/").problem }
-                try await names.bell.until("two lookups") { names.asked.withLock { $0.count } == 2 }
+                try await names.bell.wait(for: "two lookups") { names.asked.withLock { $0.count } == 2 }
                 // Two more lookups need a thread, but only one may wait.
                 for number in 3...4 {
                     group.addTask { await sender.send(Self.message, to: "https://stuck\(number).example.com/").problem }
@@ -190,10 +191,10 @@ import Testing
                 }
             }
         }
-        let stuckNames = Names()
+        let stuckNames = FakeResolver()
         try await Self.withSender(stuckNames, threads: 1, waitingMax: 9, stuckAfter: .zero) { sender, _ in
             async let first = sender.send(Self.message, to: "https://stuck1.example.com/").problem
-            try await stuckNames.bell.until("one lookup") { stuckNames.asked.withLock { $0.count } == 1 }
+            try await stuckNames.bell.wait(for: "one lookup") { stuckNames.asked.withLock { $0.count } == 1 }
             let second = await sender.send(Self.message, to: "https://example.com/").problem
             #expect(second == "cannot resolve 'example.com': all 1 resolver threads are stuck resolving other names")
             stuckNames.free()
@@ -203,10 +204,10 @@ import Testing
 
     @Test("a send stuck in a lookup ends at once when it is cancelled or its pool stops")
     func cancelled() async throws {
-        let names = Names()
+        let names = FakeResolver()
         try await Self.withSender(names, threads: 1) { sender, pool in
             let sending = Task { await sender.send(Self.message, to: "https://stuck.example.com/").problem }
-            try await names.bell.until("the lookup") { names.asked.withLock { $0.count } == 1 }
+            try await names.bell.wait(for: "the lookup") { names.asked.withLock { $0.count } == 1 }
             sending.cancel()
             #expect(await sending.value == "this node is stopping")
             let waiting = Task { await sender.send(Self.message, to: "https://stuck.example.com/").problem }
@@ -221,11 +222,11 @@ import Testing
     private final class Hook: ChannelInboundHandler {
         typealias InboundIn = HTTPServerRequestPart
         typealias OutboundOut = HTTPServerResponsePart
-        private let tell: (String) -> Void
+        private let record: (String) -> Void
         private var head: HTTPRequestHead?
         private var body = ""
 
-        init(_ record: @escaping (String) -> Void) { self.tell = record }
+        init(_ record: @escaping (String) -> Void) { self.record = record }
 
         func channelRead(context: ChannelHandlerContext, data: NIOAny) {
             switch unwrapInboundIn(data) {
@@ -233,7 +234,7 @@ import Testing
             case .body(let buffer): body += String(buffer: buffer)
             case .end:
                 let path = String(head?.uri.dropFirst() ?? "")
-                tell("\(head?.method.rawValue ?? "") /\(path) \(body)")
+                record("\(head?.method.rawValue ?? "") /\(path) \(body)")
                 if path == "silent" { return }
                 guard let status = Int(path) else { return context.close(promise: nil) }
                 var headers = HTTPHeaders([("content-length", "0")])

@@ -23,17 +23,17 @@ import Testing
 
     @Test("a store is delivered once to matching subscribers, in the contract's key order, and counted")
     func delivered() async throws {
-        try await Dispatching.run { fixture in
+        try await DispatcherFixture.run { fixture in
             try await fixture.subscribe(Self.hook, more: #","secret":"s","namespace_filter":"ops""#)
-            _ = await fixture.contract.send(
+            _ = await fixture.api.send(
                 "POST", "/api/v1/subscriptions", json: #"{"namespace":"ops","agent_id":"bob"}"#)
-            let id = try await fixture.contract.create(
+            let id = try await fixture.api.create(
                 #"{"title":"t","content":"c","namespace":"ops"}"#, headers: [("X-Agent-Id", "ada")])
             try await fixture.store("elsewhere")
-            try await fixture.bell.until("settled") { await fixture.counts(Self.hook) == [1, 0] }
-            try await fixture.looks()
+            try await fixture.events.wait(for: "settled") { await fixture.counts(Self.hook) == [1, 0] }
+            try await fixture.waitForPolls()
             #expect(fixture.receiver.count == 1)
-            let got = try #require(fixture.receiver.got(Self.hook).first)
+            let got = try #require(fixture.receiver.requests(to: Self.hook).first)
             #expect(
                 got.body
                     == #"{"event":"memory_store","memory_id":"\#(id)","namespace":"ops","agent_id":"ada","#
@@ -46,87 +46,91 @@ import Testing
 
     @Test("a failing subscriber gets all events in order once it recovers, and blocks no others")
     func retried() async throws {
-        try await Dispatching.run { fixture in
+        try await DispatcherFixture.run { fixture in
             try await fixture.subscribe(Self.hook)
             try await fixture.subscribe(Self.other, more: #","namespace_filter":"ops""#)
             fixture.receiver.fail(Self.hook, "answered 500")
             try await fixture.store("t")
-            try await fixture.bell.until("the first attempt") { fixture.receiver.count == 1 }
-            try await fixture.looks(5)
+            try await fixture.events.wait(for: "the first attempt") { fixture.receiver.count == 1 }
+            try await fixture.waitForPolls(5)
             #expect(fixture.receiver.count == 1, "no retry before the backoff ends")
             try await fixture.store("u", namespace: "ops")
-            try await fixture.bell.until("the other") { await fixture.counts(Self.other) == [1, 0] }
-            #expect(fixture.receiver.got(Self.hook).count == 1, "in order: u waits for t")
-            try await fixture.bell.until("many attempts") {
+            try await fixture.events.wait(for: "the other") { await fixture.counts(Self.other) == [1, 0] }
+            #expect(fixture.receiver.requests(to: Self.hook).count == 1, "in order: u waits for t")
+            try await fixture.events.wait(for: "many attempts") {
                 fixture.clock.advance(seconds: 400)
-                return fixture.receiver.got(Self.hook).count > 12
+                return fixture.receiver.requests(to: Self.hook).count > 12
             }
             #expect(await fixture.counts(Self.hook) == [0, 0], "no event is dropped")
             fixture.receiver.fail(Self.hook, nil)
-            try await fixture.bell.until("both") {
+            try await fixture.events.wait(for: "both") {
                 fixture.clock.advance(seconds: 400)
                 return await fixture.counts(Self.hook) == [2, 0]
             }
-            #expect(Set(fixture.receiver.got(Self.hook).map(\.number)).count == 2)
+            #expect(Set(fixture.receiver.requests(to: Self.hook).map(\.number)).count == 2)
         }
     }
 
     @Test("a rejected event is dead-lettered with its reason, blocks nothing and can be resent")
     func refused() async throws {
-        try await Dispatching.run { fixture in
+        try await DispatcherFixture.run { fixture in
             try await fixture.subscribe(Self.hook)
             fixture.receiver.fail(Self.hook, "answered 400")
-            let id = try await fixture.contract.create(#"{"title":"t","content":"c"}"#)
-            try await fixture.bell.until("refused") { await fixture.counts(Self.hook) == [1, 1] }
+            let id = try await fixture.api.create(#"{"title":"t","content":"c"}"#)
+            try await fixture.events.wait(for: "refused") { await fixture.counts(Self.hook) == [1, 1] }
             fixture.receiver.fail(Self.hook, nil)
             try await fixture.store("u")
-            try await fixture.bell.until("the next") { await fixture.counts(Self.hook) == [2, 1] }
+            try await fixture.events.wait(for: "the next") { await fixture.counts(Self.hook) == [2, 1] }
 
             func row() async throws -> JSONValue {
-                let listed = await fixture.contract.send("GET", "/cluster/v1/webhooks")
+                let listed = await fixture.api.send("GET", "/cluster/v1/webhooks")
                 return try #require(listed.json["webhooks"]?.arrayValue?.first, "\(listed.text)")
             }
             let before = try await row()
             let refused = try #require(before["refused"]?.arrayValue)
             #expect(refused.map { $0["memory_id"]?.stringValue } == [id] && before["waiting"] == 0)
             #expect(refused.first?["reason"] == "answered 400")
-            #expect(refused.first?["delivery"]?.stringValue == "\(fixture.receiver.got(Self.hook)[0].number)")
+            #expect(refused.first?["delivery"]?.stringValue == "\(fixture.receiver.requests(to: Self.hook)[0].number)")
 
             let hook = try #require(before["id"]?.stringValue)
-            let again = await fixture.contract.send("POST", "/cluster/v1/webhooks/\(hook)/resend")
+            let again = await fixture.api.send("POST", "/cluster/v1/webhooks/\(hook)/resend")
             #expect(again.status == 200 && again.json["resent"] == 1, "\(again.text)")
-            try await fixture.bell.until("the resent event is accepted") { await fixture.counts(Self.hook) == [3, 1] }
+            try await fixture.events.wait(for: "the resent event is accepted") {
+                await fixture.counts(Self.hook) == [3, 1]
+            }
             #expect(try await row()["refused"] == [])
-            #expect(fixture.receiver.got(Self.hook).map(\.number).last == fixture.receiver.got(Self.hook).first?.number)
-            #expect(await fixture.contract.send("POST", "/cluster/v1/webhooks/nobody/resend").status == 404)
+            #expect(
+                fixture.receiver.requests(to: Self.hook).map(\.number).last
+                    == fixture.receiver.requests(to: Self.hook).first?.number)
+            #expect(await fixture.api.send("POST", "/cluster/v1/webhooks/nobody/resend").status == 404)
         }
     }
 
     @Test("a subscriber that never responds takes one slot, and its backlog blocks no others")
     func deadSubscriber() async throws {
-        try await Dispatching.run(
+        try await DispatcherFixture.run(
             prepare: { fixture in
                 try await fixture.subscribe(Self.hook, more: #","namespace_filter":"dead""#)
                 fixture.receiver.silence(Self.hook)
                 for number in 0..<200 { try await fixture.store("d\(number)", namespace: "dead") }
             },
             { fixture in
-                try await fixture.bell.until("the dead one is tried") { fixture.receiver.count == 1 }
+                try await fixture.events.wait(for: "the dead one is tried") { fixture.receiver.count == 1 }
                 try await fixture.subscribe(Self.other, more: #","namespace_filter":"live""#)
                 for number in 0..<100 { try await fixture.store("l\(number)", namespace: "live") }
-                try await fixture.bell.until("the live one has everything") {
+                try await fixture.events.wait(for: "the live one has everything") {
                     await fixture.counts(Self.other) == [100, 0]
                 }
-                let numbers = fixture.receiver.got(Self.other).map(\.number)
+                let numbers = fixture.receiver.requests(to: Self.other).map(\.number)
                 #expect(numbers.count == 100 && numbers == numbers.sorted(), "once each, in order")
-                #expect(fixture.receiver.got(Self.hook).count == 1 && fixture.receiver.runningMostOfOne == 1)
+                #expect(fixture.receiver.requests(to: Self.hook).count == 1 && fixture.receiver.peakInFlightPerURL == 1)
             })
     }
 
     @Test("slots are refilled as they become free, up to the limit and one per subscriber")
-    func places() async throws {
+    func slots() async throws {
         let urls = (0..<40).map { "https://example.com/\($0)" }
-        try await Dispatching.run(
+        try await DispatcherFixture.run(
             prepare: { fixture in
                 for url in urls { try await fixture.subscribe(url) }
                 for url in urls.dropLast(20) { fixture.receiver.silence(url) }
@@ -134,64 +138,65 @@ import Testing
             },
             { fixture in
                 for url in urls.suffix(20) {
-                    try await fixture.bell.until("all of \(url)") { await fixture.counts(url) == [3, 0] }
+                    try await fixture.events.wait(for: "all of \(url)") { await fixture.counts(url) == [3, 0] }
                 }
                 #expect(
-                    fixture.receiver.runningMost <= WebhookQueue.runningMax && fixture.receiver.runningMostOfOne == 1)
-                #expect(urls.dropLast(20).allSatisfy { fixture.receiver.got($0).count == 1 })
+                    fixture.receiver.peakInFlight <= WebhookScheduler.runningMax
+                        && fixture.receiver.peakInFlightPerURL == 1)
+                #expect(urls.dropLast(20).allSatisfy { fixture.receiver.requests(to: $0).count == 1 })
             })
     }
 
     @Test("if recording a delivery fails, only the recording is retried, not the delivery")
     func unsettled() async throws {
-        try await Dispatching.run(
+        try await DispatcherFixture.run(
             prepare: { fixture in
                 try await fixture.subscribe(Self.hook)
                 try await fixture.store("t")
                 try await fixture.store("u")
-                fixture.contract.service.failSubmits(.overloaded(reason: "disk full"))
+                fixture.api.service.failSubmits(.overloaded(reason: "disk full"))
             },
             { fixture in
-                try await fixture.bell.until("both are sent") { fixture.receiver.count >= 2 }
+                try await fixture.events.wait(for: "both are sent") { fixture.receiver.count >= 2 }
                 let before = fixture.service.failures
-                try await fixture.bell.until("refused again and again") { fixture.service.failures > before + 5 }
-                fixture.contract.service.failSubmits(nil)
-                try await fixture.bell.until("settled") { await fixture.counts(Self.hook) == [2, 0] }
-                try await fixture.looks()
+                try await fixture.events.wait(for: "refused again and again") { fixture.service.failures > before + 5 }
+                fixture.api.service.failSubmits(nil)
+                try await fixture.events.wait(for: "settled") { await fixture.counts(Self.hook) == [2, 0] }
+                try await fixture.waitForPolls()
                 #expect(fixture.receiver.count == 2)
             })
     }
 
     @Test("a re-elected leader resends unrecorded deliveries with the same number")
     func leadership() async throws {
-        try await Dispatching.run(
+        try await DispatcherFixture.run(
             prepare: { fixture in
                 try await fixture.subscribe(Self.hook)
                 try await fixture.store("t")
-                fixture.contract.service.failSubmits(.unavailable(reason: "no leader"))
+                fixture.api.service.failSubmits(.unavailable(reason: "no leader"))
             },
             { fixture in
-                try await fixture.bell.until("not settled") { fixture.service.failures > 1 }
+                try await fixture.events.wait(for: "not settled") { fixture.service.failures > 1 }
                 try await fixture.loseLeadership()
-                try await fixture.bell.until("sent again") { fixture.receiver.count == 2 }
-                #expect(Set(fixture.receiver.got(Self.hook).map(\.number)).count == 1)
-                fixture.contract.service.failSubmits(nil)
-                try await fixture.bell.until("settled") { await fixture.counts(Self.hook) == [1, 0] }
+                try await fixture.events.wait(for: "sent again") { fixture.receiver.count == 2 }
+                #expect(Set(fixture.receiver.requests(to: Self.hook).map(\.number)).count == 1)
+                fixture.api.service.failSubmits(nil)
+                try await fixture.events.wait(for: "settled") { await fixture.counts(Self.hook) == [1, 0] }
             })
     }
 
     @Test("removing a subscription drops its queued deliveries")
     func removed() async throws {
-        try await Dispatching.run(
+        try await DispatcherFixture.run(
             prepare: { fixture in
-                let made = await fixture.contract.send(
+                let made = await fixture.api.send(
                     "POST", "/api/v1/subscriptions", json: #"{"url":"\#(Self.hook)"}"#)
                 try await fixture.store("t")
                 let id = try #require(made.json["id"]?.stringValue)
-                _ = await fixture.contract.send("DELETE", "/api/v1/subscriptions?id=\(id)")
+                _ = await fixture.api.send("DELETE", "/api/v1/subscriptions?id=\(id)")
             },
             { fixture in
-                try await fixture.looks(3)
+                try await fixture.waitForPolls(3)
                 #expect(fixture.receiver.count == 0)
             })
     }
@@ -209,9 +214,9 @@ import Testing
             }
         }
         task.cancel()
-        #expect(await !BackgroundTasks.ended([task], within: .milliseconds(20)))
+        #expect(await !BackgroundTasks.waitUntilFinished([task], within: .milliseconds(20)))
         event.yield()
-        #expect(await BackgroundTasks.ended([task, Task {}], within: .seconds(20)))
-        #expect(await BackgroundTasks.ended([], within: .seconds(20)))
+        #expect(await BackgroundTasks.waitUntilFinished([task, Task {}], within: .seconds(20)))
+        #expect(await BackgroundTasks.waitUntilFinished([], within: .seconds(20)))
     }
 }

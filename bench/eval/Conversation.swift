@@ -9,7 +9,7 @@ struct Conversation {
         case speakerInContent, speakerAndDateInTitle, speakerAndDateInContent
     }
 
-    private struct Said {
+    private struct Utterance {
         var speaker: Int
         var text: String
         /// The story number and the turn's label, if a query refers to this turn.
@@ -27,28 +27,29 @@ struct Conversation {
     let timetable: Timetable
     private let names: [String]
     /// For each story, the index in `names` of its narrator.
-    private let tellers: [Int]
+    private let narrators: [Int]
 
-    init(stories: [Story], chatter: Chatter, layout: Layout, names: [String], timetable: Timetable, _ draw: inout Draw)
-    {
+    init(
+        stories: [Story], chatter: Chatter, layout: Layout, names: [String], timetable: Timetable, _ draw: inout Sampler
+    ) {
         self.stories = stories
         self.chatter = chatter
         self.layout = layout
         self.names = names
         self.timetable = timetable
         namespace = "talks/" + names.joined(separator: "-").lowercased()
-        tellers = draw.shuffled(stories.indices.map { $0 % 2 })
+        narrators = draw.shuffled(stories.indices.map { $0 % 2 })
     }
 
-    func labelled(_ draw: inout Draw) -> LabelledSet {
-        var set = LabelledSet(memories: [], questions: [])
+    func labelled(_ draw: inout Sampler) -> LabelledSet {
+        var set = LabelledSet(memories: [], queries: [])
         var labelledTurns: [String: (id: String, second: Int)] = [:]
         for (session, scenes) in schedule(&draw).enumerated() {
             let day = timetable.endDay - (Self.sessions - session) * Self.daysBetweenSessions + draw.integer(0...8)
             var second = day * CalendarTime.secondsPerDay + draw.integer(8 * 3_600...20 * 3_600)
-            for (turn, said) in talk(scenes, &draw).enumerated() {
+            for (turn, said) in sessionTurns(scenes, &draw).enumerated() {
                 second += draw.integer(15...90)
-                let (title, content) = written(said, session: session + 1, turn: turn + 1, second: second)
+                let (title, content) = formatted(said, session: session + 1, turn: turn + 1, second: second)
                 let id = timetable.uuid(&draw)
                 set.memories.append(EvalMemory(id: id, in: namespace, title: title, content: content, at: second))
                 if let key = said.key {
@@ -57,16 +58,16 @@ struct Conversation {
             }
         }
         for (number, story) in stories.enumerated() {
-            for query in story.questions {
-                var text = named(query.text, story: number)
-                let evidence = query.evidence.compactMap { labelledTurns["\(number) \($0)"] }
-                for (label, event) in zip(query.evidence, evidence) {
+            for query in story.queries {
+                var text = insertingNarrator(query.text, story: number)
+                let evidence = query.relevant.compactMap { labelledTurns["\(number) \($0)"] }
+                for (label, event) in zip(query.relevant, evidence) {
                     let day = CalendarTime.dayName(event.second, monthFirst: draw.chance(0.5))
                     text = text.replacing("{on \(label)}", with: day)
                         .replacing("{in \(label)}", with: CalendarTime.monthName(event.second))
                 }
-                set.questions.append(
-                    EvalQuestion(kind: query.kind, text: text, namespace: namespace, evidence: evidence.map(\.id)))
+                set.queries.append(
+                    EvalQuery(kind: query.kind, text: text, namespace: namespace, relevant: evidence.map(\.id)))
             }
         }
         return set
@@ -74,8 +75,8 @@ struct Conversation {
 
     /// Stores each scene at the end of one long memory that starts with unrelated small talk. Only the `talkDirect`
     /// queries are used, and they are reported as `longEnding`.
-    func transcripts(_ draw: inout Draw) -> LabelledSet {
-        var set = LabelledSet(memories: [], questions: [])
+    func transcripts(_ draw: inout Sampler) -> LabelledSet {
+        var set = LabelledSet(memories: [], queries: [])
         let home = "transcripts/" + names.joined(separator: "-").lowercased()
         var holders: [String: String] = [:]
         let scenes = stories.indices.flatMap { story in stories[story].scenes.indices.map { (story, $0) } }
@@ -90,17 +91,17 @@ struct Conversation {
             for key in turns.compactMap(\.key) { holders[key] = id }
         }
         for (number, story) in stories.enumerated() {
-            for query in story.questions where query.kind == .talkDirect {
-                let ids = query.evidence.compactMap { holders["\(number) \($0)"] }
-                let text = named(query.text, story: number)
-                set.questions.append(EvalQuestion(kind: .longEnding, text: text, namespace: home, evidence: ids))
+            for query in story.queries where query.kind == .talkDirect {
+                let ids = query.relevant.compactMap { holders["\(number) \($0)"] }
+                let text = insertingNarrator(query.text, story: number)
+                set.queries.append(EvalQuery(kind: .longEnding, text: text, namespace: home, relevant: ids))
             }
         }
         return set
     }
 
     /// Assigns scenes to sessions. The scenes of one story stay in order and are at least two sessions apart.
-    private func schedule(_ draw: inout Draw) -> [[(story: Int, scene: Int)]] {
+    private func schedule(_ draw: inout Sampler) -> [[(story: Int, scene: Int)]] {
         var sessions = [[(story: Int, scene: Int)]](repeating: [], count: Self.sessions)
         for (number, story) in stories.enumerated() {
             let stretch = Self.sessions / story.scenes.count
@@ -112,9 +113,9 @@ struct Conversation {
         return sessions.map { draw.shuffled($0) }
     }
 
-    private func talk(_ scenes: [(story: Int, scene: Int)], _ draw: inout Draw) -> [Said] {
+    private func sessionTurns(_ scenes: [(story: Int, scene: Int)], _ draw: inout Sampler) -> [Utterance] {
         let first = draw.integer(0...1)
-        var turns = [Said(speaker: first, text: chatter.line("greetings", to: names[1 - first], &draw))]
+        var turns = [Utterance(speaker: first, text: chatter.line("greetings", to: names[1 - first], &draw))]
         for (story, number) in scenes {
             turns += scene(number, of: story) + remarks(on: story, count: draw.integer(1...4), &draw)
         }
@@ -123,32 +124,36 @@ struct Conversation {
             turns += remarks(on: story, count: draw.integer(1...3), &draw)
         }
         let last = 1 - (turns.last?.speaker ?? 0)
-        return turns + [Said(speaker: last, text: chatter.line("farewells", to: names[1 - last], &draw))]
+        return turns + [Utterance(speaker: last, text: chatter.line("farewells", to: names[1 - last], &draw))]
     }
 
-    private func scene(_ scene: Int, of story: Int) -> [Said] {
+    private func scene(_ scene: Int, of story: Int) -> [Utterance] {
         stories[story].scenes[scene].map { turn in
-            Said(
-                speaker: turn.isTeller ? tellers[story] : 1 - tellers[story], text: named(turn.text, story: story),
+            Utterance(
+                speaker: turn.isNarrator ? narrators[story] : 1 - narrators[story],
+                text: insertingNarrator(turn.text, story: story),
                 key: turn.label.map { "\(story) \($0)" }, daysBefore: turn.daysBefore)
         }
     }
 
     /// Generates `count` turns of small talk about a story. The speakers alternate, starting with the listener.
-    private func remarks(on story: Int, count: Int, _ draw: inout Draw) -> [Said] {
+    private func remarks(on story: Int, count: Int, _ draw: inout Sampler) -> [Utterance] {
         (0..<count).map { turn in
             let isNarrator = turn % 2 == 1
-            let speaker = isNarrator ? tellers[story] : 1 - tellers[story]
+            let speaker = isNarrator ? narrators[story] : 1 - narrators[story]
             let other = draw.any(of: stories)
             let text = chatter.remark(
-                on: stories[story], beside: other, byTeller: isNarrator, to: names[1 - speaker], &draw)
-            return Said(speaker: speaker, text: text)
+                on: stories[story], beside: other, byNarrator: isNarrator, to: names[1 - speaker], &draw)
+            return Utterance(speaker: speaker, text: text)
         }
     }
 
-    private func named(_ text: String, story: Int) -> String { text.replacing("{A}", with: names[tellers[story]]) }
+    private func insertingNarrator(_ text: String, story: Int) -> String {
+        text.replacing("{A}", with: names[narrators[story]])
+    }
 
-    private func written(_ said: Said, session: Int, turn: Int, second: Int) -> (title: String, content: String) {
+    private func formatted(_ said: Utterance, session: Int, turn: Int, second: Int) -> (title: String, content: String)
+    {
         let (name, day) = (names[said.speaker], CalendarTime.dayName(second, monthFirst: false))
         return switch layout {
         case .speakerInContent: ("Session \(session), turn \(turn)", "\(name): \(said.text)")
@@ -160,12 +165,12 @@ struct Conversation {
 
 extension Conversation {
     /// Generates `count` conversations that cycle through the layouts, plus long transcripts of the first one.
-    static func labelled(count: Int, _ timetable: Timetable, _ draw: inout Draw) throws -> LabelledSet {
+    static func labelled(count: Int, _ timetable: Timetable, _ draw: inout Sampler) throws -> LabelledSet {
         let stories = draw.split.part(of: try TextSection.all(in: "stories.txt").map(Story.init))
         let chatter = try Chatter()
         let names = draw.several(2 * count, of: Words.namesShe + Words.namesHe)
         let firstLayout = draw.integer(0...(Layout.allCases.count - 1))
-        var set = LabelledSet(memories: [], questions: [])
+        var set = LabelledSet(memories: [], queries: [])
         for number in 0..<count {
             let conversation = Conversation(
                 stories: stories, chatter: chatter,

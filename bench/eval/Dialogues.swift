@@ -4,17 +4,17 @@
 // query.
 
 struct Dialogue: Sendable {
-    var asking: String
+    var prompt: String
     var answer: String
-    var question: String
+    var query: String
     /// The name of a `FactKind` that would also be relevant to the query if stated about the same service.
-    var rival: String?
+    var conflictingFact: String?
 
-    init(_ prompt: String, _ answer: String, _ query: String, rival: String? = nil) {
-        self.asking = prompt
+    init(_ prompt: String, _ answer: String, _ query: String, conflictingFact: String? = nil) {
+        self.prompt = prompt
         self.answer = answer
-        self.question = query
-        self.rival = rival
+        self.query = query
+        self.conflictingFact = conflictingFact
     }
 }
 
@@ -121,28 +121,28 @@ enum Dialogues {
     static let technical: [Dialogue] = [
         Dialogue(
             "Which database do we take for the {service}?", "{Database}. It runs elsewhere here anyway.",
-            "Which database was taken for the {service}?", rival: "decision"),
+            "Which database was taken for the {service}?", conflictingFact: "decision"),
         Dialogue(
             "Who signs off the security review of the {service}?", "{Person} will.",
             "Who signs off the security review of the {service}?"),
         Dialogue(
             "What was the root cause when the {service} stalled?", "{Cause}, embarrassingly.",
-            "What was the root cause of the stalled {service}?", rival: "incident"),
+            "What was the root cause of the stalled {service}?", conflictingFact: "incident"),
         Dialogue(
             "How many replicas does the {service} get in {region}?", "{Count}, to begin with.",
-            "How many replicas has the {service} in {region}?", rival: "setting"),
+            "How many replicas has the {service} in {region}?", conflictingFact: "setting"),
         Dialogue(
             "Which language should the rewrite of the {service} use?", "{CodeLanguage}, all hands agreed.",
-            "Which language does the rewrite of the {service} use?", rival: "convention"),
+            "Which language does the rewrite of the {service} use?", conflictingFact: "convention"),
         Dialogue(
             "When do we switch off the old {service}?", "{Date}, after the invoices.",
             "When is the old {service} switched off?"),
         Dialogue(
             "What is the memory ceiling for the {service} workers?", "{Value} MB each.",
-            "What memory ceiling do the {service} workers have?", rival: "setting"),
+            "What memory ceiling do the {service} workers have?", conflictingFact: "setting"),
         Dialogue(
             "Why did we drop the {format} export from the {service}?", "Because {reason}.",
-            "Why was the {format} export of the {service} dropped?", rival: "format"),
+            "Why was the {format} export of the {service} dropped?", conflictingFact: "format"),
         Dialogue(
             "Which ticket tracks the flaky tests in the {service}?", "{Ticket}, still open.",
             "Which ticket tracks flaky tests in the {service}?"),
@@ -154,7 +154,7 @@ enum Dialogues {
             "Which {tool} version should developers install?"),
         Dialogue(
             "Which pattern did the architects pick for the {service}?", "{Pattern}, to keep it simple.",
-            "Which pattern was picked for the {service}?", rival: "decision"),
+            "Which pattern was picked for the {service}?", conflictingFact: "decision"),
         Dialogue(
             "What budget did {company} grant for the {service}?", "{Amount} until winter.",
             "What budget was granted by {company} for the {service}?"),
@@ -163,7 +163,7 @@ enum Dialogues {
             "How long may deploys of the {service} block others?"),
         Dialogue(
             "Which port is free on the {service} machines?", "Take {port}.",
-            "Which port is free on machines of the {service}?", rival: "port"),
+            "Which port is free on machines of the {service}?", conflictingFact: "port"),
         Dialogue(
             "What should happen when {setting} is missing?", "Fall back to {value} and warn.",
             "What happens if {setting} is missing?"),

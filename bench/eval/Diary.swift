@@ -7,32 +7,32 @@ struct Diary {
         /// empty.
         var entry: String
         var values: [String]
-        var question: String
+        var query: String
     }
 
     private static let daily = [
-        Habit(entry: "I had {value} for lunch{when}.", values: Words.foods, question: "What did I have for lunch"),
-        Habit(entry: "Rang {value}{when} and we talked for ages.", values: Words.namesShe, question: "Who did I phone"),
+        Habit(entry: "I had {value} for lunch{when}.", values: Words.foods, query: "What did I have for lunch"),
+        Habit(entry: "Rang {value}{when} and we talked for ages.", values: Words.namesShe, query: "Who did I phone"),
     ]
     private static let weekly = [
         Habit(
-            entry: "The lecture{when} was about {value}.", values: Words.subjects, question: "Which lecture did I hear"),
-        Habit(entry: "Met {value} for a drink{when}.", values: Words.namesHe, question: "Who did I go out with"),
+            entry: "The lecture{when} was about {value}.", values: Words.subjects, query: "Which lecture did I hear"),
+        Habit(entry: "Met {value} for a drink{when}.", values: Words.namesHe, query: "Who did I go out with"),
     ]
     private static let monthly = [
         Habit(
-            entry: "Went to {value} on business{when}.", values: Words.cities, question: "Where was my business trip"),
-        Habit(entry: "Gave the {value} a thorough clean{when}.", values: Words.rooms, question: "What did I clean"),
+            entry: "Went to {value} on business{when}.", values: Words.cities, query: "Where was my business trip"),
+        Habit(entry: "Gave the {value} a thorough clean{when}.", values: Words.rooms, query: "What did I clean"),
     ]
     private static let weekdays = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"]
     private static let namespace = "diary"
 
     /// Days since 1970.
     private let today: Int
-    private var draw: Draw
-    private var set = LabelledSet(memories: [], questions: [])
+    private var draw: Sampler
+    private var set = LabelledSet(memories: [], queries: [])
 
-    static func labelled(today: Int, _ draw: Draw) -> LabelledSet {
+    static func labelled(today: Int, _ draw: Sampler) -> LabelledSet {
         var diary = Diary(today: today, draw: draw)
         diary.writeDays()
         diary.writeWeeks()
@@ -95,8 +95,8 @@ struct Diary {
         let id = Timetable(endDay: today).uuid(&draw)
         set.memories.append(
             EvalMemory(id: id, in: Self.namespace, title: "Entry \(id.prefix(8))", content: content, at: second))
-        set.questions += times.map { time in
-            EvalQuestion(kind: .recent, text: "\(habit.question) \(time)?", namespace: Self.namespace, evidence: [id])
+        set.queries += times.map { time in
+            EvalQuery(kind: .recent, text: "\(habit.query) \(time)?", namespace: Self.namespace, relevant: [id])
         }
     }
 }

@@ -7,42 +7,42 @@ import JSON
 ///
 /// Measuring one mode must not change the store on which the next mode is measured.
 extension EvalCommand {
-    struct MadeSet: Sendable {
+    struct GeneratedSet: Sendable {
         var set: LabelledSet
         var fingerprint: String
         var summary: JSONObject
     }
 
     /// Generates the labelled set, prints its statistics and, with `--write`, saves it.
-    func makeSet() throws -> MadeSet {
+    func makeSet() throws -> GeneratedSet {
         guard let split = WordSplit(rawValue: split), let endDay = EvalCommand.day(until) else {
             throw EvalError("the arguments were not validated")
         }
         let sizes = SetGenerator.Sizes(
-            memoriesMin: memories, questionsPerKind: questionsPerKind, conversations: conversations)
+            memoriesMin: memories, queriesPerKind: questionsPerKind, conversations: conversations)
         let generator = SetGenerator(seed: seed, split: split, sizes: sizes, endDay: endDay)
-        let product = try languages ? generator.translations() : generator.product()
+        let product = try languages ? generator.multilingualSet() : generator.englishSet()
         var set = product.set
         // The fingerprint excludes the diary, which depends on the current date.
         let fingerprint = set.fingerprint
         let today = Int(Date().timeIntervalSince1970) / CalendarTime.secondsPerDay
         // The diary uses a different seed, because the same seed would repeat the ids of other memories.
-        if !languages { set.append(Diary.labelled(today: today, Draw(seed: ~seed, split: split))) }
+        if !languages { set.append(Diary.labelled(today: today, Sampler(seed: ~seed, split: split))) }
         let asked = kindList
-        set.questions.removeAll { !asked.contains($0.kind) }
+        set.queries.removeAll { !asked.contains($0.kind) }
         let namespaces = Set(set.memories.map(\.namespace)).count
         print(
             "set: seed \(seed), words \(split.rawValue), \(set.memories.count) memories in \(namespaces) namespaces, "
-                + "\(set.questions.count) questions, fingerprint \(fingerprint)")
+                + "\(set.queries.count) questions, fingerprint \(fingerprint)")
         var table = TextTable([
             ("kind", .left), ("questions", .right), ("sound", .right), ("whole store", .right), ("evidence", .right),
         ])
         var counts = JSONObject()
-        for kind in QuestionKind.allCases {
-            let questions = set.questions(of: kind)
+        for kind in QueryKind.allCases {
+            let questions = set.queries(of: kind)
             if questions.isEmpty { continue }
             counts[kind.rawValue] = .integer(Int64(questions.count))
-            let evidence = Double(questions.map(\.evidence.count).reduce(0, +)) / Double(max(1, questions.count))
+            let evidence = Double(questions.map(\.relevant.count).reduce(0, +)) / Double(max(1, questions.count))
             table.add([
                 kind.rawValue, "\(questions.count)", "\(product.candidates[kind] ?? questions.count)",
                 "\(questions.filter { $0.namespace == nil }.count)", String(format: "%.2f", evidence),
@@ -59,11 +59,11 @@ extension EvalCommand {
         summary["until"] = .string(until)
         summary["memories"] = .integer(Int64(set.memories.count))
         summary["questions"] = .object(counts)
-        return MadeSet(set: set, fingerprint: fingerprint, summary: summary)
+        return GeneratedSet(set: set, fingerprint: fingerprint, summary: summary)
     }
 
     /// Evaluates the node at `--endpoint`, or starts one with `--serve` and stops it again even after an error.
-    func evaluate(_ made: MadeSet) async throws {
+    func evaluate(_ made: GeneratedSet) async throws {
         if let serve {
             let node = try await ServedNode.start(
                 executable: serve, flags: serveFlags.split(separator: " ").map(String.init))
@@ -79,15 +79,15 @@ extension EvalCommand {
         }
     }
 
-    private func evaluate(_ made: MadeSet, at endpoint: Endpoint) async throws {
+    private func evaluate(_ made: GeneratedSet, at endpoint: Endpoint) async throws {
         let node = RecallNode(endpoint: endpoint, isPlain: plain, explains: explain)
         try await node.requireEmptyStore()
         if !plain, modeList.contains(where: \.reranks) { try await node.requireReranker() }
         try await node.load(made.set.memories)
         try await node.waitForVectors()
-        let measurement = Measurement(node: node, questions: made.set.questions)
-        if let query = made.set.questions.first, let mode = modeList.first,
-            try await !node.leavesNoTrace(query, mode: mode)
+        let measurement = Measurement(node: node, queries: made.set.queries)
+        if let query = made.set.queries.first, let mode = modeList.first,
+            try await !node.preservesAccessCounts(query, mode: mode)
         {
             print("\nnote: this node counts measuring as use; compare modes in runs of their own (--modes NAME)")
         }
@@ -102,7 +102,7 @@ extension EvalCommand {
         }
         if rounds > 0 {
             let mode = RecallMode(ranking: useMode)
-            for _ in 0..<rounds { try await measurement.use(mode) }
+            for _ in 0..<rounds { try await measurement.simulateUse(mode) }
             print("\nafter \(rounds) rounds of use (\(useMode))")
             report.after = try await measureAll(measurement)
             print("\n" + report.changes)

@@ -61,7 +61,7 @@ struct EvalCommand: AsyncParsableCommand {
         if quick { (memories, questionsPerKind, conversations, rounds) = (1_500, 20, 1, 0) }
         guard (0...10).contains(conversations) else { throw ValidationError("--conversations must be 0 to 10") }
         if kindList.isEmpty {
-            throw ValidationError("--kinds takes \(QuestionKind.allCases.map(\.rawValue).joined(separator: ", "))")
+            throw ValidationError("--kinds takes \(QueryKind.allCases.map(\.rawValue).joined(separator: ", "))")
         }
         if endpoint != nil && serve != nil { throw ValidationError("give --endpoint or --serve, not both") }
         if WordSplit(rawValue: split) == nil {
@@ -76,9 +76,9 @@ struct EvalCommand: AsyncParsableCommand {
 
     var modeList: [RecallMode] { Words.list(modes).map { RecallMode(ranking: $0) } }
 
-    var kindList: [QuestionKind] {
-        guard let kinds else { return QuestionKind.allCases }
-        return QuestionKind.allCases.filter { kind in Words.list(kinds).contains(where: kind.rawValue.hasPrefix) }
+    var kindList: [QueryKind] {
+        guard let kinds else { return QueryKind.allCases }
+        return QueryKind.allCases.filter { kind in Words.list(kinds).contains(where: kind.rawValue.hasPrefix) }
     }
 
     /// Converts a YYYY-MM-DD date to days since 1970. The range of days is small enough for a linear search.

@@ -18,7 +18,7 @@ struct EvalReport: Sendable {
     static func summary(_ results: [ModeResult]) -> String {
         var table = TextTable(columns("mode"))
         for result in results { table.add(row(result.mode.ranking, result.total)) }
-        for result in results where result.conversations.questions > 0 {
+        for result in results where result.conversations.queryCount > 0 {
             table.add(row("\(result.mode.ranking), conversations", result.conversations))
         }
         return table.text
@@ -49,7 +49,7 @@ struct EvalReport: Sendable {
             lines.append("\(kind.rawValue): R@10 \(percent(recall))")
             for miss in result.misses.filter({ $0.question.kind == kind }).prefix(2) {
                 lines.append("  asked:  \(miss.question.text)")
-                lines.append("  wanted: \(text(miss.question.evidence.first))")
+                lines.append("  wanted: \(text(miss.question.relevant.first))")
                 lines.append("  first:  \(text(miss.first))")
             }
         }
@@ -59,10 +59,10 @@ struct EvalReport: Sendable {
     /// Formats the scores of one mode by query kind and by scope.
     static func details(_ result: ModeResult) -> String {
         var table = TextTable(columns(result.mode.ranking))
-        for kind in QuestionKind.allCases {
+        for kind in QueryKind.allCases {
             if let score = result.byKind[kind] { table.add(row(kind.rawValue, score)) }
         }
-        for kind in QuestionKind.allCases {
+        for kind in QueryKind.allCases {
             if let score = result.byKindWholeStore[kind] { table.add(row("\(kind.rawValue), whole store", score)) }
         }
         table.add(row("(whole store)", result.wholeStore))
@@ -72,12 +72,12 @@ struct EvalReport: Sendable {
     }
 
     private static func columns(_ first: String) -> [(title: String, alignment: TextTable.Alignment)] {
-        [(first, .left), ("questions", .right)] + Score.depths.map { ("R@\($0)", .right) }
+        [(first, .left), ("questions", .right)] + Score.cutoffs.map { ("R@\($0)", .right) }
             + [("MRR", .right), ("p50 ms", .right), ("p95 ms", .right)]
     }
 
     private static func row(_ name: String, _ score: Score) -> [String] {
-        [name, "\(score.questions)"] + Score.depths.map { percent(score.recall(at: $0)) }
+        [name, "\(score.queryCount)"] + Score.cutoffs.map { percent(score.recall(at: $0)) }
             + [
                 String(format: "%.3f", score.meanReciprocalRank), String(format: "%.2f", score.latency(share: 0.5)),
                 String(format: "%.2f", score.latency(share: 0.95)),
@@ -89,12 +89,12 @@ struct EvalReport: Sendable {
     /// A table of the change in each score after simulated use. Changes in recall are in percentage points.
     var changes: String {
         var names: [(title: String, alignment: TextTable.Alignment)] = [("change by use", .left), ("kind", .left)]
-        names += Score.depths.map { ("R@\($0)", .right) }
+        names += Score.cutoffs.map { ("R@\($0)", .right) }
         names += [("MRR", .right), ("p50 ms", .right), ("p95 ms", .right)]
         var table = TextTable(names)
         for (old, new) in zip(before, after) {
             table.add(EvalReport.change(old.mode.ranking, "all", old.total, new.total))
-            for kind in QuestionKind.allCases {
+            for kind in QueryKind.allCases {
                 guard let first = old.byKind[kind], let second = new.byKind[kind] else { continue }
                 table.add(EvalReport.change("", kind.rawValue, first, second))
             }
@@ -103,7 +103,7 @@ struct EvalReport: Sendable {
     }
 
     private static func change(_ mode: String, _ kind: String, _ old: Score, _ new: Score) -> [String] {
-        let recalls = Score.depths.map { depth in
+        let recalls = Score.cutoffs.map { depth in
             String(format: "%+.1f", (new.recall(at: depth) - old.recall(at: depth)) * 100)
         }
         return [mode, kind] + recalls + [

@@ -10,7 +10,7 @@ extension Facts {
                 "The {pet} that {subj} adopted in {city} is called {petName}.",
                 "{PetName} moved in: {subj} adopted the {pet} from the {city} shelter.",
             ],
-            questions: [
+            queries: [
                 "What is the name of the {pet} {subj} adopted in {city}?",
                 "How is {poss} {pet} from the {city} shelter called?",
             ],
@@ -22,7 +22,7 @@ extension Facts {
                 "{Subj} {is} allergic to {ingredient}, the test in {month} left no doubt.",
                 "Allergy: {ingredient}. {Subj} learned it from a test in {month}.",
             ],
-            questions: [
+            queries: [
                 "What did {poss} allergy test in {month} show?", "What {is} {subj} allergic to?",
             ],
             wordy: ["what the thing is that {subj} can not have because {subj} {is} allergic to it"]),
@@ -33,7 +33,7 @@ extension Facts {
                 "The flat in {street} costs {amount} a month; {subj} signed the rental contract.",
                 "{Subj} signed for the flat in {street}; rent is {amount} per month.",
             ],
-            questions: [
+            queries: [
                 "How much rent per month does the flat in {street} cost?",
                 "What does {poss} flat in {street} cost a month?",
             ],
@@ -47,7 +47,7 @@ extension Facts {
                 "Diagnosis from the {city} clinic: {illness}. {Subj} had waited {days}.",
                 "{Subj} saw a doctor in {city}, who diagnosed {illness}.",
             ],
-            questions: [
+            queries: [
                 "What did the doctor in {city} diagnose?", "What was {poss} diagnosis at the {city} clinic?",
             ],
             wordy: ["what it was that was wrong with {obj} when {subj} went to that doctor over in {city}"]),
@@ -58,7 +58,7 @@ extension Facts {
                 "The {room} walls are {colour} now, {subj} painted them over a {weekday}.",
                 "Paint for the {room}: {colour}, {small} tins, done by {obj}.",
             ],
-            questions: [
+            queries: [
                 "Which colour did {subj} paint the {room}?", "What colour are the walls in {poss} {room}?",
             ],
             wordy: ["what it is that the walls of the {room} look like since {subj} did them all over again"]),
@@ -69,7 +69,7 @@ extension Facts {
                 "The watch {subj} inherited from {their} {relative} is a {city} piece of {year}.",
                 "{Poss} {relative} left {obj} a watch made in {city}, {year}.",
             ],
-            questions: [
+            queries: [
                 "In which year was the watch made that {subj} inherited from {their} {relative}?",
                 "Where was the watch from {poss} {relative} made?",
             ],
@@ -81,7 +81,7 @@ extension Facts {
                 "Licence plate of the van {subj} {v:park|parks} in {street}: {plate}.",
                 "The parking permit in {street} is for the van with plate {plate}, {poss} own.",
             ],
-            questions: [
+            queries: [
                 "What is the licence plate of {poss} van?", "Which plate has the van parked in {street}?",
             ],
             wordy: ["what it says on the plate of the van that {subj} will not let anyone else have"]),
@@ -92,7 +92,7 @@ extension Facts {
                 "Household insurance moved to {company}; {poss} policy is {reference}.",
                 "Policy {reference} at {company} is what covers {poss} household.",
             ],
-            questions: [
+            queries: [
                 "What is {poss} policy number at {company}?", "Which company insures {poss} household?",
             ],
             wordy: ["who it is that would have to pay if something were to happen to the household of {obj}"]),
@@ -103,7 +103,7 @@ extension Facts {
                 "Burst pipe, {room}, {date}: {subj} paid the plumber ({company}) {amount}.",
                 "The plumber {company} sent after the pipe burst in {poss} {room} cost {amount}, on {date}.",
             ],
-            questions: [
+            queries: [
                 "How much did the plumber charge for the burst pipe in {poss} {room}?",
                 "On which date did the pipe burst in {poss} {room}?",
             ],
@@ -115,7 +115,7 @@ extension Facts {
                 "Allotment: plot {count} behind {street}. {Subj} planted {small} apple trees there.",
                 "On plot {count} of the allotment behind {street}, {subj} planted {small} apple trees.",
             ],
-            questions: [
+            queries: [
                 "Which allotment plot did {subj} take over behind {street}?",
                 "How many apple trees did {subj} plant on the allotment?",
             ],
@@ -127,7 +127,7 @@ extension Facts {
                 "{Poss} camera ({company}, warranty {count} months) has serial {serial}.",
                 "For the warranty: {poss} camera from {company} carries the serial {serial} and {count} months.",
             ],
-            questions: [
+            queries: [
                 "What is the serial number of {poss} camera?", "How many months of warranty has {poss} camera?",
             ],
             wordy: ["what that long number is which one can find on the camera that {subj} {v:have|has}"]),
@@ -138,7 +138,7 @@ extension Facts {
                 "The spare key is with {person} ({street}); {subj} put it in a {colour} envelope.",
                 "{Person} in {street} keeps {poss} spare key in a {colour} envelope.",
             ],
-            questions: [
+            queries: [
                 "Who keeps {poss} spare key?", "With whom did {subj} leave the spare key in {street}?",
             ],
             wordy: ["who it is that has what one needs when {subj} can not get in any more, the spare one"]),

@@ -10,7 +10,7 @@ extension Facts {
                 "Graduated {year}, {city}: {subject}. {Person} supervised {poss} thesis.",
                 "{Poss} thesis on {subject} was supervised by {person} in {city}, {year}.",
             ],
-            questions: [
+            queries: [
                 "Who supervised {poss} thesis?", "What did {subj} study in {city}?",
             ],
             wordy: ["who it was that had to look after {obj} while {subj} did all of that for the thesis"]),
@@ -21,7 +21,7 @@ extension Facts {
                 "New job: {profession} at {company} since {date}, {amount} a month for {obj}.",
                 "{Company} pays {obj} {amount} a month as a {profession}, starting {date}.",
             ],
-            questions: [
+            queries: [
                 "What salary does {company} pay {obj}?", "As what did {subj} start at {company}?",
             ],
             wordy: ["how much it is that {subj} {v:get|gets} each month for being a {profession} over there"]),
@@ -32,7 +32,7 @@ extension Facts {
                 "{Hobby}: every {weekday}, {time}, {subj} and {friend} together.",
                 "Every {weekday} from {time} on, {subj} {v:do|does} {hobby} with {friend}.",
             ],
-            questions: [
+            queries: [
                 "On which day {does} {subj} train {hobby}?", "With whom {does} {subj} do {hobby}?",
             ],
             wordy: ["when in the week it is that {subj} and {friend} are off for some {hobby}"]),
@@ -43,7 +43,7 @@ extension Facts {
                 "At {venue} {subj} always {v:order|orders} {drink}, two sugars.",
                 "Preference: {drink} from {venue}, that is what {subj} always {v:order|orders}.",
             ],
-            questions: [
+            queries: [
                 "What {does} {subj} usually order at {venue}?", "What is {poss} usual order?",
             ],
             wordy: ["what it is that they always have to do up for {obj} as soon as {subj} {is} in {venue}"]),
@@ -54,7 +54,7 @@ extension Facts {
                 "Guest password at {poss} place: {password}; the router stands in the {room}.",
                 "{Subj} changed the guest network password to {password} and moved the router to the {room}.",
             ],
-            questions: [
+            queries: [
                 "What is the password of {poss} guest network?", "In which room does {poss} router stand?",
             ],
             wordy: ["what one has to put in before one can be on the guest network at {poss} place"]),
@@ -65,7 +65,7 @@ extension Facts {
                 "Dentist: Dr {person}, {date}, {time}. {Subj} must not forget it.",
                 "Dr {person} expects {obj} for the dentist appointment on {date}, {time} sharp.",
             ],
-            questions: [
+            queries: [
                 "At what time is {poss} dentist appointment?", "Which dentist expects {obj} on {date}?",
             ],
             wordy: ["when exactly it is that {subj} {v:have|has} to be there for the dentist"]),
@@ -76,7 +76,7 @@ extension Facts {
                 "Subscription to {company}: cancelled by {obj} on {date}, it was {price} a month.",
                 "{Company} got {poss} cancellation of the subscription ({price} a month) on {date}.",
             ],
-            questions: [
+            queries: [
                 "Which subscription did {subj} cancel?", "How much a month was {poss} cancelled subscription?",
             ],
             wordy: ["which of those that one gives some of one's money to each month {subj} did cancel"]),
@@ -87,7 +87,7 @@ extension Facts {
                 "Half marathon, {city}: 1:{count2} hours, place {value} for {obj}.",
                 "Place {value}, 1:{count2} hours: that was {poss} half marathon in {city}.",
             ],
-            questions: [
+            queries: [
                 "Which place did {subj} reach in the {city} half marathon?",
                 "What was {poss} time in the half marathon in {city}?",
             ],
@@ -99,7 +99,7 @@ extension Facts {
                 "Seat preference: quiet coach, number {count}, when {subj} {v:go|goes} to {city} by train.",
                 "{Subj} {v:want|wants} seat {count} in the quiet coach for every train to {city}.",
             ],
-            questions: [
+            queries: [
                 "Which seat {does} {subj} reserve on trains to {city}?", "In which coach {does} {subj} prefer to sit?",
             ],
             wordy: ["where it is that {subj} would like to sit whenever {subj} {is} on the train to {city}"]),
@@ -110,7 +110,7 @@ extension Facts {
                 "Savings goal: {country} in {month}; {subj} {v:save|saves} {amount} monthly.",
                 "For the {country} journey in {month}, {subj} {v:save|saves} {amount} each month.",
             ],
-            questions: [
+            queries: [
                 "How much {does} {subj} save every month for {country}?", "For which journey {does} {subj} save money?",
             ],
             wordy: ["what all of that is for that {subj} {v:put|puts} aside each and every month"]),
@@ -121,7 +121,7 @@ extension Facts {
                 "{Band}: {person} leads the band, and {subj} {v:play|plays} the {instrument}.",
                 "In the band of {person}, {band}, {subj} {v:play|plays} the {instrument}.",
             ],
-            questions: [
+            queries: [
                 "Which instrument {does} {subj} play in {band}?", "Who leads the band in which {subj} {v:play|plays}?",
             ],
             wordy: ["what it is that {subj} {v:do|does} when {band} are on, I mean on what"]),
@@ -132,7 +132,7 @@ extension Facts {
                 "Summaries for {obj}: {language}, {count} words at most, no emoji.",
                 "When summarising for {obj}, write {language} and stay below {count} words; emoji are unwelcome.",
             ],
-            questions: [
+            queries: [
                 "How many words may a summary for {obj} have?", "In which language {does} {subj} want summaries?",
             ],
             wordy: ["how long it may be at the most when one has to do a summary for {obj}"]),

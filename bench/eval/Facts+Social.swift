@@ -10,7 +10,7 @@ extension Facts {
                 "Birthday present for {poss} {relative} ({date}): a {gift}.",
                 "A {gift} it was that {poss} {relative} unwrapped on the birthday, {date}.",
             ],
-            questions: [
+            queries: [
                 "What present did {subj} give {their} {relative} for the birthday?",
                 "When is the birthday of {poss} {relative}?",
             ],
@@ -22,7 +22,7 @@ extension Facts {
                 "Concert: {band}, {city}, {date}. {Subj} paid {price} for the ticket.",
                 "The ticket for {band} in {city} ({date}) cost {obj} {price}.",
             ],
-            questions: [
+            queries: [
                 "Which band did {subj} hear live in {city}?", "What did {poss} concert ticket in {city} cost?",
             ],
             wordy: ["who was on when {subj} went to that concert which was in {city}, the live one"]),
@@ -33,7 +33,7 @@ extension Facts {
                 "{Subj} finished the novel \"{book}\" within {days}; it was {person} who lent it.",
                 "The novel {person} lent {obj} is \"{book}\". It took {days} to finish.",
             ],
-            questions: [
+            queries: [
                 "Which novel did {person} lend {obj}?", "How long did {subj} take to finish the novel {person} lent?",
             ],
             wordy: ["what the one that {person} let {obj} have for a while, that novel, is called"]),
@@ -44,7 +44,7 @@ extension Facts {
                 "Wedding of {friend}: {date}, {city}. {Subj} will give a speech.",
                 "{Subj} will give a speech at the wedding of {friend}, {city}, {date}.",
             ],
-            questions: [
+            queries: [
                 "When and where is the wedding of {friend}?", "At whose wedding in {city} will {subj} give a speech?",
             ],
             wordy: ["when it is that {friend} will say yes with all of us there, and where that will be"]),
@@ -55,7 +55,7 @@ extension Facts {
                 "{Friend} took {obj} to {venue} in {city}; the {food} was the best of the year.",
                 "Dinner in {city}: {venue}, {food}, with {friend}. {Subj} would go again.",
             ],
-            questions: [
+            queries: [
                 "At which restaurant in {city} did {subj} have {food}?", "What did {subj} eat at {venue}?",
             ],
             wordy: ["where it was over in {city} that {friend} and {subj} had such a good {food}"]),
@@ -66,7 +66,7 @@ extension Facts {
                 "{Language} lessons with {person}: {weekday}, {time}. {Subj} started this month.",
                 "Every {weekday} at {time} {subj} {v:have|has} a {language} lesson with {person}.",
             ],
-            questions: [
+            queries: [
                 "Who teaches {obj} {language}?", "On which day and at what time is {poss} {language} lesson?",
             ],
             wordy: ["who it is with whom {subj} {v:sit|sits} down each week so as to get better at {language}"]),
@@ -77,7 +77,7 @@ extension Facts {
                 "Flight {flight}, {date}, to {city}; {poss} booking code is {reference}.",
                 "{Poss} booking code for {city} is {reference} (flight {flight} on {date}).",
             ],
-            questions: [
+            queries: [
                 "What is {poss} booking code for the flight to {city}?", "Which flight did {subj} book to {city}?",
             ],
             wordy: ["what that code is which they gave to {obj} for when {subj} will be off to {city}"]),
@@ -88,7 +88,7 @@ extension Facts {
                 "Lost property office, {city}: {poss} {gift} is there, reference {reference}.",
                 "The {gift} {subj} lost on a tram in {city} was handed in, reference {reference}.",
             ],
-            questions: [
+            queries: [
                 "Under which reference does the lost property office keep {poss} {gift}?",
                 "What did {subj} lose on the tram in {city}?",
             ],
@@ -100,7 +100,7 @@ extension Facts {
                 "The bet with {friend} is lost: {subj} {v:owe|owes} {drink}.",
                 "{Friend} won the bet, so {subj} must bring {drink}.",
             ],
-            questions: [
+            queries: [
                 "What {does} {subj} owe {friend} for the lost bet?", "Against whom did {subj} lose the bet?",
             ],
             wordy: ["what it is that {friend} is still to get from {obj} because of that bet of theirs"]),
@@ -111,7 +111,7 @@ extension Facts {
                 "{Person}, {poss} {role}: {phone}.",
                 "Phone number of {poss} {role} {person}: {phone}, best after {time}.",
             ],
-            questions: [
+            queries: [
                 "What is the phone number of {person}?", "Who is {poss} {role}?",
             ],
             wordy: ["how one can get hold of {person}, I mean under which number that would be"]),
@@ -122,7 +122,7 @@ extension Facts {
                 "{Noun} festival, {city}: {subj} and {friend} ran the {food} stand as volunteers.",
                 "With {friend}, {subj} sold {food} at the {noun} festival in {city}, as volunteers.",
             ],
-            questions: [
+            queries: [
                 "At which stand did {subj} volunteer during the {noun} festival?",
                 "With whom did {subj} volunteer at the festival in {city}?",
             ],
@@ -134,7 +134,7 @@ extension Facts {
                 "{Subj} mentioned that {their} {relative} is now a {profession} with {company}, {city}.",
                 "{Company} in {city} hired {poss} {relative} as a {profession}.",
             ],
-            questions: [
+            queries: [
                 "What does {poss} {relative} do at {company}?", "At which company does {poss} {relative} work?",
             ],
             wordy: ["what it is that {poss} {relative} does all day now that {company} is who pays for it"]),

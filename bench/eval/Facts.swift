@@ -11,15 +11,15 @@ struct FactKind: Sendable {
     /// Alternative wordings of the memory. Each contains all the slots that the queries use.
     var statements: [String]
     /// Query templates that share content words with the statements.
-    var questions: [String]
+    var queries: [String]
     /// Clauses for queries that consist mostly of stop words. Each is appended to one of `Facts.wordyOpenings`.
     var wordy: [String]
 
-    init(_ name: String, titles: [String], statements: [String], questions: [String], wordy: [String]) {
+    init(_ name: String, titles: [String], statements: [String], queries: [String], wordy: [String]) {
         self.name = name
         self.titles = titles
         self.statements = statements
-        self.questions = questions
+        self.queries = queries
         self.wordy = wordy
     }
 }

@@ -13,11 +13,11 @@ struct Inflection: Sendable {
 /// A memory template that uses one form of a word, and a query template that uses another.
 struct InflectionFrame: Sendable {
     var statement: String
-    var question: String
+    var query: String
 
     init(_ statement: String, _ query: String) {
         self.statement = statement
-        self.question = query
+        self.query = query
     }
 }
 

@@ -4,7 +4,7 @@
 struct LabelCheck {
     let memories: [Int: EvalMemory]
     /// For each persona identifier, the namespaces with a memory that contains it.
-    private let holders: [String: Set<String>]
+    private let namespacesByIdentifier: [String: Set<String>]
 
     /// - Parameters:
     ///   - memories: All memories, by draft key.
@@ -18,13 +18,13 @@ struct LabelCheck {
             let pairs = zip(tokens, tokens.dropFirst()).map { "\($0) \($1)" }
             for name in wanted.intersection(tokens + pairs) { holders[name, default: []].insert(memory.namespace) }
         }
-        self.holders = holders
+        self.namespacesByIdentifier = holders
     }
 
     /// Returns the reason to discard the query, or nil if its labels are valid.
-    func problem(_ query: PendingQuestion) -> String? {
-        let relevant = query.evidence.compactMap { memories[$0] }
-        guard !relevant.isEmpty, relevant.count == query.evidence.count else { return "evidence is missing" }
+    func problem(_ query: PendingQuery) -> String? {
+        let relevant = query.relevant.compactMap { memories[$0] }
+        guard !relevant.isEmpty, relevant.count == query.relevant.count else { return "evidence is missing" }
         if query.text.contains("{") || relevant.contains(where: { $0.searchableText.contains("{") }) {
             return "a slot was left open"
         }
@@ -33,7 +33,9 @@ struct LabelCheck {
         }
         if query.namespace == nil, query.token == nil, let identifier = query.identifier {
             let name = ContentWords.tokens(identifier).joined(separator: " ")
-            if !(holders[name] ?? []).isSubset(of: query.homes) { return "the name occurs elsewhere" }
+            if !(namespacesByIdentifier[name] ?? []).isSubset(of: query.personaNamespaces) {
+                return "the name occurs elsewhere"
+            }
         }
         return kindProblem(query, relevant)
     }
@@ -43,7 +45,7 @@ struct LabelCheck {
         namespace == scope || scope.hasPrefix(namespace + "/")
     }
 
-    private func kindProblem(_ query: PendingQuestion, _ relevant: [EvalMemory]) -> String? {
+    private func kindProblem(_ query: PendingQuery, _ relevant: [EvalMemory]) -> String? {
         let text = query.text
         switch query.kind {
         case .lexical:
@@ -51,7 +53,7 @@ struct LabelCheck {
         case .paraphrase:
             return ContentWords.shared(text, relevant[0].searchableText).isEmpty ? nil : "shares a word"
         case .exactTokens: return tokenProblem(query, relevant[0])
-        case .nearDuplicate: return rivalProblem(query, relevant[0])
+        case .nearDuplicate: return distractorProblem(query, relevant[0])
         case .temporal: return orderProblem(query, relevant[0])
         case .multiEvidence: return (2...4).contains(relevant.count) ? nil : "needs two to four memories"
         case .wordy:
@@ -69,7 +71,7 @@ struct LabelCheck {
         }
     }
 
-    private func tokenProblem(_ query: PendingQuestion, _ relevant: EvalMemory) -> String? {
+    private func tokenProblem(_ query: PendingQuery, _ relevant: EvalMemory) -> String? {
         guard let token = query.token, query.text.lowercased().contains(token.lowercased()),
             relevant.content.lowercased().contains(token.lowercased())
         else { return "the token is missing" }
@@ -78,17 +80,17 @@ struct LabelCheck {
     }
 
     /// Requires every distractor to share fewer tokens with the query than the relevant memory does.
-    private func rivalProblem(_ query: PendingQuestion, _ relevant: EvalMemory) -> String? {
+    private func distractorProblem(_ query: PendingQuery, _ relevant: EvalMemory) -> String? {
         let queryTokens = Set(ContentWords.tokens(query.text))
         let own = queryTokens.intersection(ContentWords.tokens(relevant.content)).count
         let best =
-            query.rivals.compactMap { memories[$0] }
+            query.distractors.compactMap { memories[$0] }
             .map { queryTokens.intersection(ContentWords.tokens($0.content)).count }.max() ?? 0
         return own > best ? nil : "a sibling fits as well"
     }
 
-    private func orderProblem(_ query: PendingQuestion, _ relevant: EvalMemory) -> String? {
-        let distractors = query.rivals.compactMap { memories[$0] }
+    private func orderProblem(_ query: PendingQuery, _ relevant: EvalMemory) -> String? {
+        let distractors = query.distractors.compactMap { memories[$0] }
         if distractors.contains(where: { $0.content == relevant.content || $0.createdAt == relevant.createdAt }) {
             return "a rival says the same"
         }
@@ -102,7 +104,7 @@ struct LabelCheck {
         return distractors.contains { CalendarTime.monthName($0.createdAt) == month } ? "two rivals in one month" : nil
     }
 
-    private func contextProblem(_ query: PendingQuestion, _ relevant: EvalMemory) -> String? {
+    private func contextProblem(_ query: PendingQuery, _ relevant: EvalMemory) -> String? {
         guard let context = query.contextKey.flatMap({ memories[$0] }) else { return "the turn before is missing" }
         if !ContentWords.shared(query.text, relevant.searchableText).isEmpty { return "the answer shares a word" }
         if ContentWords.shared(query.text, context.content).count < 2 { return "the turn before shares too little" }

@@ -5,7 +5,7 @@
 import JSON
 
 /// The retrieval difficulty that a query tests. Scores are reported separately for each kind.
-enum QuestionKind: String, Sendable, CaseIterable {
+enum QueryKind: String, Sendable, CaseIterable {
     case lexical
     case paraphrase
     case exactTokens = "exact-tokens"
@@ -90,13 +90,13 @@ extension EvalMemory {
 }
 
 /// A query and its relevant memories.
-struct EvalQuestion: Sendable {
-    var kind: QuestionKind
+struct EvalQuery: Sendable {
+    var kind: QueryKind
     var text: String
     /// The namespace to search, or nil to search the whole store.
     var namespace: String?
     /// The ids of the relevant memories. There is at least one.
-    var evidence: [String]
+    var relevant: [String]
     /// In the multilingual set, the language or language pair under which the query is reported.
     var language: String?
 
@@ -106,7 +106,7 @@ struct EvalQuestion: Sendable {
         object["question"] = .string(text)
         if let namespace { object["namespace"] = .string(namespace) }
         if let language { object["language"] = .string(language) }
-        object["evidence"] = .array(evidence.map { .string($0) })
+        object["evidence"] = .array(relevant.map { .string($0) })
         return object
     }
 }
@@ -114,12 +114,12 @@ struct EvalQuestion: Sendable {
 struct LabelledSet: Sendable {
     /// The memories, oldest first within each namespace.
     var memories: [EvalMemory]
-    var questions: [EvalQuestion]
+    var queries: [EvalQuery]
 
     /// The canonical serialization: one JSON document per line, with the memories before the queries.
     var bytes: [UInt8] {
         var bytes: [UInt8] = []
-        for object in memories.map(\.json) + questions.map(\.json) {
+        for object in memories.map(\.json) + queries.map(\.json) {
             bytes.append(contentsOf: JSONValue.object(object).encoded())
             bytes.append(UInt8(ascii: "\n"))
         }
@@ -139,10 +139,10 @@ struct LabelledSet: Sendable {
 
     mutating func append(_ other: LabelledSet) {
         memories += other.memories
-        questions += other.questions
+        queries += other.queries
     }
 
-    func questions(of kind: QuestionKind) -> [EvalQuestion] { questions.filter { $0.kind == kind } }
+    func queries(of kind: QueryKind) -> [EvalQuery] { queries.filter { $0.kind == kind } }
 }
 
 /// UTC date arithmetic and formatting, implemented here so that the set does not depend on a library's version.

@@ -109,8 +109,8 @@ struct LanguageTexts: Sendable {
     ]
 
     /// Builds the set for all languages, with one namespace per language.
-    static func labelled(_ timetable: Timetable, _ draw: inout Draw) -> LabelledSet {
-        var set = LabelledSet(memories: [], questions: [])
+    static func labelled(_ timetable: Timetable, _ draw: inout Sampler) -> LabelledSet {
+        var set = LabelledSet(memories: [], queries: [])
         let second = (timetable.endDay - 30) * CalendarTime.secondsPerDay
         for language in all {
             for (index, pair) in language.pairs.enumerated() {
@@ -118,8 +118,8 @@ struct LanguageTexts: Sendable {
                     id: timetable.uuid(&draw), in: "languages/\(language.code)",
                     title: "\(language.code) \(index + 1)", content: pair.memory, at: second + index)
                 set.memories.append(memory)
-                set.questions.append(
-                    EvalQuestion(kind: .languages, text: pair.question, namespace: nil, evidence: [memory.id]))
+                set.queries.append(
+                    EvalQuery(kind: .languages, text: pair.question, namespace: nil, relevant: [memory.id]))
             }
         }
         return set

@@ -6,18 +6,18 @@ import JSON
 
 /// Recall at k, mean reciprocal rank and latency over a group of queries.
 struct Score: Sendable {
-    var questions = 0
+    var queryCount = 0
     /// The sum of per-query recall for each cutoff k. `recall(at:)` divides it by the number of queries.
     private var recallSums: [Int: Double] = [:]
     private var reciprocalRankSum = 0.0
     private var nanoseconds: [Int64] = []
 
-    static let depths = [5, 10, 20]
+    static let cutoffs = [5, 10, 20]
 
-    mutating func add(_ query: EvalQuestion, _ reply: RecallNode.Reply) {
-        questions += 1
-        let relevant = Set(query.evidence)
-        for depth in Score.depths {
+    mutating func add(_ query: EvalQuery, _ reply: RecallNode.Reply) {
+        queryCount += 1
+        let relevant = Set(query.relevant)
+        for depth in Score.cutoffs {
             let found = relevant.intersection(reply.ids.prefix(depth)).count
             recallSums[depth, default: 0] += Double(found) / Double(relevant.count)
         }
@@ -28,10 +28,10 @@ struct Score: Sendable {
     }
 
     /// Returns the mean recall at k: the fraction of a query's relevant memories among the top `depth` results.
-    func recall(at depth: Int) -> Double { questions == 0 ? 0 : (recallSums[depth] ?? 0) / Double(questions) }
+    func recall(at depth: Int) -> Double { queryCount == 0 ? 0 : (recallSums[depth] ?? 0) / Double(queryCount) }
 
     /// The mean of 1 / rank of the first relevant result. A query with none in the top 20 contributes 0.
-    var meanReciprocalRank: Double { questions == 0 ? 0 : reciprocalRankSum / Double(questions) }
+    var meanReciprocalRank: Double { queryCount == 0 ? 0 : reciprocalRankSum / Double(queryCount) }
 
     /// Returns the latency quantile in milliseconds. For example, a `share` of 0.95 gives the 95th percentile.
     func latency(share: Double) -> Double {
@@ -43,8 +43,8 @@ struct Score: Sendable {
 
     var json: JSONObject {
         var object = JSONObject()
-        object["questions"] = .integer(Int64(questions))
-        for depth in Score.depths { object["recall_at_\(depth)"] = .double(recall(at: depth)) }
+        object["questions"] = .integer(Int64(queryCount))
+        for depth in Score.cutoffs { object["recall_at_\(depth)"] = .double(recall(at: depth)) }
         object["mrr"] = .double(meanReciprocalRank)
         object["latency_p50_ms"] = .double(latency(share: 0.5))
         object["latency_p95_ms"] = .double(latency(share: 0.95))
@@ -56,9 +56,9 @@ struct Score: Sendable {
 struct ModeResult: Sendable {
     var mode: RecallMode
     var total = Score()
-    var byKind: [QuestionKind: Score] = [:]
+    var byKind: [QueryKind: Score] = [:]
     /// The scores of each kind for whole-store queries only. These are harder, which the overall average would hide.
-    var byKindWholeStore: [QuestionKind: Score] = [:]
+    var byKindWholeStore: [QueryKind: Score] = [:]
     /// The scores of whole-store queries. `withinNamespace` covers the remaining queries.
     var wholeStore = Score()
     var withinNamespace = Score()
@@ -66,14 +66,14 @@ struct ModeResult: Sendable {
     var conversations = Score()
     var byLanguage: [String: Score] = [:]
     /// The queries with no relevant result in the top 10, each with the id of its top result.
-    var misses: [(question: EvalQuestion, first: String?)] = []
+    var misses: [(question: EvalQuery, first: String?)] = []
 
-    mutating func add(_ query: EvalQuestion, _ reply: RecallNode.Reply) {
+    mutating func add(_ query: EvalQuery, _ reply: RecallNode.Reply) {
         total.add(query, reply)
         byKind[query.kind, default: Score()].add(query, reply)
         if query.kind.isAboutConversation { conversations.add(query, reply) }
         if let language = query.language { byLanguage[language, default: Score()].add(query, reply) }
-        if Set(query.evidence).isDisjoint(with: reply.ids.prefix(10)) { misses.append((query, reply.ids.first)) }
+        if Set(query.relevant).isDisjoint(with: reply.ids.prefix(10)) { misses.append((query, reply.ids.first)) }
         if query.namespace == nil {
             wholeStore.add(query, reply)
             byKindWholeStore[query.kind, default: Score()].add(query, reply)
@@ -101,26 +101,26 @@ struct ModeResult: Sendable {
 /// Runs all queries against a node, one mode at a time.
 struct Measurement: Sendable {
     let node: RecallNode
-    let questions: [EvalQuestion]
+    let queries: [EvalQuery]
     private static let warmUp = 20
 
     func measure(_ mode: RecallMode) async throws -> ModeResult {
-        for query in questions.prefix(Measurement.warmUp) {
-            _ = try await node.ask(query, mode: mode, touches: false)
+        for query in queries.prefix(Measurement.warmUp) {
+            _ = try await node.recall(query, mode: mode, touches: false)
         }
         var result = ModeResult(mode: mode)
-        for query in questions {
+        for query in queries {
             try Task.checkCancellation()
-            result.add(query, try await node.ask(query, mode: mode, touches: false))
+            result.add(query, try await node.recall(query, mode: mode, touches: false))
         }
         return result
     }
 
     /// Runs every query once with access tracking on, so that the store changes as it would under an agent's use.
-    func use(_ mode: RecallMode) async throws {
-        for query in questions {
+    func simulateUse(_ mode: RecallMode) async throws {
+        for query in queries {
             try Task.checkCancellation()
-            _ = try await node.ask(query, mode: mode, touches: true)
+            _ = try await node.recall(query, mode: mode, touches: true)
         }
     }
 }

@@ -23,14 +23,14 @@ struct DraftGroup: Sendable {
 }
 
 /// A query that refers to its relevant memories by draft key, because they have no ids yet.
-struct PendingQuestion: Sendable {
-    var kind: QuestionKind
+struct PendingQuery: Sendable {
+    var kind: QueryKind
     /// The query text, which may still contain the placeholder `{monthOf}`.
     var text: String
     var namespace: String?
-    var evidence: [Int]
+    var relevant: [Int]
     /// The keys of similar but non-relevant memories, which the label check compares with the relevant one.
-    var rivals: [Int] = []
+    var distractors: [Int] = []
     /// The draft whose month replaces `{monthOf}`.
     var monthOf: Int?
     /// The key of the turn before the relevant memory, or of the event that determines which memory is relevant.
@@ -39,24 +39,24 @@ struct PendingQuestion: Sendable {
     var token: String?
     /// The name or token that makes the query unambiguous in the whole store. No other persona may use it.
     var identifier: String?
-    var homes: [String] = []
+    var personaNamespaces: [String] = []
 }
 
 struct NamespaceBuilder {
-    let member: CastMember
-    var draw: Draw
+    let persona: Persona
+    var draw: Sampler
     var groups: [DraftGroup] = []
-    var questions: [PendingQuestion] = []
+    var queries: [PendingQuery] = []
     private var nextKey: Int
     private var contents: [Int: String] = [:]
     private var namespaceOf: [Int: Int] = [:]
     private var used: Set<String> = []
     /// The stems of all drafts added so far.
-    private var saidStems: Set<String> = []
+    private var usedStems: Set<String> = []
 
     /// - Parameter firstKey: The first draft key to assign. Keys are unique across the whole set.
-    init(member: CastMember, draw: Draw, firstKey: Int) {
-        self.member = member
+    init(persona: Persona, draw: Sampler, firstKey: Int) {
+        self.persona = persona
         self.draw = draw
         nextKey = firstKey
     }
@@ -65,7 +65,7 @@ struct NamespaceBuilder {
 
     /// Scales the count `base` by the persona's size factor, rounding up or down at random.
     mutating func scaled(_ base: Double) -> Int {
-        let exact = base * member.size
+        let exact = base * persona.size
         return Int(exact) + (draw.chance(exact - Double(Int(exact))) ? 1 : 0)
     }
 
@@ -75,7 +75,7 @@ struct NamespaceBuilder {
     func isUsed(_ name: String) -> Bool { used.contains(name) }
 
     /// Whether an earlier draft shares a stem with `words`, and so could also be relevant to a query about them.
-    func hasComeUp(_ words: String) -> Bool { !saidStems.isDisjoint(with: ContentWords.stems(words)) }
+    func isMentioned(_ words: String) -> Bool { !usedStems.isDisjoint(with: ContentWords.stems(words)) }
 
     // MARK: Drafts
 
@@ -86,18 +86,18 @@ struct NamespaceBuilder {
     }
 
     /// Adds `drafts` as consecutive turns. The time and the namespace are random unless they are given.
-    mutating func place(_ drafts: [Draft], at position: Double? = nil, namespace: Int? = nil) {
-        let index = namespace ?? draw.integer(0...(member.namespaces.count - 1))
+    mutating func addDrafts(_ drafts: [Draft], at position: Double? = nil, namespace: Int? = nil) {
+        let index = namespace ?? draw.integer(0...(persona.namespaces.count - 1))
         for draft in drafts {
             contents[draft.key] = draft.content
-            saidStems.formUnion(ContentWords.stems(draft.content))
+            usedStems.formUnion(ContentWords.stems(draft.content))
             namespaceOf[draft.key] = index
         }
         groups.append(DraftGroup(position: position ?? draw.fraction(), namespace: index, drafts: drafts))
     }
 
     /// Returns `statement` unchanged, with a little filler text, or occasionally inside a long passage of small talk.
-    mutating func dressed(_ statement: String) -> String {
+    mutating func withFiller(_ statement: String) -> String {
         let sentence = Template.capitalized(statement)
         if draw.chance(0.07) {
             var sentences = draw.several(draw.integer(1...3), of: Facts.asides) + smallTalk(draw.integer(3...6))
@@ -116,10 +116,10 @@ struct NamespaceBuilder {
 
     /// Generates sentences that are not relevant to any query.
     mutating func smallTalk(_ count: Int) -> [String] {
-        let templates = member.isProject ? SmallTalk.technical : SmallTalk.personal
+        let templates = persona.isProject ? SmallTalk.technical : SmallTalk.personal
         return draw.several(count, of: templates).map { template in
             var slots = Slots()
-            return fill(template, &slots, voice: member.manner.statement)
+            return fill(template, &slots, voice: persona.style.statement)
         }
     }
 
@@ -143,15 +143,15 @@ struct NamespaceBuilder {
     /// Picks one of a project's services and fills the `service` and `place` slots for a statement and for its query.
     /// For a person, both results are empty.
     /// - Parameter named: Whether `place` includes the project's name.
-    mutating func placeSlots(named: Bool) -> (statement: Slots, question: Slots) {
+    mutating func serviceSlots(named: Bool) -> (statement: Slots, question: Slots) {
         var statement = Slots()
         var question = Slots()
-        guard member.isProject else { return (statement, question) }
-        let service = draw.any(of: member.services)
+        guard persona.isProject else { return (statement, question) }
+        let service = draw.any(of: persona.services)
         statement["service"] = service
         question["service"] = service
         let forms = [
-            "the \(member.name) \(service)", "\(member.name)'s \(service)", "the \(service) of \(member.name)",
+            "the \(persona.name) \(service)", "\(persona.name)'s \(service)", "the \(service) of \(persona.name)",
         ]
         statement["place"] = named ? draw.any(of: forms) : "the \(service)"
         question["place"] = named ? draw.any(of: forms) : "the \(service)"
@@ -160,23 +160,23 @@ struct NamespaceBuilder {
 
     /// Adds a query and chooses its scope. If it and its relevant memories contain a unique name or token, it searches
     /// the whole store with probability `global`. Otherwise it searches one namespace.
-    mutating func ask(_ query: PendingQuestion, global: Double = 0.65) {
+    mutating func addQuery(_ query: PendingQuery, global: Double = 0.65) {
         var query = query
-        let identifiers = [query.token, member.manner.identifier].compactMap { $0 }
+        let identifiers = [query.token, persona.style.identifier].compactMap { $0 }
         let isUnique = identifiers.contains { identifier in
             query.text.range(ofText: identifier) != nil
-                && query.evidence.allSatisfy { contents[$0]?.range(ofText: identifier) != nil }
+                && query.relevant.allSatisfy { contents[$0]?.range(ofText: identifier) != nil }
         }
-        query.identifier = query.token ?? member.manner.identifier
+        query.identifier = query.token ?? persona.style.identifier
         if !isUnique || !draw.chance(global) {
-            let home = query.evidence.first.flatMap { namespaceOf[$0] } ?? 0
+            let home = query.relevant.first.flatMap { namespaceOf[$0] } ?? 0
             // A memory in a project's parent namespace is also visible from the child namespaces.
-            let canDescend = home == 0 && member.namespaces.count > 1
-            let index = canDescend && draw.chance(0.5) ? draw.integer(1...(member.namespaces.count - 1)) : home
-            query.namespace = member.namespaces[index]
+            let canDescend = home == 0 && persona.namespaces.count > 1
+            let index = canDescend && draw.chance(0.5) ? draw.integer(1...(persona.namespaces.count - 1)) : home
+            query.namespace = persona.namespaces[index]
         }
-        query.homes = member.namespaces
+        query.personaNamespaces = persona.namespaces
         query.text = Template.capitalized(query.text)
-        questions.append(query)
+        queries.append(query)
     }
 }

@@ -5,11 +5,11 @@
 /// A memory template and its query template. `{w}` is the memory's word, and `{o}` is its synonym in the query.
 struct ParaphraseFrame: Sendable {
     var statement: String
-    var question: String
+    var query: String
 
     init(_ statement: String, _ query: String) {
         self.statement = statement
-        self.question = query
+        self.query = query
     }
 }
 

@@ -103,7 +103,7 @@ struct RecallNode: Sendable {
         }
     }
 
-    func ask(_ query: EvalQuestion, mode: RecallMode, touches: Bool) async throws -> Reply {
+    func recall(_ query: EvalQuery, mode: RecallMode, touches: Bool) async throws -> Reply {
         var body = JSONObject()
         body["context"] = .string(query.text)
         body["limit"] = .integer(Int64(RecallNode.limit))
@@ -130,11 +130,11 @@ struct RecallNode: Sendable {
 
     /// Whether queries with `touch` off leave access counts unchanged. A server that ignores `touch` records every
     /// result as an access, so each mode would be measured on a store that earlier modes have changed.
-    func leavesNoTrace(_ query: EvalQuestion, mode: RecallMode) async throws -> Bool {
-        let first = try await ask(query, mode: mode, touches: false)
+    func preservesAccessCounts(_ query: EvalQuery, mode: RecallMode) async throws -> Bool {
+        let first = try await recall(query, mode: mode, touches: false)
         // The node may record an access after it has sent the response.
         try await Task.sleep(for: .seconds(1))
-        let second = try await ask(query, mode: mode, touches: false)
+        let second = try await recall(query, mode: mode, touches: false)
         return first.ids.first != second.ids.first || first.firstAccessCount == second.firstAccessCount
     }
 

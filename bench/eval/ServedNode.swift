@@ -34,7 +34,7 @@ struct ServedNode: Sendable {
             return ServedNode(
                 endpoint: Endpoint(host: "127.0.0.1", port: port), child: child, directory: directory)
         } catch {
-            await end(child)
+            await terminate(child)
             try directory.remove()
             throw error
         }
@@ -62,11 +62,11 @@ struct ServedNode: Sendable {
     }
 
     func stop() async throws {
-        await ServedNode.end(child)
+        await ServedNode.terminate(child)
         try directory.remove()
     }
 
-    private static func end(_ child: ChildProcess) async {
+    private static func terminate(_ child: ChildProcess) async {
         child.send(SIGTERM)
         if await child.exited(within: .seconds(20)) == nil {
             child.send(SIGKILL)

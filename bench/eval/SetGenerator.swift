@@ -4,16 +4,16 @@
 struct SetGenerator {
     struct Sizes: Sendable {
         var memoriesMin = 8000
-        var questionsPerKind = 80
+        var queriesPerKind = 80
         var conversations = 3
     }
 
     /// The generated set, the number of queries discarded for each reason, and the number of valid queries of each kind
     /// before sampling.
-    struct Product {
+    struct Output {
         var set: LabelledSet
         var dropped: [String: Int]
-        var candidates: [QuestionKind: Int]
+        var candidates: [QueryKind: Int]
     }
 
     let seed: UInt64
@@ -22,22 +22,22 @@ struct SetGenerator {
     let endDay: Int
 
     /// Generates the multilingual set, which is evaluated separately because it needs a different model.
-    func translations() throws -> Product {
-        var draw = Draw(seed: seed, split: split)
-        return Product(set: try Translation.labelled(Timetable(endDay: endDay), &draw), dropped: [:], candidates: [:])
+    func multilingualSet() throws -> Output {
+        var draw = Sampler(seed: seed, split: split)
+        return Output(set: try Translation.labelled(Timetable(endDay: endDay), &draw), dropped: [:], candidates: [:])
     }
 
-    func product() throws -> Product {
-        var draw = Draw(seed: seed, split: split)
-        let builders = tell(&draw)
+    func englishSet() throws -> Output {
+        var draw = Sampler(seed: seed, split: split)
+        let builders = populate(&draw)
         let timetable = Timetable(endDay: endDay)
         let entries = builders.flatMap { timetable.entries(of: $0, &draw) }
         let memories = Dictionary(uniqueKeysWithValues: entries.map { ($0.key, $0.memory) })
         let check = LabelCheck(
-            memories: memories, identifiers: Set(builders.compactMap(\.member.manner.identifier)))
+            memories: memories, identifiers: Set(builders.compactMap(\.persona.style.identifier)))
         var dropped: [String: Int] = [:]
-        var valid: [PendingQuestion] = []
-        for var query in builders.flatMap(\.questions) {
+        var valid: [PendingQuery] = []
+        for var query in builders.flatMap(\.queries) {
             if let key = query.monthOf, let memory = memories[key] {
                 let month = CalendarTime.monthName(memory.createdAt)
                 query.text = query.text.replacing("{monthOf}", with: month)
@@ -48,32 +48,32 @@ struct SetGenerator {
                 valid.append(query)
             }
         }
-        valid = withoutDoubles(valid, &dropped)
-        var candidates: [QuestionKind: Int] = [:]
+        valid = withoutDuplicates(valid, &dropped)
+        var candidates: [QueryKind: Int] = [:]
         for query in valid { candidates[query.kind, default: 0] += 1 }
-        let chosen = QuestionKind.allCases.flatMap { kind in
-            draw.shuffled(valid.filter { $0.kind == kind }).prefix(sizes.questionsPerKind)
+        let chosen = QueryKind.allCases.flatMap { kind in
+            draw.shuffled(valid.filter { $0.kind == kind }).prefix(sizes.queriesPerKind)
         }
         let ordered = entries.sorted { ($0.memory.createdAt, $0.key) < ($1.memory.createdAt, $1.key) }
         // These are generated after the main set, so that they do not change its random sequence.
         let languages = LanguageTexts.labelled(timetable, &draw)
         var set = LabelledSet(
             memories: ordered.map(\.memory) + languages.memories,
-            questions: chosen.compactMap { finished($0, memories) } + languages.questions)
+            queries: chosen.compactMap { resolved($0, memories) } + languages.queries)
         set.append(try Conversation.labelled(count: sizes.conversations, timetable, &draw))
-        return Product(set: set, dropped: dropped, candidates: candidates)
+        return Output(set: set, dropped: dropped, candidates: candidates)
     }
 
     /// Generates three people for every project, with their memories and queries, until there are enough memories.
-    private func tell(_ draw: inout Draw) -> [NamespaceBuilder] {
-        var cast = Cast()
+    private func populate(_ draw: inout Sampler) -> [NamespaceBuilder] {
+        var cast = PersonaGenerator()
         var builders: [NamespaceBuilder] = []
         var projects = draw.shuffled(split.part(of: Words.projects))
         var key = 0
         var people = 0
         var placed = 0
         while placed < sizes.memoriesMin {
-            let member: CastMember
+            let member: Persona
             if builders.count % 4 == 3, let name = projects.popLast() {
                 member = cast.project(name, &draw)
             } else {
@@ -81,18 +81,18 @@ struct SetGenerator {
                 people += 1
             }
             // Each persona has its own random stream, so that changes to its memories do not affect the next persona.
-            let own = Draw(seed: draw.random.next(), split: split)
-            var builder = NamespaceBuilder(member: member, draw: own, firstKey: key)
-            builder.plantFacts()
-            builder.plantDialogues()
-            builder.plantClusters()
-            builder.plantTokens()
-            builder.plantCollections()
-            builder.plantTimelines()
+            let own = Sampler(seed: draw.random.next(), split: split)
+            var builder = NamespaceBuilder(persona: member, draw: own, firstKey: key)
+            builder.addFacts()
+            builder.addDialogues()
+            builder.addNearDuplicates()
+            builder.addExactTokens()
+            builder.addMultiMemoryTopics()
+            builder.addTimelines()
             // These two check that no earlier memory mentions their words, so they run after all but the small talk.
-            builder.plantParaphrases()
-            builder.plantInflections()
-            builder.plantSmallTalk()
+            builder.addParaphrases()
+            builder.addInflections()
+            builder.addSmallTalk()
             key = builder.endKey
             placed += builder.groups.map(\.drafts.count).reduce(0, +)
             builders.append(builder)
@@ -101,9 +101,9 @@ struct SetGenerator {
     }
 
     /// Removes all queries whose text occurs more than once in the same scope, because their labels would conflict.
-    private func withoutDoubles(
-        _ queries: [PendingQuestion], _ dropped: inout [String: Int]
-    ) -> [PendingQuestion] {
+    private func withoutDuplicates(
+        _ queries: [PendingQuery], _ dropped: inout [String: Int]
+    ) -> [PendingQuery] {
         var counts: [String: Int] = [:]
         for query in queries { counts["\(query.namespace ?? "") \(query.text)", default: 0] += 1 }
         return queries.filter { query in
@@ -115,9 +115,9 @@ struct SetGenerator {
         }
     }
 
-    private func finished(_ query: PendingQuestion, _ memories: [Int: EvalMemory]) -> EvalQuestion? {
-        let ids = query.evidence.compactMap { memories[$0]?.id }
-        guard ids.count == query.evidence.count else { return nil }
-        return EvalQuestion(kind: query.kind, text: query.text, namespace: query.namespace, evidence: ids)
+    private func resolved(_ query: PendingQuery, _ memories: [Int: EvalMemory]) -> EvalQuery? {
+        let ids = query.relevant.compactMap { memories[$0]?.id }
+        guard ids.count == query.relevant.count else { return nil }
+        return EvalQuery(kind: query.kind, text: query.text, namespace: query.namespace, relevant: ids)
     }
 }

@@ -18,18 +18,18 @@ enum SlotValues {
 
     /// Samples a value for the slot `name`.
     /// - Precondition: The slot exists. A template with an unknown slot is a programming error.
-    static func value(_ name: String, _ draw: inout Draw) -> String {
+    static func value(_ name: String, _ draw: inout Sampler) -> String {
         if let table = tables[name] { return draw.one(of: table) }
         if let text = composed(name, &draw) ?? number(name, &draw) ?? code(name, &draw) { return text }
         preconditionFailure("no such slot: \(name)")
     }
 
-    static func fullName(_ draw: inout Draw) -> String {
+    static func fullName(_ draw: inout Sampler) -> String {
         let first = draw.one(of: draw.chance(0.5) ? Words.namesShe : Words.namesHe)
         return "\(first) \(draw.one(of: Words.lastNames))"
     }
 
-    private static func composed(_ name: String, _ draw: inout Draw) -> String? {
+    private static func composed(_ name: String, _ draw: inout Sampler) -> String? {
         switch name {
         case "friend":
             let full = fullName(&draw)
@@ -54,7 +54,7 @@ enum SlotValues {
         }
     }
 
-    private static func number(_ name: String, _ draw: inout Draw) -> String? {
+    private static func number(_ name: String, _ draw: inout Sampler) -> String? {
         switch name {
         case "amount": return grouped(draw.integer(11...980) * 10 + draw.integer(0...9)) + " euros"
         case "price": return "\(draw.integer(3...94)).\(draw.any(of: ["00", "20", "50", "80", "95"])) euros"
@@ -75,7 +75,7 @@ enum SlotValues {
         }
     }
 
-    private static func code(_ name: String, _ draw: inout Draw) -> String? {
+    private static func code(_ name: String, _ draw: inout Sampler) -> String? {
         switch name {
         case "version": return "\(draw.integer(0...14)).\(draw.integer(0...31)).\(draw.integer(0...19))"
         case "ticket": return "\(draw.one(of: Words.ticketPrefixes))-\(draw.integer(100...9899))"
@@ -91,11 +91,11 @@ enum SlotValues {
         }
     }
 
-    private static func hex(_ count: Int, _ draw: inout Draw) -> String {
+    private static func hex(_ count: Int, _ draw: inout Sampler) -> String {
         String((0..<count).map { _ in draw.any(of: Array("0123456789abcdef")) })
     }
 
-    private static func letters(_ count: Int, _ draw: inout Draw) -> String {
+    private static func letters(_ count: Int, _ draw: inout Sampler) -> String {
         String((0..<count).map { _ in draw.any(of: Array("ABCDEFGHJKLMNPRSTUVWXYZ")) })
     }
 

@@ -29,22 +29,22 @@ struct TextSection: Sendable {
 /// A storyline that one of two friends narrates in scenes that are weeks apart.
 struct Story: Sendable {
     struct Turn: Sendable {
-        var isTeller: Bool
+        var isNarrator: Bool
         var text: String
         /// The label by which queries refer to this turn, or nil if it is not relevant to any query.
         var label: String?
         /// The number of days between the event that the turn describes and the turn itself.
         var daysBefore = 0
     }
-    struct Question: Sendable {
-        var kind: QuestionKind
+    struct Query: Sendable {
+        var kind: QueryKind
         var text: String
-        var evidence: [String]
+        var relevant: [String]
     }
 
     var topics: [String]
     var scenes: [[Turn]] = []
-    var questions: [Question] = []
+    var queries: [Query] = []
 
     init(_ section: TextSection) throws {
         topics = Words.list(section.heading)
@@ -59,15 +59,15 @@ struct Story: Sendable {
             if head.first == "A" || head.first == "B" {
                 let mark = head.dropFirst().first?.split(separator: "-") ?? []
                 let turn = Turn(
-                    isTeller: head.first == "A", text: text, label: mark.first.map(String.init),
+                    isNarrator: head.first == "A", text: text, label: mark.first.map(String.init),
                     daysBefore: mark.dropFirst().first.flatMap { Int($0) } ?? 0)
                 scenes[scenes.count - 1].append(turn)
             } else {
                 let labels = Set(scenes.joined().compactMap(\.label))
-                guard head.count > 1, let kind = QuestionKind(rawValue: "talk-\(head[0])"),
+                guard head.count > 1, let kind = QueryKind(rawValue: "talk-\(head[0])"),
                     labels.isSuperset(of: head.dropFirst())
                 else { throw Self.unreadable(line) }
-                questions.append(Question(kind: kind, text: text, evidence: Array(head.dropFirst())))
+                queries.append(Query(kind: kind, text: text, relevant: Array(head.dropFirst())))
             }
         }
     }
@@ -87,14 +87,15 @@ struct Chatter: Sendable {
         where tables[name]?.isEmpty != false { throw EvalError("chatter.txt has no \(name)") }
     }
 
-    func line(_ table: String, to listener: String, _ draw: inout Draw) -> String {
+    func line(_ table: String, to listener: String, _ draw: inout Sampler) -> String {
         draw.one(of: tables[table] ?? [""]).replacing("{you}", with: listener)
     }
 
     /// Generates one to three sentences of small talk about a story.
-    func remark(on story: Story, beside other: Story, byTeller: Bool, to listener: String, _ draw: inout Draw) -> String
-    {
-        let body = line(byTeller ? "teller" : "listener", to: listener, &draw)
+    func remark(
+        on story: Story, beside other: Story, byNarrator: Bool, to listener: String, _ draw: inout Sampler
+    ) -> String {
+        let body = line(byNarrator ? "teller" : "listener", to: listener, &draw)
             .replacing("{topic}", with: draw.any(of: story.topics))
             .replacing("{other}", with: draw.any(of: other.topics))
         var sentences = [body]

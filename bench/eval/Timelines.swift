@@ -9,18 +9,18 @@ struct ChangingTopic: Sendable {
     /// Alternative wordings of the memory. Each contains the answer slot.
     var statements: [String]
     /// The start of the query, to which a time clause is appended.
-    var question: String
+    var query: String
     /// The name of the slot whose value changes.
     var answer: String
     /// The name of a `FactKind` that would also be relevant to the query.
-    var rival: String?
+    var conflictingFact: String?
 
-    init(_ titles: [String], _ statements: [String], _ query: String, answer: String, rival: String? = nil) {
+    init(_ titles: [String], _ statements: [String], _ query: String, answer: String, conflictingFact: String? = nil) {
         self.titles = titles
         self.statements = statements
-        self.question = query
+        self.query = query
         self.answer = answer
-        self.rival = rival
+        self.conflictingFact = conflictingFact
     }
 }
 
@@ -42,7 +42,7 @@ enum Timelines {
         ChangingTopic(
             ["Rent", "Housing costs"],
             ["{Poss} rent is {amount} a month.", "Rent came to {amount} this month for {obj}."],
-            "How much was {poss} rent", answer: "amount", rival: "flat"),
+            "How much was {poss} rent", answer: "amount", conflictingFact: "flat"),
         ChangingTopic(
             ["Commute", "Way to work"],
             ["{Poss} commute takes {minutes}.", "{Subj} needed {minutes} for the commute."],
@@ -57,14 +57,14 @@ enum Timelines {
         ChangingTopic(
             ["Team lead", "Reporting line"],
             ["{Subj} {v:report|reports} to {person}.", "{Person} is {poss} team lead."],
-            "To whom did {subj} report as team lead", answer: "person", rival: "job"),
+            "To whom did {subj} report as team lead", answer: "person", conflictingFact: "job"),
         ChangingTopic(
             ["Training", "Sports"], ["{Subj} trained {hobby} twice a week.", "{Hobby} is what {subj} trained mostly."],
-            "Which sport or hobby did {subj} train", answer: "hobby", rival: "training"),
+            "Which sport or hobby did {subj} train", answer: "hobby", conflictingFact: "training"),
         ChangingTopic(
             ["Weekend", "Saturdays"],
             ["Weekends went into {hobby} with {friend}, {subj} said.", "{Subj} spent weekends on {hobby}."],
-            "What did {subj} spend weekends on", answer: "hobby", rival: "training"),
+            "What did {subj} spend weekends on", answer: "hobby", conflictingFact: "training"),
         ChangingTopic(
             ["Knee", "Health"],
             ["The knee pain of {obj} was at {percent}.", "{Subj} rated the knee pain at {percent}."],
@@ -72,14 +72,14 @@ enum Timelines {
         ChangingTopic(
             ["Coffee", "Drinks"],
             ["{Subj} only {v:drink|drinks} {drink}.", "{Drink} is the only thing {subj} {v:drink|drinks} at work."],
-            "What did {subj} drink", answer: "drink", rival: "coffee"),
+            "What did {subj} drink", answer: "drink", conflictingFact: "coffee"),
         ChangingTopic(
             ["Savings", "Balance"], ["{Poss} savings stand at {amount}.", "Savings of {obj}: {amount}."],
-            "How high were {poss} savings", answer: "amount", rival: "savings"),
+            "How high were {poss} savings", answer: "amount", conflictingFact: "savings"),
         ChangingTopic(
             ["Language app", "Vocabulary"],
             ["{Subj} {v:know|knows} {value} words of {language} by now.", "Vocabulary: {value} words for {obj}."],
-            "How many words of vocabulary did {subj} know", answer: "value", rival: "language"),
+            "How many words of vocabulary did {subj} know", answer: "value", conflictingFact: "language"),
         ChangingTopic(
             ["Car", "Mileage"],
             ["{Subj} drove {value} km that month.", "Mileage of the month: {value} km, {subj} said."],
@@ -95,7 +95,7 @@ enum Timelines {
         ChangingTopic(
             ["Reading", "Bedside table"],
             ["{Subj} {is} reading \"{book}\".", "On {poss} bedside table lies \"{book}\"."],
-            "Which book lay on {poss} bedside table for reading", answer: "book", rival: "book"),
+            "Which book lay on {poss} bedside table for reading", answer: "book", conflictingFact: "book"),
         ChangingTopic(
             ["Market day", "Shopping"],
             ["{Subj} {v:shop|shops} for groceries on {weekday}.", "Groceries are bought on {weekday}, {subj} said."],

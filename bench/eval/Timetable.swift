@@ -14,16 +14,16 @@ struct Timetable {
         var memory: EvalMemory
     }
 
-    func entries(of builder: NamespaceBuilder, _ draw: inout Draw) -> [Entry] {
-        builder.member.namespaces.indices.flatMap { namespace in
+    func entries(of builder: NamespaceBuilder, _ draw: inout Sampler) -> [Entry] {
+        builder.persona.namespaces.indices.flatMap { namespace in
             entries(
-                builder.groups.filter { $0.namespace == namespace }, member: builder.member,
-                namespace: builder.member.namespaces[namespace], &draw)
+                builder.groups.filter { $0.namespace == namespace }, member: builder.persona,
+                namespace: builder.persona.namespaces[namespace], &draw)
         }
     }
 
     private func entries(
-        _ groups: [DraftGroup], member: CastMember, namespace: String, _ draw: inout Draw
+        _ groups: [DraftGroup], member: Persona, namespace: String, _ draw: inout Sampler
     ) -> [Entry] {
         // Break ties by index, so that the order does not depend on the standard library's sort algorithm.
         let order = groups.indices.sorted {
@@ -57,17 +57,17 @@ struct Timetable {
         var second: Int
     }
 
-    private func start(at position: Double, _ draw: inout Draw) -> Int {
+    private func start(at position: Double, _ draw: inout Sampler) -> Int {
         let day = endDay - Timetable.days + Int(position * Double(Timetable.days))
         return day * CalendarTime.secondsPerDay + draw.integer(7 * 3600...21 * 3600)
     }
 
     private func finished(
-        _ draft: Draft, member: CastMember, namespace: String, turn: Turn, _ draw: inout Draw
+        _ draft: Draft, member: Persona, namespace: String, turn: Turn, _ draw: inout Sampler
     ) -> EvalMemory {
         var content = draft.content
         if member.showsSpeakers {
-            let speaker = draft.isAssistant ? "Assistant" : member.manner.statement == .speaker ? "User" : "Agent"
+            let speaker = draft.isAssistant ? "Assistant" : member.style.statement == .speaker ? "User" : "Agent"
             content = "\(speaker): \(content)"
         }
         var tags = draw.several(draw.integer(0...2), of: SmallTalk.tags)
@@ -91,7 +91,7 @@ struct Timetable {
             metadata: metadata)
     }
 
-    private func title(_ draft: Draft, member: CastMember, turn: Turn, _ draw: inout Draw) -> String {
+    private func title(_ draft: Draft, member: Persona, turn: Turn, _ draw: inout Sampler) -> String {
         if let title = draft.title { return title }
         if member.marking == .title { return "Conversation \(turn.conversation), turn \(turn.number)" }
         if draw.chance(0.5) { return "Chat \(CalendarTime.isoDate(turn.second)) #\(turn.number)" }
@@ -109,7 +109,7 @@ struct Timetable {
         return candidate
     }
 
-    func uuid(_ draw: inout Draw) -> String {
+    func uuid(_ draw: inout Sampler) -> String {
         let digits = Array("0123456789abcdef")
         var text = (0..<32).map { _ in draw.any(of: digits) }
         text[12] = "4"

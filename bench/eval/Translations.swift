@@ -7,7 +7,7 @@
 struct Translation {
     private struct Item {
         var memory: String
-        var question: String
+        var query: String
         var topic: String
     }
 
@@ -24,7 +24,7 @@ struct Translation {
         for line in section.lines {
             let fields = line.split(separator: " | ").map(String.init)
             if fields.count == 3 {
-                items.append(Item(memory: fields[0], question: fields[1], topic: fields[2]))
+                items.append(Item(memory: fields[0], query: fields[1], topic: fields[2]))
             } else if line.contains("{topic}") {
                 distractors.append(line)
             } else {
@@ -35,12 +35,12 @@ struct Translation {
         if split == .heldOut { items = Array(items.dropFirst(Self.developmentCount)) }
     }
 
-    static func labelled(_ timetable: Timetable, _ draw: inout Draw) throws -> LabelledSet {
+    static func labelled(_ timetable: Timetable, _ draw: inout Sampler) throws -> LabelledSet {
         let all = try TextSection.all(in: "languages.txt").map { [split = draw.split] in try Translation($0, split) }
         guard let english = all.first, all.allSatisfy({ $0.items.count == english.items.count }) else {
             throw EvalError("the languages of languages.txt do not have the same number of memories")
         }
-        var set = LabelledSet(memories: [], questions: [])
+        var set = LabelledSet(memories: [], queries: [])
         var ids: [String: [String]] = [:]
         for language in all {
             let (memories, answers) = language.memories(timetable, &draw)
@@ -51,17 +51,17 @@ struct Translation {
         let pairs = all.map { ($0, $0) } + others.map { ($0, english) } + others.map { (english, $0) }
         for (asking, stored) in pairs {
             let isSame = asking.code == stored.code
-            set.questions += zip(asking.items, ids[stored.code] ?? []).map { item, id in
-                EvalQuestion(
-                    kind: isSame ? .oneLanguage : .twoLanguages, text: item.question, namespace: stored.namespace,
-                    evidence: [id], language: isSame ? asking.code : "\(asking.code) asks \(stored.code)")
+            set.queries += zip(asking.items, ids[stored.code] ?? []).map { item, id in
+                EvalQuery(
+                    kind: isSame ? .oneLanguage : .twoLanguages, text: item.query, namespace: stored.namespace,
+                    relevant: [id], language: isSame ? asking.code : "\(asking.code) asks \(stored.code)")
             }
         }
         return set
     }
 
     /// Returns this language's memories and distractors in random order, and the id of each item's relevant memory.
-    private func memories(_ timetable: Timetable, _ draw: inout Draw) -> ([EvalMemory], answers: [String]) {
+    private func memories(_ timetable: Timetable, _ draw: inout Sampler) -> ([EvalMemory], answers: [String]) {
         let texts =
             items.map(\.memory)
             + items.flatMap { item in distractors.map { $0.replacing("{topic}", with: item.topic) } }

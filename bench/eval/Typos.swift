@@ -12,22 +12,22 @@ enum Typos {
         ("z", "s"), ("v", "w"), ("oo", "u"),
     ]
 
-    static func misspelt(_ word: String, _ draw: inout Draw) -> String {
+    static func misspelt(_ word: String, _ draw: inout Sampler) -> String {
         guard word.count >= 4 else { return word }
         for _ in 0..<12 {
-            let changed = draw.chance(0.25) ? byEar(word, &draw) : slip(Array(word), &draw)
+            let changed = draw.chance(0.25) ? phoneticMisspelling(word, &draw) : keyboardTypo(Array(word), &draw)
             if changed != word { return changed }
         }
         return word + String(word.suffix(1))
     }
 
-    private static func byEar(_ word: String, _ draw: inout Draw) -> String {
+    private static func phoneticMisspelling(_ word: String, _ draw: inout Sampler) -> String {
         let (from, to) = draw.any(of: sounds)
         guard let range = word.range(ofText: from), range.lowerBound != word.startIndex else { return word }
         return word.replacingCharacters(of: range, with: to)
     }
 
-    private static func slip(_ letters: [Character], _ draw: inout Draw) -> String {
+    private static func keyboardTypo(_ letters: [Character], _ draw: inout Sampler) -> String {
         var letters = letters
         // Keep the first letter, because real typos rarely affect it.
         let index = draw.integer(1...(letters.count - 2))
@@ -40,7 +40,7 @@ enum Typos {
         return String(letters)
     }
 
-    private static func neighbour(of letter: Character, _ draw: inout Draw) -> Character {
+    private static func neighbour(of letter: Character, _ draw: inout Sampler) -> Character {
         for row in keyboard.map({ Array($0) }) {
             guard let index = row.firstIndex(of: letter) else { continue }
             let choices = [index - 1, index + 1].filter { row.indices.contains($0) }
@@ -51,7 +51,7 @@ enum Typos {
 
     /// Returns a token that is easily confused with `token`: one digit is replaced, or two are swapped. A token without
     /// digits is misspelt instead.
-    static func confusable(_ token: String, _ draw: inout Draw) -> String {
+    static func confusable(_ token: String, _ draw: inout Sampler) -> String {
         var letters = Array(token)
         let digits = letters.indices.filter { letters[$0].isNumber }
         guard !digits.isEmpty else { return misspelt(token, &draw) }

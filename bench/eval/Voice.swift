@@ -66,7 +66,7 @@ struct Slots: Sendable {
     }
 
     /// Returns a slot's value, sampling it on first use. A numbered slot such as `city2` avoids the value of `city`.
-    mutating func value(_ name: String, _ draw: inout Draw) -> String {
+    mutating func value(_ name: String, _ draw: inout Sampler) -> String {
         if let value = values[name] { return value }
         let base = String(name.reversed().drop { $0.isNumber }.reversed())
         let siblings = (0...9).compactMap { values[$0 == 0 ? base : "\(base)\($0)"] }
@@ -84,7 +84,7 @@ struct Slots: Sendable {
 /// Fills the `{slots}` and grammar tokens of sentence templates. No brace may remain in the result.
 enum Template {
     /// Replaces every `{token}` in `template`. A capitalized token produces a capitalized value.
-    static func fill(_ template: String, voice: Voice, slots: inout Slots, draw: inout Draw) -> String {
+    static func fill(_ template: String, voice: Voice, slots: inout Slots, draw: inout Sampler) -> String {
         var text = ""
         var rest = Substring(template)
         while let open = rest.firstIndex(of: "{"), let close = rest[open...].firstIndex(of: "}") {

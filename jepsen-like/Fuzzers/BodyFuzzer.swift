@@ -33,10 +33,11 @@ public struct BodyFuzzer: Fuzzer {
         let before = service.store.applied()
         let response = await api.respond(to: request)
         if let failure = service.takeFailure() {
-            return "\(words(request)) reached the log and failed there: \(failure)"
+            return "\(describe(request)) reached the log and failed there: \(failure)"
         }
         guard Self.statuses.contains(response.status) else {
-            return "\(words(request)) is answered \(response.status): \(String(decoding: response.body, as: UTF8.self))"
+            return
+                "\(describe(request)) is answered \(response.status): \(String(decoding: response.body, as: UTF8.self))"
         }
         let after = service.store.applied()
         // A request rejected by validation must not reach the log. One rejected during apply adds only its own entry.
@@ -44,7 +45,7 @@ public struct BodyFuzzer: Fuzzer {
             // Reuse of an idempotency key is also detected during apply.
             let isDecidedInLog = route.decidesInLog || request.headers["idempotency-key"] != nil
             let isSame = after.index == before.index || isDecidedInLog
-            if !isSame { return "\(words(request)) is refused with \(response.status) and yet in the log" }
+            if !isSame { return "\(describe(request)) is refused with \(response.status) and yet in the log" }
         }
         if response.status == 201, ids.count < 400 { remember(response) }
         return nil
@@ -60,7 +61,7 @@ public struct BodyFuzzer: Fuzzer {
         }
     }
 
-    private func words(_ request: APIRequest) -> String {
+    private func describe(_ request: APIRequest) -> String {
         "\(request.method) \(request.path)?\(request.rawQuery ?? "") \(request.headers.fields) "
             + String(decoding: request.body.prefix(2_000), as: UTF8.self).debugDescription
     }
@@ -121,7 +122,7 @@ public struct BodyFuzzer: Fuzzer {
     }
 
     private func value(_ kind: FuzzRoute.Kind, _ random: inout FuzzRandom) -> JSONValue {
-        if random.oneIn(12) { return anything(&random, depth: 3) }
+        if random.oneIn(12) { return arbitraryValue(&random, depth: 3) }
         switch kind {
         case .text: return .string(HostileText.make(&random))
         case .plain: return .string("text \(random.below(40))")
@@ -129,7 +130,7 @@ public struct BodyFuzzer: Fuzzer {
         case .ids: return .array((0..<random.below(4)).map { _ in .string(random.pick(ids)) })
         case .texts: return .array((0..<random.pick([0, 1, 2, 51])).map { _ in .string(HostileText.make(&random)) })
         case .number: return random.pick([0, 1, 5, 10, 11, -1, 1.5, .integer(.max), .unsigned(.max), 1e308])
-        case .object: return .object(JSONObject([(HostileText.make(&random), anything(&random, depth: 3))]))
+        case .object: return .object(JSONObject([(HostileText.make(&random), arbitraryValue(&random, depth: 3))]))
         case .choice(let choices): return .string(random.pick(choices))
         case .nested(let members):
             var object = JSONObject()
@@ -138,15 +139,15 @@ public struct BodyFuzzer: Fuzzer {
         }
     }
 
-    private func anything(_ random: inout FuzzRandom, depth: Int) -> JSONValue {
+    private func arbitraryValue(_ random: inout FuzzRandom, depth: Int) -> JSONValue {
         switch random.below(depth > 0 ? 9 : 6) {
         case 0: return .null
         case 1: return .bool(random.oneIn(2))
         case 2: return .integer(Int64(bitPattern: random.next()))
         case 3: return .double(random.pick([0.5, -0.0, 2024 * .leastNonzeroMagnitude, 1.7e308]))
         case 4, 5: return .string(HostileText.make(&random))
-        case 6: return .array((0..<random.below(3)).map { _ in anything(&random, depth: depth - 1) })
-        case 7: return .object(JSONObject([("agent_id", anything(&random, depth: depth - 1))]))
+        case 6: return .array((0..<random.below(3)).map { _ in arbitraryValue(&random, depth: depth - 1) })
+        case 7: return .object(JSONObject([("agent_id", arbitraryValue(&random, depth: depth - 1))]))
         default:
             var value = JSONValue.integer(1)
             for _ in 0..<random.pick([30, 33, 120]) { value = .array([value]) }

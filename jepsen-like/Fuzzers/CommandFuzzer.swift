@@ -8,13 +8,13 @@ import StoreSimulation
 /// same entry differently. The fuzzer does not limit the sizes that a decoder may try to allocate.
 public struct CommandFuzzer: Fuzzer {
     private var workload: StoreWorkload
-    private var known: [[UInt8]] = []
+    private var corpus: [[UInt8]] = []
 
     public init(seed: UInt64) {
         workload = StoreWorkload(seed: seed)
         workload.includesTables = true
         workload.contentWordsMax = 8
-        for _ in 0..<400 { known.append(workload.nextBytes()) }
+        for _ in 0..<400 { corpus.append(workload.nextBytes()) }
     }
 
     public mutating func attempt(_ random: inout FuzzRandom) async -> String? {
@@ -35,7 +35,7 @@ public struct CommandFuzzer: Fuzzer {
     }
 
     private func mutated(_ random: inout FuzzRandom) -> [UInt8] {
-        var bytes = random.oneIn(20) ? [] : random.pick(known)
+        var bytes = random.oneIn(20) ? [] : random.pick(corpus)
         if random.oneIn(8) { bytes[...] = bytes[..<random.below(bytes.count + 1)] }
         for _ in 0..<1 + random.below(4) {
             switch random.below(6) {
@@ -48,7 +48,7 @@ public struct CommandFuzzer: Fuzzer {
                 bytes.insert(
                     contentsOf: [0xFF, 0xFF, 0xFF, 0xFF, UInt8(random.below(128))], at: random.below(bytes.count + 1))
             default:
-                let other = random.pick(known)
+                let other = random.pick(corpus)
                 let start = random.below(other.count)
                 bytes += other[start..<min(other.count, start + random.below(64))]
             }

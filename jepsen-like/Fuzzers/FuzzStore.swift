@@ -61,7 +61,7 @@ public final class FuzzStore: MemoryService {
     public func featureLevel() -> UInt16 { store.featureLevel() }
     public func keyRing() -> KeyRing { store.keyRing() }
     public func recentDigests() -> [RecentDigests.Entry] { store.recentDigests() }
-    public func enqueueTouch(ids: [String], by recaller: Recaller) {}
+    public func enqueueTouch(ids: [String], by recaller: RecallCaller) {}
 
     public func readBarrier(
         _ consistency: Consistency, timeoutMilliseconds: Int

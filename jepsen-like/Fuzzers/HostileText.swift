@@ -1,7 +1,7 @@
 /// Generates adversarial strings: full-text search, JSON and SQL syntax, invisible and non-BMP characters, all kinds of
 /// whitespace, and lengths near the limits.
 enum HostileText {
-    private static let pieces = [
+    private static let fragments = [
         "raft", "lantern", "empty", "AND", "or", "NOT", "NEAR(", "\"", "*", "^", "{", "}", "(", ")", ":", "|", "+", "-",
         "'", "\\", "/", "%", "_", ";--", "NULL", "\u{0}", "\u{1}", "\u{7F}", "\u{85}", "\u{200B}", "\u{202E}",
         "\u{FEFF}",
@@ -13,11 +13,11 @@ enum HostileText {
 
     static func make(_ random: inout FuzzRandom) -> String {
         if random.oneIn(40) {
-            return String(repeating: random.pick(pieces), count: random.pick([64, 511, 513, 8_192]))
+            return String(repeating: random.pick(fragments), count: random.pick([64, 511, 513, 8_192]))
         }
         var text = ""
         for _ in 0..<random.below(6) {
-            text += random.pick(pieces)
+            text += random.pick(fragments)
             if random.oneIn(2) { text += " " }
         }
         return text

@@ -29,11 +29,11 @@ public actor MeshRun {
         var deadline: Int64
     }
 
-    private static let names = MeshJudge.mnemeStores + MeshJudge.formerStores
+    private static let names = MeshChecker.mnemeStores + MeshChecker.legacyStores
     private static let links = names.indices.flatMap { from in
         names.indices.filter { $0 != from }.map { Link(from: from, to: $0) }
     }
-    private static let storyCount = 3
+    private static let scenarioCount = 3
     private static let nestingMax = 3
     private static let settleRoundsMax = 20
 
@@ -42,11 +42,11 @@ public actor MeshRun {
     private let trace: (@Sendable (String) -> Void)?
     private let hasFaults: Bool
     private var random: SplitMix64
-    private var stories: [TitleStory] = []
+    private var scenarios: [TitleScenario] = []
     private var writes: [TitleWrite] = []
     private var faults: [Link: Fault] = [:]
     private var pushes: [Push] = []
-    private var senders: [Link: PeerSender] = [:]
+    private var senders: [Link: PushPlanner] = [:]
     /// The time up to which a v0.6.3 node has fetched the rows of a peer.
     private var watermarks: [Link: String] = [:]
     /// Links whose sender or catch-up is waiting for a response.
@@ -60,12 +60,15 @@ public actor MeshRun {
         var random = SplitMix64(seed: seed)
         let clock = clock
         stores = try Self.names.map { name in
-            guard MeshJudge.mnemeStores.contains(name) else { return .legacy(FormerPeer(clockNanoseconds: clock.now)) }
+            guard MeshChecker.mnemeStores.contains(name) else {
+                return .legacy(LegacyNode(clockNanoseconds: clock.now))
+            }
             return try .mneme(name: name, level: level, seed: random.next(), clock: clock)
         }
-        for number in 0..<Self.storyCount {
-            let usable = Bool.random(using: &random) ? MeshJudge.mnemeStores : Self.names
-            stories.append(TitleStory(namespace: "t\(number)", stores: usable.shuffled(using: &random), length: 10))
+        for number in 0..<Self.scenarioCount {
+            let usable = Bool.random(using: &random) ? MeshChecker.mnemeStores : Self.names
+            scenarios.append(
+                TitleScenario(namespace: "t\(number)", stores: usable.shuffled(using: &random), length: 10))
         }
         hasFaults = random.next(below: 4) > 0
         self.random = random
@@ -73,9 +76,9 @@ public actor MeshRun {
     }
 
     /// Runs the workload, lets the stores converge without faults, and checks their final rows.
-    public func perform() async throws -> Judgement {
-        for link in Self.links { try await note(.init(address: address(link)), on: link) }
-        while !stories.isEmpty { await step() }
+    public func perform() async throws -> CheckResult {
+        for link in Self.links { try await recordProgress(.init(address: address(link)), on: link) }
+        while !scenarios.isEmpty { await step() }
         faults = [:]
         isSettling = true
         var previousRows = await allRows()
@@ -83,14 +86,14 @@ public actor MeshRun {
         for _ in 0..<Self.settleRoundsMax where quietRounds < 2 {
             clock.advance(milliseconds: 3_000)
             while !pushes.isEmpty { await deliverLegacyPush() }
-            for link in Self.links { await send(on: link, retriesParked: true) }
+            for link in Self.links { await send(on: link, retriesDeadLetters: true) }
             for link in Self.links { await fetch(on: link) }
             let now = await allRows()
             quietRounds = now == previousRows ? quietRounds + 1 : 0
             previousRows = now
         }
-        var result = TitleJudge.judge(writes, finally: previousRows.mapValues { $0.map(TitleRow.init) })
-        if quietRounds < 2 { result.violated("the stores still change after \(Self.settleRoundsMax) rounds") }
+        var result = TitleChecker.check(writes, finalState: previousRows.mapValues { $0.map(TitleRow.init) })
+        if quietRounds < 2 { result.addViolation("the stores still change after \(Self.settleRoundsMax) rounds") }
         return result
     }
 
@@ -106,7 +109,7 @@ public actor MeshRun {
         switch random.next(below: 100) {
         case 0..<12: await write()
         case 12..<40: await deliverLegacyPush()
-        case 40..<90: await send(on: link, retriesParked: random.next(below: 10) == 0)
+        case 40..<90: await send(on: link, retriesDeadLetters: random.next(below: 10) == 0)
         case 90..<96: await fetch(on: link)
         default:
             guard hasFaults else { return }
@@ -126,10 +129,10 @@ public actor MeshRun {
     // MARK: Clients
 
     private func write() async {
-        guard !stories.isEmpty else { return }
-        let index = random.next(below: stories.count)
-        guard var write = stories[index].next(using: &random) else {
-            stories.remove(at: index)
+        guard !scenarios.isEmpty else { return }
+        let index = random.next(below: scenarios.count)
+        guard var write = scenarios[index].next(using: &random) else {
+            scenarios.remove(at: index)
             return
         }
         // A v0.6.3 node responds once all peers have received the previous write, or at its deadline.
@@ -149,7 +152,7 @@ public actor MeshRun {
             return (response.status < 300 ? .replicated : .refused, response.json)
         }
         trace?("CLIENT \(write.store) \(write.kind) \(write.row) \(write.outcome)")
-        stories[index].record(write)
+        scenarios[index].record(write)
         writes.append(write)
         guard case .legacy = store, write.outcome == .replicated, let body = await legacyPush(for: write, by: from)
         else { return }
@@ -212,11 +215,11 @@ public actor MeshRun {
 
     /// Runs one step of the leader's sender. It pushes a page of changes, and optionally retries the changes that the
     /// peer rejected earlier.
-    private func send(on link: Link, retriesParked: Bool) async {
+    private func send(on link: Link, retriesDeadLetters: Bool) async {
         guard case .mneme(let service, _) = stores[link.from], let peer = context(link), sending.insert(link).inserted
         else { return }
         defer { sending.remove(link) }
-        var sender = senders[link] ?? PeerSender(peer)
+        var sender = senders[link] ?? PushPlanner(peer)
         defer { senders[link] = sender }
         let (address, limit) = (address(link), isSettling ? 500 : [2, 500][random.next(below: 2)])
         do {
@@ -227,35 +230,36 @@ public actor MeshRun {
             }
             if !changes.isEmpty || sender.postponedWait == 0 {
                 let parked = try await sender.send(items)
-                try await note(.init(address: address, acked: changes.last?.number, parked: parked), on: link)
+                try await recordProgress(
+                    .init(address: address, acked: changes.last?.number, deadLetters: parked), on: link)
             }
-            guard retriesParked else { return }
+            guard retriesDeadLetters else { return }
             let (refused, retries) = try await service.read { (reader) throws(StoreError) in
-                let changes = try reader.parkedChanges(of: address, limit: 200)
+                let changes = try reader.deadLetteredChanges(of: address, limit: 200)
                 return (changes.map(\.number), try reader.pushItems(retrying: changes, for: address))
             }
             guard !refused.isEmpty else { return }
             let parked = try await sender.send(retries)
             let taken = refused.filter { number in !parked.contains { $0.change == number } }
-            try await note(.init(address: address, parked: parked, unparked: taken), on: link)
+            try await recordProgress(.init(address: address, deadLetters: parked, resolved: taken), on: link)
         } catch {
             trace?("\(name(link)) failed: \(error)")
         }
     }
 
-    private func note(_ note: NotePeersCommand.Note, on link: Link) async throws {
+    private func recordProgress(_ note: RecordProgressCommand.PeerUpdate, on link: Link) async throws {
         guard case .mneme(let service, _) = stores[link.from] else { return }
         let now = clock.now()
-        let command = NotePeersCommand(notes: [note], at: Timestamp.text(nanoseconds: now))
+        let command = RecordProgressCommand(peers: [note], at: Timestamp.text(nanoseconds: now))
         _ = try await service.submit(
-            CommandEnvelope(timeNanoseconds: now, command: .notePeers(command)), timeoutMilliseconds: 0)
+            CommandEnvelope(timeNanoseconds: now, command: .recordProgress(command)), timeoutMilliseconds: 0)
     }
 
     private func context(_ link: Link) -> PeerContext? {
         guard case .mneme(let service, _) = stores[link.from] else { return nil }
         let name = Self.names[link.from]
         let client = PeerClient(quorumTimeoutMilliseconds: 0) { [weak self] request async throws(ExchangeError) in
-            guard let response = await self?.carry(request, on: link) else { throw .closed(afterSending: true) }
+            guard let response = await self?.deliver(request, on: link) else { throw .closed(afterSending: true) }
             return response
         }
         return PeerContext(
@@ -264,7 +268,7 @@ public actor MeshRun {
     }
 
     /// Delivers a request over a link. Returns nil if the request or its response is lost.
-    private func carry(_ request: PeerRequest, on link: Link) async -> HTTPResponse? {
+    private func deliver(_ request: PeerRequest, on link: Link) async -> HTTPResponse? {
         await delay()
         let fault = faults[link]
         guard fault != .cut else { return nil }

@@ -19,7 +19,7 @@ final class MeshClock: Sendable {
 
 enum SimulatedStore: Sendable {
     case mneme(FuzzStore, MemoryAPI)
-    case legacy(FormerPeer)
+    case legacy(LegacyNode)
 
     static func mneme(name: String, level: UInt16, seed: UInt64, clock: MeshClock) throws -> SimulatedStore {
         let service = try FuzzStore(featureLevel: level)
@@ -27,7 +27,7 @@ enum SimulatedStore: Sendable {
         let operations = MemoryOperations(
             service: service,
             options: OperationOptions(clockNanoseconds: clock.now, random: { random.withLock { $0.next() } }),
-            peers: PeerFacts(quorumWrites: 1, health: PeerHealth(), storeID: { name }))
+            peers: FederationInfo(quorumWrites: 1, health: PeerHealth(), storeID: { name }))
         return .mneme(service, MemoryAPI(operations))
     }
 

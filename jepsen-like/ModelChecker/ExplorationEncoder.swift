@@ -11,9 +11,9 @@ public struct ExplorationEncoder {
     private let names: [UInt64]
 
     /// Whether to encode the commit hint. It can be omitted if nodes never restart, because it is read only at startup.
-    public var tellsCommitHint = true
+    public var encodesCommitHint = true
     /// Whether to encode follower activity. It can be omitted if leaders never check which followers still respond.
-    public var tellsActivity = true
+    public var encodesActivity = true
 
     public init(names: [UInt64] = []) { self.names = names }
 
@@ -80,7 +80,7 @@ public struct ExplorationEncoder {
     public mutating func hardState(_ value: HardState) {
         number(value.term.rawValue)
         node(value.vote)
-        if tellsCommitHint { index(value.commit) }
+        if encodesCommitHint { index(value.commit) }
     }
 
     public mutating func entry(_ value: Entry) {
@@ -181,7 +181,7 @@ public struct ExplorationEncoder {
 
     private mutating func heartbeatReply(_ reply: HeartbeatReply) {
         words.append(contentsOf: [9, reply.round, UInt64(reply.featureLevelMax), reply.matched.rawValue])
-        words.append((reply.hasNoRoom ? 1 : 0) | (reply.storageIsLow ? 2 : 0))
+        words.append((reply.isRejectingEntries ? 1 : 0) | (reply.storageIsLow ? 2 : 0))
         words.append(reply.promiseNanoseconds)
     }
 

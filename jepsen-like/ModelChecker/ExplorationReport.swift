@@ -15,7 +15,7 @@ public struct ExplorationCoverage: Hashable, Sendable {
     /// was explored.
     public var overflows = 0
 
-    mutating func note(_ history: History) {
+    mutating func record(_ history: History) {
         committedMax = max(committedMax, history.committed.count)
         var leaders = 0
         for leader in history.leaders where leader != nil { leaders += 1 }
@@ -23,7 +23,7 @@ public struct ExplorationCoverage: Hashable, Sendable {
         if history.readFloors.contains(nil) { readsAnswered = true }
     }
 
-    mutating func note(_ info: NodeFacts) {
+    mutating func record(_ info: NodeStateInfo) {
         guard info.role == .leader else { return }
         if info.configuration.isJoint { jointSeen = true }
         votersMin = min(votersMin, info.configuration.voters.count)

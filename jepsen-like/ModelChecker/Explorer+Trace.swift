@@ -26,7 +26,7 @@ extension Explorer {
                     break
                 }
                 row = nextRow
-                lines.append("\(step + 1). \(text(of: event))\n     \(nodeText(row[event.place]))")
+                lines.append("\(step + 1). \(text(of: event))\n     \(nodeText(row[event.nodeIndex]))")
             }
         } catch {
             lines.append("the start breaks \(error)")
@@ -37,12 +37,12 @@ extension Explorer {
     }
 
     /// Returns the trace to the state being expanded, for use when the Raft core aborts the process.
-    public mutating func traceToHere() -> [String] { trace(to: rowNumber, lastEvent: event) }
+    public mutating func traceToCurrentState() -> [String] { trace(to: rowNumber, lastEvent: event) }
 
     // MARK: Formatting
 
     private func text(of event: ClusterEvent) -> String {
-        let node = "n\(event.place + 1)"
+        let node = "n\(event.nodeIndex + 1)"
         switch event.event {
         case .deliver:
             let copy = event.isDuplicate ? " (and the network keeps a copy)" : ""
@@ -86,7 +86,7 @@ extension Explorer {
     }
 
     private func nodeText(_ number: UInt32) -> String {
-        let info = nodes.facts[Int(number)]
+        let info = nodes.infos[Int(number)]
         let log = info.log.map { number in
             let entry = nodes.entries[number]
             switch entry.kind {

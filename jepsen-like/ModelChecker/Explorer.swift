@@ -9,7 +9,7 @@
 import RaftCore
 
 /// A kind of event whose count is bounded. The raw value is the bit offset of its four-bit counter in the row.
-enum Allowance: UInt32, CaseIterable {
+enum EventBudget: UInt32, CaseIterable {
     case proposals = 0
     case restarts = 4
     case duplicates = 8
@@ -20,7 +20,7 @@ enum Allowance: UInt32, CaseIterable {
 
 /// One event in the cluster, as shown in a trace.
 struct ClusterEvent {
-    var place: Int
+    var nodeIndex: Int
     var event: LocalEvent
     var parameter: UInt32 = 0
     /// Whether the message stays in flight, so that it can be delivered again.
@@ -44,7 +44,7 @@ public struct Explorer {
     var row: [UInt32] = []
     var rowNumber: UInt32 = 0
     var next: [UInt32] = []
-    var event = ClusterEvent(place: 0, event: .deliver)
+    var event = ClusterEvent(nodeIndex: 0, event: .deliver)
     private var frontier: [UInt32] = []
     private var frontierNumbers: [UInt32] = []
     var network: [UInt32] = []
@@ -100,7 +100,7 @@ public struct Explorer {
     private func report(depth: Int, isComplete: Bool, time: Duration, trace: [String]) -> ExplorationReport {
         var coverage = histories.coverage
         coverage.overflows = overflows
-        for info in nodes.facts { coverage.note(info) }
+        for info in nodes.infos { coverage.record(info) }
         return ExplorationReport(
             setting: setting, states: visited.count, transitions: transitions, depth: depth,
             nodeStates: nodes.count, messages: nodes.messages.count, histories: histories.histories.count,
@@ -132,15 +132,15 @@ public struct Explorer {
 
     // MARK: Row layout
 
-    var historyPlace: Int { nodeCount }
-    var usedPlace: Int { nodeCount + 1 }
+    var historySlot: Int { nodeCount }
+    var budgetSlot: Int { nodeCount + 1 }
 
-    func used(_ budget: Allowance) -> Int { Int(row[usedPlace] >> budget.rawValue & 15) }
+    func used(_ budget: EventBudget) -> Int { Int(row[budgetSlot] >> budget.rawValue & 15) }
 
     func key(of row: [UInt32]) -> StateKey {
         var best = StateKey()
         for renaming in 0..<renamingCount {
-            var sum = histories.keys[Int(row[historyPlace]) * renamingCount + renaming]
+            var sum = histories.keys[Int(row[historySlot]) * renamingCount + renaming]
             for nodeIndex in 0..<nodeCount {
                 sum = sum + nodes.keys[Int(row[nodeIndex]) * renamingCount + renaming]
             }
@@ -149,8 +149,8 @@ public struct Explorer {
             }
             if renaming == 0 || sum < best { best = sum }
         }
-        best.low = best.low &+ UInt64(row[usedPlace]) &* 0x9E37_79B9_7F4A_7C15
-        best.high = best.high ^ (UInt64(row[usedPlace]) &* 0xD6E8_FEB8_6659_FD93)
+        best.low = best.low &+ UInt64(row[budgetSlot]) &* 0x9E37_79B9_7F4A_7C15
+        best.high = best.high ^ (UInt64(row[budgetSlot]) &* 0xD6E8_FEB8_6659_FD93)
         return best
     }
 
@@ -161,13 +161,13 @@ public struct Explorer {
     mutating func advance(_ nodeIndex: Int, _ local: LocalEvent, _ parameter: UInt32) throws(Violation) -> Bool {
         let before = next[nodeIndex]
         let step = nodes.step(before, local, parameter)
-        let summary = nodes.stepGlances[Int(step)]
+        let summary = nodes.stepSummaries[Int(step)]
         if summary.isViolation, let problem = nodes.steps[Int(step)].violation { throw problem }
-        let history = try histories.after(next[historyPlace], step: step, nodes)
-        let changed = summary.node != before || history != next[historyPlace]
-        let historyChanged = history != next[historyPlace]
+        let history = try histories.after(next[historySlot], step: step, nodes)
+        let changed = summary.node != before || history != next[historySlot]
+        let historyChanged = history != next[historySlot]
         next[nodeIndex] = summary.node
-        next[historyPlace] = history
+        next[historySlot] = history
         if changed { try checkCluster(nodeIndex, historyChanged: historyChanged, before: before) }
         for sent in summary.sentStart..<summary.sentEnd {
             let message = nodes.sentMessages[sent]
@@ -177,30 +177,30 @@ public struct Explorer {
     }
 
     private mutating func checkCluster(_ nodeIndex: Int, historyChanged: Bool, before: UInt32) throws(Violation) {
-        let logNumber = nodes.glances[Int(next[nodeIndex])].logNumber
-        if logNumber != nodes.glances[Int(before)].logNumber {
+        let logNumber = nodes.summaries[Int(next[nodeIndex])].logNumber
+        if logNumber != nodes.summaries[Int(before)].logNumber {
             for other in 0..<nodeCount where other != nodeIndex {
-                let otherNumber = nodes.glances[Int(next[other])].logNumber
+                let otherNumber = nodes.summaries[Int(next[other])].logNumber
                 let pair = UInt64(min(logNumber, otherNumber)) << 32 | UInt64(max(logNumber, otherNumber))
                 if matchingLogs.contains(pair) { continue }
-                try checkLogsMatch(nodes.facts[Int(next[nodeIndex])], nodes.facts[Int(next[other])])
+                try checkLogsMatch(nodes.infos[Int(next[nodeIndex])], nodes.infos[Int(next[other])])
                 matchingLogs.insert(pair)
             }
         }
-        let history = histories.glances[Int(next[historyPlace])]
+        let history = histories.summaries[Int(next[historySlot])]
         if history.committedCount == 0 { return }
         for other in 0..<nodeCount
-        where (historyChanged || other == nodeIndex) && nodes.glances[Int(next[other])].role == .leader {
-            let name = UInt64(next[historyPlace]) << 32 | UInt64(next[other])
+        where (historyChanged || other == nodeIndex) && nodes.summaries[Int(next[other])].role == .leader {
+            let name = UInt64(next[historySlot]) << 32 | UInt64(next[other])
             if checkedLeaders.contains(name) { continue }
-            try histories[next[historyPlace]].check(leader: nodes.facts[Int(next[other])])
+            try histories[next[historySlot]].check(leader: nodes.infos[Int(next[other])])
             checkedLeaders.insert(name)
         }
         try checkDurability(history)
     }
 
     /// Checks the Log Matching property (Raft paper §5.3).
-    private func checkLogsMatch(_ one: NodeFacts, _ other: NodeFacts) throws(Violation) {
+    private func checkLogsMatch(_ one: NodeStateInfo, _ other: NodeStateInfo) throws(Violation) {
         var equalThrough = 0
         while equalThrough < min(one.log.count, other.log.count) && one.log[equalThrough] == other.log[equalThrough] {
             equalThrough += 1
@@ -215,17 +215,17 @@ public struct Explorer {
 
     /// Checks that the newest committed entry (and by Log Matching, every earlier one) is durable on a quorum of some
     /// configuration in effect.
-    private func checkDurability(_ history: HistoryGlance) throws(Violation) {
+    private func checkDurability(_ history: HistorySummary) throws(Violation) {
         var holders: UInt32 = 0
         for nodeIndex in 0..<nodeCount {
-            let summary = nodes.glances[Int(next[nodeIndex])]
+            let summary = nodes.summaries[Int(next[nodeIndex])]
             if summary.durableCount >= history.committedCount,
                 nodes.durableEntries[summary.durableStart + history.committedCount - 1] == history.lastCommitted
             {
                 holders |= 1 << UInt32(nodeIndex)
             }
         }
-        for nodeIndex in 0..<nodeCount where nodes.glances[Int(next[nodeIndex])].isQuorum(holders) { return }
+        for nodeIndex in 0..<nodeCount where nodes.summaries[Int(next[nodeIndex])].isQuorum(holders) { return }
         throw Violation(
             .committedOnceForEver,
             "i\(history.committedCount) of \(nodes.entries[history.lastCommitted].term) is on no quorum of disks")
@@ -234,15 +234,15 @@ public struct Explorer {
     // MARK: Emitting the next row
 
     /// Consumes one unit of a budget in the row being built.
-    mutating func use(_ budget: Allowance) { next[usedPlace] += 1 << budget.rawValue }
+    mutating func use(_ budget: EventBudget) { next[budgetSlot] += 1 << budget.rawValue }
 
     /// Drops the messages that their receivers would ignore as obsolete, then emits a successor for every choice of
     /// messages within the bound.
     mutating func emit() {
         var kept = 0
         for index in network.indices {
-            let message = nodes.messages.glance(network[index])
-            if nodes.glances[Int(next[message.to])].durableTerm >= message.deadFrom { continue }
+            let message = nodes.messages.summary(network[index])
+            if nodes.summaries[Int(next[message.to])].durableTerm >= message.obsoleteFrom { continue }
             network[kept] = network[index]
             kept += 1
         }

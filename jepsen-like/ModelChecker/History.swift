@@ -11,7 +11,7 @@ struct History: Hashable {
         /// The term in which the entry became known as committed. Every leader of a later term must have the entry.
         var knownIn: Term
     }
-    struct Promise: Hashable {
+    struct SentVote: Hashable {
         var term: Term = .zero
         var vote: NodeID?
     }
@@ -20,13 +20,13 @@ struct History: Hashable {
     var leaders: [NodeID?]
     var committed: [Committed] = []
     /// For each node, the latest term in which it sent a vote, and the candidate it voted for.
-    var promises: [Promise]
+    var sentVotes: [SentVote]
     /// For each read, the minimum index at which it may be served, or nil once it has been served.
     var readFloors: [LogIndex?] = []
 
     init(nodeCount: Int, termMax: UInt64) {
         leaders = Array(repeating: nil, count: Int(termMax) + 1)
-        promises = Array(repeating: Promise(), count: nodeCount)
+        sentVotes = Array(repeating: SentVote(), count: nodeCount)
     }
 
     func encode(into encoder: inout ExplorationEncoder, entries: EntryTable) {
@@ -35,9 +35,9 @@ struct History: Hashable {
             encoder.entry(entries[item.entry])
             encoder.number(item.knownIn.rawValue)
         }
-        let nodes = promises.indices.map { NodeID(UInt64($0) + 1) }
+        let nodes = sentVotes.indices.map { NodeID(UInt64($0) + 1) }
         encoder.each(nodes, by: { $0 }) { encoder, node in
-            let sent = promises[Int(node.rawValue) - 1]
+            let sent = sentVotes[Int(node.rawValue) - 1]
             encoder.node(node)
             encoder.number(sent.term.rawValue)
             encoder.node(sent.vote)
@@ -48,26 +48,26 @@ struct History: Hashable {
     // MARK: Recording an event
 
     /// Records the new state of the node that just took a step, and the votes and reads that the step produced.
-    mutating func take(_ state: NodeFacts, _ output: StepFacts) throws(Violation) {
-        for vote in output.votes { try promise(vote, from: state.id) }
-        if state.role == .leader { try lead(state) }
-        try commit(state)
-        for answer in output.ready { try answerRead(answer.read, at: answer.index) }
+    mutating func record(_ state: NodeStateInfo, _ output: StepResult) throws(Violation) {
+        for vote in output.votes { try recordVote(vote, from: state.id) }
+        if state.role == .leader { try recordLeader(state) }
+        try recordCommit(state)
+        for answer in output.ready { try recordRead(answer.read, at: answer.index) }
     }
 
-    private mutating func promise(_ vote: Promise, from node: NodeID) throws(Violation) {
+    private mutating func recordVote(_ vote: SentVote, from node: NodeID) throws(Violation) {
         let nodeIndex = Int(node.rawValue) - 1
-        let before = promises[nodeIndex]
+        let before = sentVotes[nodeIndex]
         if vote.term < before.term {
             throw Violation(.termNeverDecreases, "\(node) votes in \(vote.term) after it voted in \(before.term)")
         }
         if vote.term == before.term, let known = before.vote, known != vote.vote {
             throw Violation(.oneVotePerTerm, "\(node) votes for \(known), then for another in \(vote.term)")
         }
-        promises[nodeIndex] = vote
+        sentVotes[nodeIndex] = vote
     }
 
-    private mutating func lead(_ state: NodeFacts) throws(Violation) {
+    private mutating func recordLeader(_ state: NodeStateInfo) throws(Violation) {
         let term = Int(state.term.rawValue)
         guard term < leaders.count else { return }
         if let known = leaders[term], known != state.id {
@@ -76,7 +76,7 @@ struct History: Hashable {
         leaders[term] = state.id
     }
 
-    private mutating func commit(_ state: NodeFacts) throws(Violation) {
+    private mutating func recordCommit(_ state: NodeStateInfo) throws(Violation) {
         for offset in 0..<Int(state.commit.rawValue) {
             let entry = state.log[offset]
             if offset < committed.count {
@@ -89,7 +89,7 @@ struct History: Hashable {
         }
     }
 
-    private mutating func answerRead(_ read: ReadID, at index: LogIndex) throws(Violation) {
+    private mutating func recordRead(_ read: ReadID, at index: LogIndex) throws(Violation) {
         let offset = Int(read.rawValue)
         guard offset < readFloors.count, let floor = readFloors[offset] else { return }
         if index < floor {
@@ -101,7 +101,7 @@ struct History: Hashable {
     // MARK: State invariants
 
     /// Checks Leader Completeness (Raft paper §5.4.3): the leader of a later term has every committed entry.
-    func check(leader state: NodeFacts) throws(Violation) {
+    func check(leader state: NodeStateInfo) throws(Violation) {
         guard state.role == .leader else { return }
         for (offset, item) in committed.enumerated() where item.knownIn < state.term {
             guard offset < state.log.count, state.log[offset] == item.entry else {

@@ -3,7 +3,7 @@
 import RaftCore
 
 /// The fields of a history that the explorer reads for every state.
-struct HistoryGlance {
+struct HistorySummary {
     var committedCount: Int
     /// The newest committed entry. Only valid if `committedCount` is positive.
     var lastCommitted: UInt32
@@ -13,7 +13,7 @@ struct HistoryTable {
     private let renamings: [[UInt64]]
     private var numbers: [History: UInt32] = [:]
     private(set) var histories: [History] = []
-    private(set) var glances: ContiguousArray<HistoryGlance> = []
+    private(set) var summaries: ContiguousArray<HistorySummary> = []
     private(set) var coverage = ExplorationCoverage()
     /// The key of history `n` under each permutation, starting at index `n × renamings.count`.
     private(set) var keys: ContiguousArray<StateKey> = []
@@ -28,9 +28,9 @@ struct HistoryTable {
         let number = UInt32(histories.count)
         numbers[history] = number
         histories.append(history)
-        glances.append(
-            HistoryGlance(committedCount: history.committed.count, lastCommitted: history.committed.last?.entry ?? 0))
-        coverage.note(history)
+        summaries.append(
+            HistorySummary(committedCount: history.committed.count, lastCommitted: history.committed.last?.entry ?? 0))
+        coverage.record(history)
         for names in renamings {
             var encoder = ExplorationEncoder(names: names)
             history.encode(into: &encoder, entries: entries)
@@ -45,14 +45,14 @@ struct HistoryTable {
         if let known = successors[cacheKey] { return known }
         let stepResult = nodes.steps[Int(step)]
         var next = histories[Int(history)]
-        try next.take(nodes.facts[Int(stepResult.node)], stepResult)
+        try next.record(nodes.infos[Int(stepResult.node)], stepResult)
         let result = number(of: next, nodes.entries)
         successors[cacheKey] = result
         return result
     }
 
     /// Returns the number of the history after a new read request. Reads are numbered in request order.
-    mutating func asking(_ history: UInt32, _ entries: EntryTable) -> UInt32 {
+    mutating func addingRead(_ history: UInt32, _ entries: EntryTable) -> UInt32 {
         var next = histories[Int(history)]
         next.readFloors.append(LogIndex(UInt64(next.committed.count)))
         return number(of: next, entries)

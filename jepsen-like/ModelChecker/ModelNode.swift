@@ -55,10 +55,10 @@ struct ModelNode {
 
     private static func makeCore(id: NodeID, disk: ModelDisk, starts: UInt64, setting: ModelSetting) -> RaftCore {
         var core = RaftCore(
-            options: setting.options(of: id), nodeID: id, configuration: setting.founding(of: id), seed: 0,
+            options: setting.options(of: id), nodeID: id, configuration: setting.initialConfiguration(of: id), seed: 0,
             recovered: disk.recovered)
-        core.nameReads(start: starts)
-        core.forgetElapsedTime()
+        core.seedReadContexts(start: starts)
+        core.resetElapsedTime()
         return core
     }
 
@@ -78,18 +78,18 @@ struct ModelNode {
         while !inputs.isEmpty && output.violation == nil {
             var effects: [Effect] = []
             core.step(inputs.removeFirst(), into: &effects)
-            for effect in effects { take(effect, setting: setting, inputs: &inputs, output: &output) }
+            for effect in effects { perform(effect, setting: setting, inputs: &inputs, output: &output) }
         }
-        core.forgetElapsedTime()
+        core.resetElapsedTime()
     }
 
-    private mutating func take(
+    private mutating func perform(
         _ effect: Effect, setting: ModelSetting, inputs: inout [Input], output: inout StepOutput
     ) {
         switch effect {
         case .send(let message):
             output.sent.append(message)
-            if setting.checksLocally, let problem = problemOfSending(message) { output.violation = problem }
+            if setting.checksLocally, let problem = checkDurability(message) { output.violation = problem }
         case .persist(let request):
             if setting.writesTakeTime {
                 disk.waiting.append(request)
@@ -103,14 +103,14 @@ struct ModelNode {
             for read in reads { output.ready.append((read, index)) }
         case .loadEntries, .sendSnapshot:
             output.violation = Violation(.logIsContiguous, "\(id) wants entries that every log still has in memory")
-        case .contradiction(let contradiction):
+        case .rollbackDetected(let contradiction):
             output.violation = Violation(.leaderCompleteness, "\(id) would stop: \(contradiction)")
         case .readRefused, .proposalsRefused, .stateChanged, .configurationChanged, .removedFromCluster: break
         }
     }
 
     /// Checks that the state a message acknowledges is durable on the sender's disk (invariants 3 and 9).
-    private func problemOfSending(_ message: Message) -> Violation? {
+    private func checkDurability(_ message: Message) -> Violation? {
         switch message.body {
         case .preVoteRequest, .preVoteReply: return nil
         case .voteReply(let reply) where reply.granted && disk.hardState.vote != message.to:

@@ -12,7 +12,7 @@ public struct ModelSetting: Sendable {
     /// The non-voting members of the initial configuration.
     public var learners: [UInt64] = []
     /// Nodes that exist but are not yet in any configuration.
-    public var strangers: [UInt64] = []
+    public var nonMembers: [UInt64] = []
     /// Nodes that differ only in their IDs. States that differ only by a permutation of these count once (symmetry
     /// reduction).
     public var interchangeable: [UInt64] = [1, 2, 3]
@@ -66,8 +66,8 @@ public struct ModelSetting: Sendable {
     /// Returns an encoder that includes only the node state that matters in this setting.
     func encoder(names: [UInt64] = []) -> ExplorationEncoder {
         var encoder = ExplorationEncoder(names: names)
-        encoder.tellsCommitHint = restartsMax > 0
-        encoder.tellsActivity = quorumChecks || givesUp || !changes.isEmpty || transfersMax > 0
+        encoder.encodesCommitHint = restartsMax > 0
+        encoder.encodesActivity = quorumChecks || givesUp || !changes.isEmpty || transfersMax > 0
         return encoder
     }
 
@@ -79,7 +79,7 @@ public struct ModelSetting: Sendable {
         }
     }
 
-    var nodeCount: Int { voters.count + learners.count + strangers.count }
+    var nodeCount: Int { voters.count + learners.count + nonMembers.count }
 
     func options(of node: NodeID) -> CoreOptions {
         CoreOptions(
@@ -87,8 +87,8 @@ public struct ModelSetting: Sendable {
             featureLevelMax: 0, preVote: preVote, checkQuorum: checkQuorum)
     }
 
-    func founding(of node: NodeID) -> Configuration {
-        if strangers.contains(node.rawValue) { return .none }
+    func initialConfiguration(of node: NodeID) -> Configuration {
+        if nonMembers.contains(node.rawValue) { return .none }
         let members = (voters + learners).map { Member(id: NodeID($0)) }
         return Configuration(members: members, voters: voters.map { NodeID($0) })
     }

@@ -6,7 +6,7 @@
 import RaftCore
 
 /// The parts of a node state that histories and traces need.
-struct NodeFacts {
+struct NodeStateInfo {
     var id: NodeID
     var role: Role
     var term: Term
@@ -17,7 +17,7 @@ struct NodeFacts {
 }
 
 /// The fields of a node state that the explorer reads for every state. None of them is reference counted.
-struct NodeGlance {
+struct NodeStateSummary {
     var role: Role
     var term: Term
     /// The durable term. Messages from earlier terms can never affect this node again.
@@ -31,7 +31,7 @@ struct NodeGlance {
     var leader: UInt64
     var mayCampaign: Bool
     var hearsLeader: Bool
-    var awaitsAnswers: Bool
+    var awaitsAcknowledgements: Bool
     var awaitsProbes: Bool
     var isTransferring: Bool
     var round: UInt64
@@ -49,16 +49,16 @@ struct NodeGlance {
 }
 
 /// The result of one event at one node: the new state number and the outputs.
-struct StepFacts {
+struct StepResult {
     var node: UInt32
     var sent: [UInt32] = []
-    var votes: [History.Promise] = []
+    var votes: [History.SentVote] = []
     var ready: [(read: ReadID, index: LogIndex)] = []
     var violation: Violation?
 }
 
 /// The fields of a `StepResult` that the explorer reads for every transition.
-struct StepGlance {
+struct StepSummary {
     var node: UInt32
     /// The sent messages are `sentMessages[sentStart..<sentEnd]`.
     var sentStart: Int
@@ -71,15 +71,15 @@ struct NodeTable {
     private let renamings: [[UInt64]]
     private var numbers: [StateKey: UInt32] = [:]
     private var nodes: [ModelNode] = []
-    private(set) var facts: [NodeFacts] = []
-    private(set) var glances: ContiguousArray<NodeGlance> = []
+    private(set) var infos: [NodeStateInfo] = []
+    private(set) var summaries: ContiguousArray<NodeStateSummary> = []
     private(set) var durableEntries: ContiguousArray<UInt32> = []
     /// The key of node state `n` under each permutation, starting at index `n × renamings.count`.
     private(set) var keys: ContiguousArray<StateKey> = []
     private var logNumbers: [[UInt32]: UInt32] = [:]
     private var stepNumbers: [UInt64: UInt32] = [:]
-    private(set) var steps: [StepFacts] = []
-    private(set) var stepGlances: ContiguousArray<StepGlance> = []
+    private(set) var steps: [StepResult] = []
+    private(set) var stepSummaries: ContiguousArray<StepSummary> = []
     private(set) var sentMessages: ContiguousArray<UInt32> = []
     private var soundConfigurations: Set<[UInt8]> = []
     var entries = EntryTable()
@@ -102,18 +102,18 @@ struct NodeTable {
         steps.append(result)
         let start = sentMessages.count
         sentMessages.append(contentsOf: result.sent)
-        stepGlances.append(
-            StepGlance(
+        stepSummaries.append(
+            StepSummary(
                 node: result.node, sentStart: start, sentEnd: sentMessages.count, isViolation: result.violation != nil))
         stepNumbers[cacheKey] = number
         return number
     }
 
-    private mutating func run(_ number: UInt32, _ event: LocalEvent, _ parameter: UInt32) -> StepFacts {
+    private mutating func run(_ number: UInt32, _ event: LocalEvent, _ parameter: UInt32) -> StepResult {
         var node = nodes[Int(number)]
         var output = StepOutput()
         node.handle(event, parameter, messages, setting: setting, output: &output)
-        var result = StepFacts(node: number)
+        var result = StepResult(node: number)
         if let violation = output.violation {
             result.violation = violation
             return result
@@ -130,9 +130,9 @@ struct NodeTable {
             if !result.sent.contains(sent) { result.sent.append(sent) }
             switch message.body {
             case .voteReply(let reply) where reply.granted:
-                result.votes.append(History.Promise(term: message.term, vote: message.to))
+                result.votes.append(History.SentVote(term: message.term, vote: message.to))
             case .voteRequest:
-                result.votes.append(History.Promise(term: message.term, vote: message.from))
+                result.votes.append(History.SentVote(term: message.term, vote: message.from))
             default: break
             }
         }
@@ -146,7 +146,7 @@ struct NodeTable {
         let key = StateKey(words: encoder.words, salt: 1)
         if let known = numbers[key] { return known }
         let number = UInt32(nodes.count)
-        facts.append(try makeFacts(node))
+        infos.append(try makeInfo(node))
         numbers[key] = number
         nodes.append(node)
         for names in renamings {
@@ -159,10 +159,10 @@ struct NodeTable {
 
     /// Extracts a node state's info, and checks that its configuration is the newest one in its log (thesis §4.1), even
     /// after truncations.
-    private mutating func makeFacts(_ node: ModelNode) throws(Violation) -> NodeFacts {
+    private mutating func makeInfo(_ node: ModelNode) throws(Violation) -> NodeStateInfo {
         let view = node.core.clusterView(applied: .zero)
         var log: [UInt32] = []
-        var before = setting.founding(of: node.id)
+        var before = setting.initialConfiguration(of: node.id)
         for entry in view.log.entriesInMemory {
             log.append(entries.number(of: entry))
             if entry.kind == .configuration { before = try checkConfiguration(entry, after: before) }
@@ -174,25 +174,26 @@ struct NodeTable {
         }
         var durable: [UInt32] = []
         for entry in node.disk.entries { durable.append(entries.number(of: entry)) }
-        let info = NodeFacts(
+        let info = NodeStateInfo(
             id: node.id, role: view.role, term: view.term, commit: view.commit, log: log, durableLog: durable,
             configuration: view.configuration)
-        glances.append(makeGlance(node, info))
+        summaries.append(makeSummary(node, info))
         durableEntries.append(contentsOf: durable)
         return info
     }
 
-    private mutating func makeGlance(_ node: ModelNode, _ info: NodeFacts) -> NodeGlance {
+    private mutating func makeSummary(_ node: ModelNode, _ info: NodeStateInfo) -> NodeStateSummary {
         let next = UInt32(logNumbers.count)
         let logNumber = logNumbers[info.log, default: next]
         logNumbers[info.log] = logNumber
         let view = node.core.explorationView
         func bits(_ nodes: [NodeID]) -> UInt32 { nodes.reduce(0) { $0 | 1 << UInt32($1.rawValue - 1) } }
-        return NodeGlance(
+        return NodeStateSummary(
             role: info.role, term: info.term, durableTerm: node.disk.hardState.term, logNumber: logNumber,
             durableStart: durableEntries.count, durableCount: info.durableLog.count,
             writesWaiting: node.disk.waiting.count, leader: view.leader?.rawValue ?? 0,
-            mayCampaign: view.mayCampaign, hearsLeader: view.hearsLeader, awaitsAnswers: view.awaitsAnswers,
+            mayCampaign: view.mayCampaign, hearsLeader: view.hearsLeader,
+            awaitsAcknowledgements: view.awaitsAcknowledgements,
             awaitsProbes: view.awaitsProbes, isTransferring: view.isTransferring, round: view.round,
             voters: bits(info.configuration.voters),
             outgoing: bits(info.configuration.outgoing))

@@ -13,7 +13,7 @@ public struct ExplorationView: Sendable {
     /// Whether the node heard from its leader within the minimum election timeout.
     public var hearsLeader: Bool
     /// Whether the node is a leader with unacknowledged entries in flight.
-    public var awaitsAnswers: Bool
+    public var awaitsAcknowledgements: Bool
     /// Whether the node is a leader that is waiting for the reply to a probe.
     public var awaitsProbes: Bool
     public var writesPending: Int
@@ -27,7 +27,7 @@ extension RaftCore {
     public var explorationView: ExplorationView {
         ExplorationView(
             leader: leader, mayCampaign: role != .leader && isPromotable, hearsLeader: hearsLeader,
-            awaitsAnswers: peers.contains { $0.state == .replicate && !$0.inflight.isEmpty },
+            awaitsAcknowledgements: peers.contains { $0.state == .replicate && !$0.inflight.isEmpty },
             awaitsProbes: peers.contains { $0.probeOutstanding },
             writesPending: pendingWrites.count, isTransferring: transfer != nil, round: reads.round)
     }
@@ -42,7 +42,7 @@ extension RaftCore {
         encodeConfigurations(into: &encoder)
         encoder.number(hardState.term.rawValue)
         encoder.node(hardState.vote)
-        if encoder.tellsCommitHint { encoder.index(hardState.commit) }
+        if encoder.encodesCommitHint { encoder.index(hardState.commit) }
         encodeLog(into: &encoder)
         encoder.number(role.explorationCode)
         encoder.node(leader)
@@ -72,7 +72,7 @@ extension RaftCore {
             encoder.configuration(item.configuration)
         }
         encoder.index(history.committed.index)
-        encoder.flag(standing.wasTold)
+        encoder.flag(ownStatus.wasNotifiedOfRemoval)
     }
 
     private func encodeLog(into encoder: inout ExplorationEncoder) {
@@ -102,8 +102,8 @@ extension RaftCore {
         encoder.number(leaderTerm.rawValue)
         encoder.flag(commitCheckNeeded)
         encoder.node(transfer?.target)
-        encoder.flag(transfer?.isTold ?? false)
-        encoder.flag(lease.isForfeit)
+        encoder.flag(transfer?.sentTimeoutNow ?? false)
+        encoder.flag(leaderLease.isForfeit)
         encoder.each(peers, by: \.peer) { encoder, progress in progress.encode(into: &encoder) }
         encoder.each(seenProposals, by: \.origin) { encoder, seen in
             encoder.node(seen.origin)
@@ -118,7 +118,7 @@ extension RaftCore {
         }
         list(reads.waiting)
         list(reads.confirming)
-        list(reads.asked)
+        list(reads.requested)
         for remote in [reads.remoteWaiting, reads.remoteConfirming] {
             encoder.each(remote, by: \.peer) { encoder, read in
                 encoder.node(read.peer)
@@ -129,8 +129,8 @@ extension RaftCore {
         encoder.index(reads.confirmingIndex ?? .zero)
         encoder.number(reads.confirmingRound)
         encoder.number(reads.round)
-        encoder.count(reads.askedNames.count)
-        for name in reads.askedNames {
+        encoder.count(reads.sentRequests.count)
+        for name in reads.sentRequests {
             encoder.readContext(name.context)
             encoder.count(name.readCount)
         }
@@ -155,9 +155,9 @@ extension Progress {
         encoder.index(match)
         encoder.index(next)
         encoder.bytes(Array(state.rawValue.utf8))
-        if encoder.tellsActivity {
+        if encoder.encodesActivity {
             encoder.flag(recentActive)
-            encoder.flag(hasAnswered)
+            encoder.flag(hasResponded)
             encoder.flag(silentTicks > 0)
         }
         encoder.flag(probeOutstanding)
@@ -168,13 +168,13 @@ extension Progress {
             encoder.flag(catchUp.isCaughtUp)
         }
         encoder.index(departure?.index ?? .zero)
-        encoder.number(departure?.farewellRound ?? 0)
+        encoder.number(departure?.finalRound ?? 0)
         encoder.number(incarnation)
         encoder.number(UInt64(featureLevelMax))
-        encoder.index(toldCommit)
+        encoder.index(sentCommit)
         encoder.number(confirmedRound)
         encoder.number(promisedRound)
-        encoder.flag(hasNoRoom)
+        encoder.flag(isRejectingEntries)
         encoder.flag(storageIsLow)
         var window = inflight
         var index = LogIndex.zero

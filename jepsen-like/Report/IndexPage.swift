@@ -13,7 +13,7 @@ public struct IndexPage: Sendable {
         public var workload: String
         public var faults: [String]
         public var operationCount: Int
-        public var result: Judgement.Result
+        public var result: CheckResult.Validity
         /// The p99 time from a fault until clients got responses again, or nil if it was not measured.
         public var recoveryP99Milliseconds: Double?
         /// The fraction of operations with an unknown outcome, from 0 to 1, or nil for a run without operations.
@@ -23,7 +23,7 @@ public struct IndexPage: Sendable {
 
         public init(
             started: String, database: String, workload: String, faults: [String], operationCount: Int,
-            result: Judgement.Result, recoveryP99Milliseconds: Double?, unknownShare: Double?, path: String
+            result: CheckResult.Validity, recoveryP99Milliseconds: Double?, unknownShare: Double?, path: String
         ) {
             self.started = started
             self.database = database
@@ -38,14 +38,14 @@ public struct IndexPage: Sendable {
 
         /// Creates a row from the header and operations of a history.
         public init(
-            history: RunHistory, judgements: [Judgement], recoveryP99Milliseconds: Double?, path: String
+            history: RunHistory, judgements: [CheckResult], recoveryP99Milliseconds: Double?, path: String
         ) {
             let run = RunAnalysis(history)
             let text = { (name: String) in history.header[name].map(Format.value) ?? "" }
             self.init(
                 started: text("started"), database: text("database"), workload: text("workload"),
                 faults: history.header["nemesis"]?.arrayValue?.map(Format.value) ?? run.faultKinds,
-                operationCount: run.calls.count, result: judgements.overallResult,
+                operationCount: run.calls.count, result: judgements.overallValidity,
                 recoveryP99Milliseconds: recoveryP99Milliseconds,
                 unknownShare: run.calls.isEmpty ? nil : Double(run.count(.unknown)) / Double(run.calls.count),
                 path: path)
@@ -87,7 +87,7 @@ public struct IndexPage: Sendable {
     }
 
     private var summary: String {
-        let counts = [Judgement.Result.valid, .unknown, .invalid].map { result in
+        let counts = [CheckResult.Validity.valid, .unknown, .invalid].map { result in
             "\(Format.count(rows.count { $0.result == result })) \(result.rawValue)"
         }
         return "\(Format.count(rows.count, "run")): \(counts.joined(separator: ", "))."

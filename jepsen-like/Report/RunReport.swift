@@ -17,7 +17,7 @@ public struct RunReport: Sendable {
     }
 
     let history: RunHistory
-    let judgements: [Judgement]
+    let judgements: [CheckResult]
     let command: String
     let extras: [Extra]
 
@@ -25,7 +25,7 @@ public struct RunReport: Sendable {
     ///   - judgements: The checkers' results. They are grouped by outcome, worst first, and keep this order within a
     ///     group.
     ///   - command: The command line that repeats the run.
-    public init(history: RunHistory, judgements: [Judgement], command: String, extras: [Extra] = []) {
+    public init(history: RunHistory, judgements: [CheckResult], command: String, extras: [Extra] = []) {
         self.history = history
         self.judgements = judgements
         self.command = command
@@ -37,12 +37,12 @@ public struct RunReport: Sendable {
         let run = RunAnalysis(history)
         let findings = FindingList(judgements, run)
         let data = RunData(run: run, embedded: findings.embedded)
-        let summary = Story(header: history.header, run: run, judgements: judgements)
+        let summary = RunSummary(header: history.header, run: run, judgements: judgements)
         let body: Markup = """
             \(top(summary))
             <main>
             \(problem(run))
-            \(VerdictSection(findings: findings).markup)
+            \(ResultsSection(findings: findings).markup)
             \(CounterExampleSection(findings: findings, run: run).markup)
             \(ChartSection(run: run, embedded: findings.embedded).markup)
             \(FaultSection(run: run, skipped: history.header["skipped"]?.arrayValue ?? []).markup)
@@ -51,7 +51,8 @@ public struct RunReport: Sendable {
             \(Glossary.explanations)
             """
         return PageFrame.html(
-            title: "\(judgements.overallResult.rawValue): \(title)", style: Style.report, body: body, data: data.json(),
+            title: "\(judgements.overallValidity.rawValue): \(title)", style: Style.report, body: body,
+            data: data.json(),
             script: Script.report)
     }
 
@@ -63,12 +64,12 @@ public struct RunReport: Sendable {
             .joined(separator: " · ")
     }
 
-    private func top(_ summary: Story) -> Markup {
+    private func top(_ summary: RunSummary) -> Markup {
         let started = history.header["started"]?.stringValue ?? ""
         return """
-            <header class="top \(judgements.overallResult.rawValue)">
+            <header class="top \(judgements.overallValidity.rawValue)">
             <p class="title">\(title) <span class="quiet">\(started)</span></p>
-            <h1>\(Badge.markup(judgements.overallResult)) \(summary.result)</h1>
+            <h1>\(Badge.markup(judgements.overallValidity)) \(summary.result)</h1>
             <p class="story">\(summary.events)</p>
             \(overview(summary.run))
             <nav aria-label="Parts of this page">
@@ -114,7 +115,7 @@ public struct RunReport: Sendable {
 
 /// Shows a checker's result as a word, a symbol and a colour.
 enum Badge {
-    static func markup(_ result: Judgement.Result) -> Markup {
+    static func markup(_ result: CheckResult.Validity) -> Markup {
         let sign =
             switch result {
             case .valid: "✓"

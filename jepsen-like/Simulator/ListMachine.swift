@@ -11,7 +11,7 @@ public final class ListMachine: ReplicatedStateMachine, @unchecked Sendable {
     public final class Storage: @unchecked Sendable {
         // Sendable: only used on the simulation thread.
         fileprivate var durable = State()
-        fileprivate let incoming = IncomingShelf()
+        fileprivate let incoming = IncomingSnapshotStore()
         public init() {}
         /// Returns a copy that excludes partially received snapshots.
         public func copy() -> Storage {

@@ -18,14 +18,14 @@ public struct RecallMeasurement: Sendable {
     }
 
     /// The timings of filling the store.
-    public struct Filling: Sendable {
+    public struct FillResult: Sendable {
         public var applySeconds: Double
         /// The time from the first apply until the last vector was linked into the graph.
         public var linkedSeconds: Double
     }
 
     /// The timings, vector counts and memory use after opening the store.
-    public struct Opening: Sendable {
+    public struct OpenResult: Sendable {
         public var openSeconds: Double
         /// The duration of the first recall after the store was opened.
         public var firstRecallMilliseconds: Double
@@ -38,7 +38,7 @@ public struct RecallMeasurement: Sendable {
 
     /// `compat` ranking visits every row that contains any query word, which is slow in a large store, so it runs fewer
     /// queries.
-    private static let compatQuestionsMax = 50
+    private static let compatQueriesMax = 50
 
     private let directory: String
     private let memories: SyntheticMemories
@@ -53,7 +53,7 @@ public struct RecallMeasurement: Sendable {
     }
 
     /// Creates and fills the store. The directory must not exist yet.
-    public func fill(progress: (String) -> Void) throws -> Filling {
+    public func fill(progress: (String) -> Void) throws -> FillResult {
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false)
         let store = try MemoryStore.open(directory: directory, options: options)
         defer { store.close() }
@@ -78,22 +78,22 @@ public struct RecallMeasurement: Sendable {
             }
             return report.unlinked == 0
         }
-        return Filling(applySeconds: applied, linkedSeconds: Self.seconds(since: began))
+        return FillResult(applySeconds: applied, linkedSeconds: Self.seconds(since: began))
     }
 
     /// Opens the store and runs one recall. For accurate memory figures, the process should have done nothing else
     /// before.
-    public func open() throws -> (store: MemoryStore, opening: Opening) {
+    public func open() throws -> (store: MemoryStore, opening: OpenResult) {
         let began = ContinuousClock.now
         let store = try MemoryStore.open(directory: directory, options: options)
         let opened = Self.seconds(since: began)
         let recallBegan = ContinuousClock.now
-        _ = try ask(store, memories.question(-1)) { _ in }
+        _ = try recall(store, memories.query(-1)) { _ in }
         let first = Self.seconds(since: recallBegan)
         let report = store.vectorReport()
         return (
             store,
-            Opening(
+            OpenResult(
                 openSeconds: opened, firstRecallMilliseconds: first * 1_000, vectors: report.vectors,
                 unlinked: report.unlinked, anonymousBytes: try Self.residentBytes("RssAnon"),
                 fileBytes: try Self.residentBytes("RssFile"))
@@ -101,17 +101,17 @@ public struct RecallMeasurement: Sendable {
     }
 
     /// Runs the same `count` queries sequentially with each kind of ranking.
-    public func questions(_ store: MemoryStore, count: Int) throws -> [Row] {
-        let questions = (0..<count).map { memories.question($0) }
+    public func measureQueries(_ store: MemoryStore, count: Int) throws -> [Row] {
+        let questions = (0..<count).map { memories.query($0) }
         func measure(
-            _ name: String, countMax: Int = .max, _ set: (inout RecallQuery, SyntheticMemories.Question) -> Void
+            _ name: String, countMax: Int = .max, _ set: (inout RecallQuery, SyntheticMemories.Query) -> Void
         ) throws -> Row {
             let questions = questions.prefix(countMax)
             var times: [Double] = []
             var found = 0
             for question in questions {
                 let began = ContinuousClock.now
-                let ids = try ask(store, question) { set(&$0, question) }
+                let ids = try recall(store, question) { set(&$0, question) }
                 times.append(Self.seconds(since: began) * 1_000)
                 if ids.contains(question.id) { found += 1 }
             }
@@ -127,12 +127,12 @@ public struct RecallMeasurement: Sendable {
             },
             try measure("vector") { query, _ in query.ranking = .vector },
             try measure("keyword") { query, _ in query.ranking = .keyword },
-            try measure("compat", countMax: Self.compatQuestionsMax) { query, _ in query.ranking = .compat },
+            try measure("compat", countMax: Self.compatQueriesMax) { query, _ in query.ranking = .compat },
         ]
     }
 
-    private func ask(
-        _ store: MemoryStore, _ question: SyntheticMemories.Question, _ set: (inout RecallQuery) -> Void
+    private func recall(
+        _ store: MemoryStore, _ question: SyntheticMemories.Query, _ set: (inout RecallQuery) -> Void
     ) throws -> [String] {
         var query = RecallQuery(context: question.text, limit: 10)
         query.vector = question.vector

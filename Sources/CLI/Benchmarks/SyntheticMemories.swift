@@ -18,7 +18,7 @@ struct SyntheticMemories: Sendable {
 
     let count: Int
 
-    struct Question: Sendable {
+    struct Query: Sendable {
         var text: String
         var vector: [Float]
         var namespace: String
@@ -49,14 +49,14 @@ struct SyntheticMemories: Sendable {
     }
 
     /// Builds a query from a few words of a random memory and a vector close to that memory's.
-    func question(_ number: Int) -> Question {
+    func query(_ number: Int) -> Query {
         var random = SplitMix64(seed: UInt64(bitPattern: Int64(number)) &+ 0x5EED)
         let about = random.next(below: count)
         let words = words(about)
         let asked = (0..<6).map { _ in words[random.next(below: words.count)] }
         let own = vector(about)
         let noise = direction(&random)
-        return Question(
+        return Query(
             text: "what about " + asked.joined(separator: " "),
             vector: Self.unit(zip(own, noise).map { $0 + 0.5 * $1 }), namespace: namespace(about), id: id(about))
     }

@@ -36,12 +36,12 @@ public struct CertificateFolder: Sendable {
     public static let daysDefault = 365
     private static let daySeconds: Int64 = 86_400
     /// How much longer the CA is valid than the certificates issued together with it.
-    private static let authoritySeconds = 3_650 * daySeconds
+    private static let caExtraSeconds = 3_650 * daySeconds
 
     public let path: String
-    public var authorityFile: String { CertificateFiles(directory: path).authority }
-    public var authorityKeyFile: String { path + "/ca.key" }
-    public var hasAuthority: Bool { access(authorityFile, F_OK) == 0 || access(authorityKeyFile, F_OK) == 0 }
+    public var caFile: String { CertificateFiles(directory: path).authority }
+    public var caKeyFile: String { path + "/ca.key" }
+    public var hasCA: Bool { access(caFile, F_OK) == 0 || access(caKeyFile, F_OK) == 0 }
 
     public init(path: String) { self.path = path }
 
@@ -97,14 +97,14 @@ public struct CertificateFolder: Sendable {
                 """
             )
         }
-        let isNew = !hasAuthority
+        let isNew = !hasCA
         let own: CertificateAuthority.Issued
         var signed: [Signed] = []
         do throws(TLSError) {
-            let authority = isNew ? try CertificateAuthority(valid: Self.outliving(valid)) : try openAuthority()
-            if let lapse = authority.facts.lapse { throw .unusable("CA certificate \(authorityFile) \(lapse)") }
+            let authority = isNew ? try CertificateAuthority(valid: Self.caValidity(valid)) : try openCA()
+            if let lapse = authority.info.validityProblem { throw .unusable("CA certificate \(caFile) \(lapse)") }
             own = try authority.own()
-            let trusted: [UInt8]? = try authority.bundle(keeping: authorityFile)
+            let trusted: [UInt8]? = try authority.bundle(keeping: caFile)
             for holder in holders {
                 let issued = try authority.issue(holder.name, to: holder.kind, valid: valid)
                 signed.append((files(of: holder), issued, trusted))
@@ -113,7 +113,7 @@ public struct CertificateFolder: Sendable {
             throw ToolError(error.description)
         }
         var all: [Content] = []
-        if isNew { all = [(authorityKeyFile, own.key, 0o600), (authorityFile, own.certificate, 0o644)] }
+        if isNew { all = [(caKeyFile, own.key, 0o600), (caFile, own.certificate, 0o644)] }
         try write(all + contents(of: signed))
     }
 
@@ -123,9 +123,9 @@ public struct CertificateFolder: Sendable {
         var signed: [Signed] = []
         var extended: [UInt8]?
         do {
-            let authority = try openAuthority()
-            if authority.facts.notAfter < valid.upperBound, try authority.extend(valid: Self.outliving(valid)) {
-                extended = try authority.bundle(keeping: authorityFile)
+            let authority = try openCA()
+            if authority.info.notAfter < valid.upperBound, try authority.extend(valid: Self.caValidity(valid)) {
+                extended = try authority.bundle(keeping: caFile)
             }
             for name in names.isEmpty ? try FileManager.default.contentsOfDirectory(atPath: path).sorted() : names {
                 let files = CertificateFiles(directory: "\(path)/\(name)")
@@ -140,17 +140,17 @@ public struct CertificateFolder: Sendable {
         var all = contents(of: signed)
         // Save the extended CA only when all holders receive it. Until then, the next renewal must see that the CA
         // still needs extending.
-        if let extended, names.isEmpty { all.append((authorityFile, extended, 0o644)) }
+        if let extended, names.isEmpty { all.append((caFile, extended, 0o644)) }
         try write(all)
         return signed.map(\.files)
     }
 
-    private func openAuthority() throws(TLSError) -> CertificateAuthority {
-        try CertificateAuthority(certificateFile: authorityFile, keyFile: authorityKeyFile)
+    private func openCA() throws(TLSError) -> CertificateAuthority {
+        try CertificateAuthority(certificateFile: caFile, keyFile: caKeyFile)
     }
 
-    private static func outliving(_ valid: CertificateAuthority.Validity) -> CertificateAuthority.Validity {
-        valid.lowerBound...(valid.upperBound + authoritySeconds)
+    private static func caValidity(_ valid: CertificateAuthority.Validity) -> CertificateAuthority.Validity {
+        valid.lowerBound...(valid.upperBound + caExtraSeconds)
     }
 
     private func contents(of signed: [Signed]) -> [Content] {

@@ -9,7 +9,7 @@ public struct ClusterJoin: Sendable {
     private static let callMilliseconds: Int64 = 30_000
 
     /// The node ID that the cluster assigned to the new node, and the cluster's identity and members.
-    public struct Ticket: Hashable, Sendable {
+    public struct JoinResult: Hashable, Sendable {
         public var nodeID: UInt64
         public var clusterID: String
         public var members: [ClusterMember]
@@ -26,7 +26,7 @@ public struct ClusterJoin: Sendable {
 
     /// The information that a damaged data directory still holds about its cluster. The name alone cannot identify a
     /// cluster, because many clusters use the default name.
-    public struct Traces: Sendable {
+    public struct ClusterEvidence: Sendable {
         /// The cluster's identity, or zero if the directory does not record it. An initial member's directory does not.
         var identity: UInt64
         var incarnations: Set<UInt64>
@@ -40,7 +40,7 @@ public struct ClusterJoin: Sendable {
 
         /// Returns why `cluster` may not be the directory's cluster, or nil if it matches. Only the strongest available
         /// evidence is used: the identity, else the incarnations, else the addresses.
-        public func doubt(about cluster: ClusterMembers) -> String? {
+        public func mismatch(with cluster: ClusterMembers) -> String? {
             if identity != 0 {
                 return cluster.identity.flatMap { UInt64($0, radix: 16) } == identity ? nil : "has a different identity"
             }
@@ -73,13 +73,13 @@ public struct ClusterJoin: Sendable {
     ///
     /// Repeating the request for the same address returns the same ID, as long as no node has contacted the cluster
     /// with that ID.
-    public func ask(_ member: NewMember) async throws(ToolError) -> Ticket {
+    public func join(_ member: NewMember) async throws(ToolError) -> JoinResult {
         do throws(ClientError) {
             let response = try await client.addMember(member, waitMilliseconds: 0)
             guard let id = response.ids.first else {
                 throw .invalidRequest("the cluster's response contains no node id")
             }
-            return Ticket(nodeID: id, of: response.cluster)
+            return JoinResult(nodeID: id, of: response.cluster)
         } catch {
             throw ToolError("join the cluster", error)
         }
@@ -94,10 +94,10 @@ public struct ClusterJoin: Sendable {
     ///   - previousAddress: The address that the directory records for `old`. Every cluster has a node 1, so without
     ///     this check a mistyped endpoint would replace a healthy voter of another cluster.
     ///   - evidence: Further information from the directory, used to check that the right cluster responded.
-    public func askForPlace(
-        of old: UInt64?, at address: String, in cluster: String? = nil, formerAddress: String? = nil,
-        traces: Traces? = nil
-    ) async throws(ToolError) -> Ticket {
+    public func rejoin(
+        replacing old: UInt64?, at address: String, in cluster: String? = nil, previousAddress: String? = nil,
+        evidence: ClusterEvidence? = nil
+    ) async throws(ToolError) -> JoinResult {
         let known: ClusterMembers
         do throws(ClientError) { known = try await client.members() } catch {
             throw ToolError("list the members", error)
@@ -106,7 +106,7 @@ public struct ClusterJoin: Sendable {
             throw ToolError(
                 "the directory belongs to cluster '\(cluster)', but these nodes belong to cluster '\(known.clusterID)'")
         }
-        if let mismatch = traces?.doubt(about: known) {
+        if let mismatch = evidence?.mismatch(with: known) {
             throw ToolError(
                 """
                 the cluster that responded \(mismatch), so it may be a different cluster. Nothing was changed. If it \
@@ -117,25 +117,25 @@ public struct ClusterJoin: Sendable {
         if let waiting = known.members.first(where: { $0.address == address && $0.incarnation == nil }),
             waiting.role != "voter"
         {
-            return Ticket(nodeID: waiting.id, of: known)
+            return JoinResult(nodeID: waiting.id, of: known)
         }
         guard let old else {
             throw ToolError(
                 "the directory does not record its node id; give the id with --replaces. The members are:\n"
                     + MembershipText.table(known))
         }
-        if let formerAddress, let member = known.member(old), ![formerAddress, address].contains(member.address) {
+        if let previousAddress, let member = known.member(old), ![previousAddress, address].contains(member.address) {
             throw ToolError(
                 """
-                this directory belongs to node \(old) at \(formerAddress), but the cluster that responded has node \
+                this directory belongs to node \(old) at \(previousAddress), but the cluster that responded has node \
                 \(old) at \(member.address), so it may be a different cluster. If it is the right one, add --replaces \
                 \(old)
                 """
             )
         }
         switch known.member(old)?.role {
-        case "voter": return try await ask(NewMember(address: address, replaces: old))
-        case nil: return try await ask(NewMember(address: address))
+        case "voter": return try await join(NewMember(address: address, replaces: old))
+        case nil: return try await join(NewMember(address: address))
         default:
             // A learner does not vote, so it can be removed in the same membership change.
             do throws(ClientError) {
@@ -144,7 +144,7 @@ public struct ClusterJoin: Sendable {
                 guard let id = response.ids.first else {
                     throw .invalidRequest("the cluster's response contains no node id")
                 }
-                return Ticket(nodeID: id, of: response.cluster)
+                return JoinResult(nodeID: id, of: response.cluster)
             } catch {
                 throw ToolError("join the cluster", error)
             }

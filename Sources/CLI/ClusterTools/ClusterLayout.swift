@@ -26,14 +26,14 @@ public struct ClusterLayout: Hashable, Sendable {
     /// The initial members, followed by the nodes that join later.
     public var members: [Member]
     /// The number of members that bootstrap the cluster.
-    public var founderCount: Int
+    public var initialMemberCount: Int
     public var clusterID: String
     public var directory: String
     /// Extra arguments for `mneme serve`, passed to every member.
     public var serveArguments: [String] = []
 
     public var endpoints: [Endpoint] { members.map(\.endpoint) }
-    public var founders: ArraySlice<Member> { members.prefix(founderCount) }
+    public var initialMembers: ArraySlice<Member> { members.prefix(initialMemberCount) }
 
     /// Assigns an ID, two ports and a directory to each node.
     /// - Parameters:
@@ -50,7 +50,7 @@ public struct ClusterLayout: Hashable, Sendable {
         let ports = try ClusterLayout.ports(nodes: nodes + joiners, basePort: basePort)
         self.directory = directory
         self.clusterID = clusterID
-        founderCount = nodes
+        initialMemberCount = nodes
         members = (0..<nodes + joiners).map { index in
             Member(
                 id: UInt64(index + 1), httpPort: ports.http[index], raftPort: ports.raft[index],
@@ -81,9 +81,9 @@ public struct ClusterLayout: Hashable, Sendable {
     /// Returns the `mneme` arguments that start an initial member, or that restart a joined node, which reads its
     /// cluster settings from its data directory.
     public func arguments(for member: Member) -> [String] {
-        guard founders.contains(member) else { return commonArguments(for: member) }
+        guard initialMembers.contains(member) else { return commonArguments(for: member) }
         var words = ["--node-id", "\(member.id)", "--cluster-id", clusterID]
-        for peer in founders { words += ["--peer", "\(peer.id)=127.0.0.1:\(peer.raftPort)"] }
+        for peer in initialMembers { words += ["--peer", "\(peer.id)=127.0.0.1:\(peer.raftPort)"] }
         return commonArguments(for: member) + words
     }
 

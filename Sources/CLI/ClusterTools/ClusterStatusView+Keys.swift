@@ -11,7 +11,7 @@ extension ClusterStatusView {
         var warnings = ""
         var isOptional = false
         var isEmpty = true
-        for report in sights.compactMap(\.report) {
+        for report in results.compactMap(\.report) {
             guard let keys = report.document["keys"] else { continue }
             if keys["mode"]?.stringValue == "optional" { isOptional = true }
             if let warning = keys["warning"]?.stringValue {

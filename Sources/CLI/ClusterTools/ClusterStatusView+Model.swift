@@ -5,7 +5,7 @@ import JSON
 /// different ones.
 extension ClusterStatusView {
     var model: String {
-        let reports = sights.compactMap(\.report).filter { $0.document["model"] != nil }
+        let reports = results.compactMap(\.report).filter { $0.document["model"] != nil }
         guard let newest = reports.max(by: { $0.appliedIndex < $1.appliedIndex }) else { return "" }
         let model = newest.document["model"]
         var lines = (model?["warnings"]?.arrayValue ?? []).map { "WARNING: \($0.stringValue ?? "")" }

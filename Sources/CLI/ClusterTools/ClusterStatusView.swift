@@ -6,16 +6,16 @@ import JSON
 /// Nodes that did not respond are listed too, so that an outage is visible.
 public struct ClusterStatusView: Sendable {
     public let endpoints: [Endpoint]
-    public let sights: [ClusterWatcher.Sight]
+    public let results: [ClusterPoller.PollResult]
 
-    public init(endpoints: [Endpoint], sights: [ClusterWatcher.Sight]) {
+    public init(endpoints: [Endpoint], results: [ClusterPoller.PollResult]) {
         self.endpoints = endpoints
-        self.sights = sights
+        self.results = results
     }
 
     /// Whether at least one node responded and knows a leader.
     public var hasLeader: Bool {
-        sights.contains { $0.report?.leaderID != nil }
+        results.contains { $0.report?.leaderID != nil }
     }
 
     public var table: String {
@@ -26,8 +26,8 @@ public struct ClusterStatusView: Sendable {
             ("STATE", .left),
         ])
         // A node's lag is how far its applied index is behind the highest commit index that any node reports.
-        let commitMax = sights.compactMap { $0.report?.commitIndex }.max() ?? 0
-        for (endpoint, result) in zip(endpoints, sights) {
+        let commitMax = results.compactMap { $0.report?.commitIndex }.max() ?? 0
+        for (endpoint, result) in zip(endpoints, results) {
             switch result {
             case .reachable(let report):
                 let lag = commitMax > report.appliedIndex ? commitMax - report.appliedIndex : 0
@@ -37,11 +37,11 @@ public struct ClusterStatusView: Sendable {
                     report.leaderID.map { "\($0)" } ?? "-", "\(report.commitIndex)", "\(report.appliedIndex)",
                     String(report.digest.prefix(8)), "\(lag)", ClusterStatusView.bytes(report.logBytes), "reachable",
                 ])
-            case .unreachable(let reason), .closed(let reason):
+            case .unreachable(let reason), .denied(let reason):
                 table.add([endpoint.description, "-", "-", "-", "-", "-", "-", "-", "-", "-", "-", reason])
             }
         }
-        let tls = TransportText.section(sights.compactMap(\.report))
+        let tls = TransportText.section(results.compactMap(\.report))
         let problem = clusterProblem.map { "\nERROR: \($0.escapedLine)" } ?? ""
         return table.text + otherMembers + storage + model + tls + peers + keys + problem
     }
@@ -51,7 +51,7 @@ public struct ClusterStatusView: Sendable {
         let parts = ["database", "write_ahead", "log", "spares", "snapshots", "vectors"]
         var table = TextTable((["disk of"] + parts + ["free"]).map { ($0.uppercased(), .left) })
         let size = { (value: JSONValue?) in value?.integerValue.map { Self.bytes(UInt64(clamping: $0)) } ?? "-" }
-        let reports = sights.compactMap(\.report).filter { $0.document["storage"]?["parts"] != nil }
+        let reports = results.compactMap(\.report).filter { $0.document["storage"]?["parts"] != nil }
         var warnings = ""
         for report in reports {
             let storage = report.document["storage"]
@@ -69,7 +69,7 @@ public struct ClusterStatusView: Sendable {
 
     /// The members that did not respond at any of the endpoints, according to the most up-to-date node that did.
     private var otherMembers: String {
-        let reports = sights.compactMap(\.report)
+        let reports = results.compactMap(\.report)
         guard let newest = reports.max(by: { ($0.appliedIndex, $0.term) < ($1.appliedIndex, $1.term) }) else {
             return ""
         }
@@ -82,7 +82,7 @@ public struct ClusterStatusView: Sendable {
     /// The v0.6.3 federation peers, as reported by the leader, or by the first responding node if the leader did not
     /// respond.
     private var peers: String {
-        let reports = sights.compactMap(\.report)
+        let reports = results.compactMap(\.report)
         let source = reports.first { $0.leaderID == $0.nodeID } ?? reports.first
         guard let peers = source?.document["federation"]?["peers"]?.arrayValue, !peers.isEmpty else { return "" }
         var table = TextTable([
@@ -104,15 +104,15 @@ public struct ClusterStatusView: Sendable {
 
     /// An error message if the responding nodes belong to different clusters, or nil.
     public var clusterProblem: String? {
-        MixedClusters.problem(sights.compactMap(\.report)).map { "\($0); \(MixedClusters.advice)" }
+        MixedClusters.problem(results.compactMap(\.report)).map { "\($0); \(MixedClusters.advice)" }
     }
 
     public var json: JSONValue {
-        let nodes = zip(endpoints, sights).map { endpoint, result -> JSONValue in
+        let nodes = zip(endpoints, results).map { endpoint, result -> JSONValue in
             switch result {
             case .reachable(let report):
                 ["endpoint": .string(endpoint.description), "reachable": true, "status": report.document]
-            case .unreachable(let reason), .closed(let reason):
+            case .unreachable(let reason), .denied(let reason):
                 ["endpoint": .string(endpoint.description), "reachable": false, "reason": .string(reason)]
             }
         }

@@ -21,7 +21,7 @@ public struct ClusterUp: Sendable {
     /// How long the nodes may take to elect a leader.
     private static let startLimit = Duration.seconds(30)
     /// How often to check whether a child process has exited.
-    private static let deathCheckInterval = Duration.milliseconds(200)
+    private static let exitCheckInterval = Duration.milliseconds(200)
 
     private let options: Options
     private let cluster: LocalCluster
@@ -64,26 +64,26 @@ public struct ClusterUp: Sendable {
             }
             try await waitForLeader()
             printUsage()
-            return try await watchChildren()
+            return try await monitorChildren()
         } catch {
             return error.description
         }
     }
 
     private func waitForLeader() async throws(ToolError) {
-        let watcher = ClusterWatcher(endpoints: cluster.endpoints)
+        let watcher = ClusterPoller(endpoints: cluster.endpoints)
         let cluster = cluster
         let console = console
         let results = try await watcher.wait(
-            for: "all nodes up with a leader", within: ClusterUp.startLimit, abort: { cluster.deaths().first },
+            for: "all nodes up with a leader", within: ClusterUp.startLimit, abort: { cluster.unexpectedExits().first },
             until: { results in
                 let up = results.count { $0.report != nil }
                 console.progress("\(up) of \(results.count) nodes are up, waiting for a leader …")
                 // If the nodes require an API key that this command lacks, the leader cannot be queried. It is then
                 // enough that they all respond.
-                return ClusterWatcher.isWhole(results) || results.allSatisfy(\.isClosed)
+                return ClusterPoller.isHealthy(results) || results.allSatisfy(\.isDenied)
             })
-        if let leader = ClusterWatcher.leader(results), let report = results[leader].report {
+        if let leader = ClusterPoller.leader(results), let report = results[leader].report {
             console.step("node \(report.nodeID) is the leader (term \(report.term))")
         } else {
             console.step("all nodes are up; clients need an API key in \(ClientOptions.keyVariable)")
@@ -109,14 +109,14 @@ public struct ClusterUp: Sendable {
     }
 
     /// Reports each child process that exits. Returns when none is left or the task is cancelled.
-    private func watchChildren() async throws(ToolError) -> String? {
+    private func monitorChildren() async throws(ToolError) -> String? {
         var reported: Set<String> = []
         while !Task.isCancelled {
-            let deaths = cluster.deaths()
+            let deaths = cluster.unexpectedExits()
             for death in deaths where reported.insert(death).inserted { console.step(death) }
             if deaths.count == options.nodes { return "all \(options.nodes) nodes exited" }
             do {
-                try await Task.sleep(for: ClusterUp.deathCheckInterval)
+                try await Task.sleep(for: ClusterUp.exitCheckInterval)
             } catch {
                 return nil
             }

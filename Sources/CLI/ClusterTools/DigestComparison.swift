@@ -36,15 +36,15 @@ public struct DigestComparison: Sendable {
     /// - Parameter content: Whether to compare table contents even if the digests match. This requires a brief pause in
     ///   writes.
     public func run(content: Bool) async throws(ToolError) -> Report {
-        let results = await ClusterWatcher(endpoints: client.endpoints).look()
-        if let problem = ClusterStatusView(endpoints: client.endpoints, sights: results).clusterProblem {
+        let results = await ClusterPoller(endpoints: client.endpoints).poll()
+        if let problem = ClusterStatusView(endpoints: client.endpoints, results: results).clusterProblem {
             return Report(differences: [problem])
         }
         try await requireAllMembers()
         var report = Report()
         let deadline = ContinuousClock.now + limit
         while report.index == nil {
-            let recent = try await eachNode("/cluster/v1/digests").map(Self.recent)
+            let recent = try await getFromEachNode("/cluster/v1/digests").map(Self.recent)
             if let common = Self.commonIndex(recent) {
                 report.index = common
                 report.digests = zip(client.endpoints, recent).map { ("\($0)", $1[common] ?? "") }
@@ -114,7 +114,7 @@ public struct DigestComparison: Sendable {
         _ report: inout Report, until deadline: ContinuousClock.Instant
     ) async throws(ToolError) {
         while true {
-            let responses = try await eachNode("/cluster/v1/digests?tables=true")
+            let responses = try await getFromEachNode("/cluster/v1/digests?tables=true")
             let indexes = responses.map { $0["applied_index"]?.integerValue ?? -1 }
             guard Set(indexes).count == 1 else {
                 guard ContinuousClock.now < deadline else {
@@ -149,7 +149,7 @@ public struct DigestComparison: Sendable {
     private func firstDifference(in table: String) async throws(ToolError) -> String {
         var offset = 0
         while true {
-            let pages = try await eachNode(
+            let pages = try await getFromEachNode(
                 "/cluster/v1/digests/\(table)?offset=\(offset)&limit=\(Self.pageRows)"
             ).map { $0["rows"]?.arrayValue ?? [] }
             let longest = pages.map(\.count).max() ?? 0
@@ -167,7 +167,7 @@ public struct DigestComparison: Sendable {
 
     // MARK: requests
 
-    private func eachNode(_ target: String) async throws(ToolError) -> [JSONValue] {
+    private func getFromEachNode(_ target: String) async throws(ToolError) -> [JSONValue] {
         var responses: [JSONValue] = []
         for index in client.endpoints.indices {
             do {

@@ -27,7 +27,7 @@ public final class LocalCluster: Sendable {
     /// Starts every initial member that is not running.
     public func startAll() throws(ToolError) {
         try layout.prepareDirectories()
-        for index in layout.founders.indices { try start(index) }
+        for index in layout.initialMembers.indices { try start(index) }
     }
 
     /// Starts an initial member, or restarts a member that already has a data directory.
@@ -43,7 +43,7 @@ public final class LocalCluster: Sendable {
     /// - Throws: If the process does not exit in time or exits with a nonzero code.
     public func stop(_ index: Int, within limit: Duration) async throws(ToolError) {
         child(index)?.send(SignalNumber.terminate)
-        try await ended(index, "was stopped", within: limit)
+        try await requireCleanExit(index, "was stopped", within: limit)
     }
 
     /// Starts a member and has it join the cluster at these endpoints.
@@ -59,11 +59,11 @@ public final class LocalCluster: Sendable {
     /// Waits for a member that was removed from the cluster to exit on its own, so that it is not reported as an
     /// unexpected exit.
     /// - Throws: If the process does not exit in time or exits with a nonzero code.
-    public func retire(_ index: Int, within limit: Duration) async throws(ToolError) {
-        try await ended(index, "was removed", within: limit)
+    public func awaitRemovedMember(_ index: Int, within limit: Duration) async throws(ToolError) {
+        try await requireCleanExit(index, "was removed", within: limit)
     }
 
-    private func ended(_ index: Int, _ why: String, within limit: Duration) async throws(ToolError) {
+    private func requireCleanExit(_ index: Int, _ why: String, within limit: Duration) async throws(ToolError) {
         let id = layout.members[index].id
         guard let exit = await child(index)?.exited(within: limit) else {
             throw ToolError("node \(id) \(why) but did not exit within \(limit.milliseconds) ms")
@@ -134,7 +134,7 @@ public final class LocalCluster: Sendable {
     }
 
     /// Returns a message for each child that has exited, except for those that were stopped cleanly or removed.
-    public func deaths() -> [String] {
+    public func unexpectedExits() -> [String] {
         layout.members.enumerated().compactMap { index, member in
             guard let exit = child(index)?.exit else { return nil }
             return "node \(member.id) ended with \(exit)\(OutputTail.text(of: member.logPath))"

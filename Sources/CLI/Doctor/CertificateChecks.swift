@@ -15,12 +15,12 @@ enum CertificateChecks {
         let files = CertificateFiles(directory: directory)
         var found: [Finding] = []
         do throws(TLSError) {
-            found.append(validity(of: try CertificateFacts(file: files.authority), "ca.crt"))
+            found.append(validity(of: try CertificateInfo(file: files.authority), "ca.crt"))
             // A client does not need a certificate of its own.
             guard access(files.certificate, F_OK) == 0 || access(files.key, F_OK) == 0 else { return found }
-            let own = try CertificateFacts(file: files.certificate)
+            let own = try CertificateInfo(file: files.certificate)
             found.append(validity(of: own, "tls.crt"))
-            if let identity, own.lapse == nil, !own.nodes(in: nil).isEmpty {
+            if let identity, own.validityProblem == nil, !own.nodes(in: nil).isEmpty {
                 _ = try TLSContext.node(files, number: identity.nodeID, cluster: identity.clusterName)
             } else {
                 _ = try TLSContext.client(
@@ -39,8 +39,8 @@ enum CertificateChecks {
         return found
     }
 
-    private static func validity(of certificate: CertificateFacts, _ name: String) -> Finding {
-        if let lapse = certificate.lapse { return .problem(.certificate, "\(name) \(lapse)", renewal) }
+    private static func validity(of certificate: CertificateInfo, _ name: String) -> Finding {
+        if let lapse = certificate.validityProblem { return .problem(.certificate, "\(name) \(lapse)", renewal) }
         return expiry(of: name, daysLeft: (Int(certificate.notAfter) - time(nil)) / 86_400)
     }
 

@@ -8,24 +8,24 @@ import Server
 /// started yet.
 struct DirectoryChecks {
     /// The minimum disk space for an empty node, including the reserve that it keeps free.
-    private static let roomBytesMin = 48 << 20
+    private static let freeBytesMin = 48 << 20
     private static let volatileSystems = ["tmpfs", "ramfs"]
     private static let remoteSystems = ["nfs", "nfs4", "cifs", "smb3", "9p", "fuse.sshfs"]
 
     let path: String
-    private let recorded: Result<Founding?, ServeConfiguration.Problem>
+    private let recorded: Result<BootstrapRecord?, ServeConfiguration.Problem>
 
     init(path: String) {
         self.path = path
         recorded = Result { () throws(ServeConfiguration.Problem) in
-            try ServeConfiguration.founding(of: ServeFlags(dataDirectory: path, host: "127.0.0.1", port: 0))
+            try ServeConfiguration.readBootstrap(of: ServeFlags(dataDirectory: path, host: "127.0.0.1", port: 0))
         }
     }
 
     /// The record that identifies the directory's node and cluster, or nil if it is missing or unreadable.
-    var founding: Founding? { if case .success(let record) = recorded { record } else { nil } }
+    var bootstrapRecord: BootstrapRecord? { if case .success(let record) = recorded { record } else { nil } }
 
-    private var rebuild: String {
+    private var rebuildAdvice: String {
         "mneme recover --from-peers URL --data-dir \(path.shellWord), or without peers: mneme restore --from BACKUP"
     }
 
@@ -34,10 +34,12 @@ struct DirectoryChecks {
         guard stat(path, &status) == 0 else {
             guard errno == ENOENT else {
                 return [
-                    .problem(.directory, "the directory cannot be accessed: \(SystemText.error(errno))", Self.asOwner)
+                    .problem(
+                        .directory, "the directory cannot be accessed: \(SystemText.error(errno))",
+                        Self.runAsOwnerAdvice)
                 ]
             }
-            return absent()
+            return missingDirectory()
         }
         guard status.st_mode & S_IFMT == S_IFDIR else {
             return [.problem(.directory, "the path is not a directory", "choose another path with --data-dir")]
@@ -49,7 +51,7 @@ struct DirectoryChecks {
                 this user cannot access \(denied): \(SystemText.error(errno)); the directory belongs to user \
                 \(status.st_uid)
                 """
-            return [.problem(.directory, text, Self.asOwner)] + disk(at: path)
+            return [.problem(.directory, text, Self.runAsOwnerAdvice)] + disk(at: path)
         }
         return content() + owners(of: parts, expected: status.st_uid) + disk(at: path)
     }
@@ -67,9 +69,9 @@ struct DirectoryChecks {
         return [.warning(.directory, text, "sudo chown -R \(expected) \(path.shellWord)")]
     }
 
-    private static let asOwner = "run the node, and this command, as the user who owns the directory"
+    private static let runAsOwnerAdvice = "run the node, and this command, as the user who owns the directory"
 
-    private func absent() -> [Finding] {
+    private func missingDirectory() -> [Finding] {
         var above = URL(fileURLWithPath: path).standardized
         while access(above.path, F_OK) != 0, above.pathComponents.count > 1 { above.deleteLastPathComponent() }
         guard access(above.path, W_OK | X_OK) == 0 else {
@@ -91,14 +93,14 @@ struct DirectoryChecks {
         }
         let hasLog = access(path + "/log", F_OK) == 0
         let hasStore = access(path + "/store/CURRENT", F_OK) == 0
-        guard let record = founding else {
+        guard let record = bootstrapRecord else {
             guard hasStore, !hasLog else { return [.ok(.directory, "the directory holds no node yet")] }
-            return [.problem(.directory, "the directory has store/ but no log/", rebuild)]
+            return [.problem(.directory, "the directory has store/ but no log/", rebuildAdvice)]
         }
         let name = "node \(record.nodeID) of cluster \(record.clusterName)"
-        guard hasStore else { return [.problem(.directory, "\(name) has log/ but no store/CURRENT", rebuild)] }
+        guard hasStore else { return [.problem(.directory, "\(name) has log/ but no store/CURRENT", rebuildAdvice)] }
         // A running node holds the lock. It is released at once here, so that it cannot prevent a node from starting.
-        do { _ = try DirectoryHold(path: path + "/log") } catch { return [.ok(.directory, "\(name), running")] }
+        do { _ = try SharedDirectoryLock(path: path + "/log") } catch { return [.ok(.directory, "\(name), running")] }
         return [.ok(.directory, "\(name), stopped"), log()] + raftPort(record)
     }
 
@@ -115,21 +117,21 @@ struct DirectoryChecks {
                     start
                     """
                 )
-            case .corrupt, .unreadable: return .problem(.log, report.verdict.message, rebuild)
+            case .corrupt, .unreadable: return .problem(.log, report.verdict.message, rebuildAdvice)
             }
         } catch {
-            return .problem(.log, "\(error)", rebuild)
+            return .problem(.log, "\(error)", rebuildAdvice)
         }
     }
 
-    private func raftPort(_ record: Founding) -> [Finding] {
+    private func raftPort(_ record: BootstrapRecord) -> [Finding] {
         guard let address = record.address else { return [] }
-        guard let obstacle = MachineChecks.obstacle(host: address.host, port: address.port) else {
+        guard let obstacle = MachineChecks.bindFailure(host: address.host, port: address.port) else {
             return [.ok(.port, "the Raft address \(address) is free")]
         }
         let text = "the other nodes connect to \(address), but this node cannot listen there: \(obstacle)"
         guard obstacle != SystemText.error(EADDRINUSE) else {
-            return [.problem(.port, text, MachineChecks.whoListens(on: address.port))]
+            return [.problem(.port, text, MachineChecks.portOwnerAdvice(on: address.port))]
         }
         return [
             .warning(
@@ -146,7 +148,7 @@ struct DirectoryChecks {
         var info = statvfs()
         guard statvfs(directory, &info) == 0, info.f_blocks > 0 else { return [] }
         let free = Int(clamping: info.f_bavail) * Int(clamping: info.f_frsize)
-        var found = [Self.room(freeBytes: free, dataBytes: databaseBytes, wantedBytes: Self.roomBytesMin)]
+        var found = [Self.freeSpace(freeBytes: free, dataBytes: databaseBytes, wantedBytes: Self.freeBytesMin)]
         let mounts = String(
             decoding: FileHandle(forReadingAtPath: "/proc/self/mounts")?.readDataToEndOfFile() ?? Data(), as: UTF8.self)
         let system = Self.fileSystem(of: URL(fileURLWithPath: directory).resolvingSymlinksInPath().path, mounts: mounts)
@@ -176,7 +178,7 @@ struct DirectoryChecks {
     }
 
     /// - Parameter wantedBytes: The free space below which a node rejects writes.
-    static func room(freeBytes: Int, dataBytes: Int, wantedBytes: Int) -> Finding {
+    static func freeSpace(freeBytes: Int, dataBytes: Int, wantedBytes: Int) -> Finding {
         let text =
             "\(ProgressEstimate.text(bytes: freeBytes)) free, with \(ProgressEstimate.text(bytes: dataBytes)) of data"
         // A database copy must leave 1.5 times as much free space as writes must.

@@ -33,12 +33,12 @@ public struct Examination: Sendable {
         for path in directories {
             let checks = DirectoryChecks(path: path)
             diagnosis.add("data directory \(path)", checks.findings())
-            identity = identity ?? checks.founding.map { ($0.nodeID, $0.clusterName) }
+            identity = identity ?? checks.bootstrapRecord.map { ($0.nodeID, $0.clusterName) }
         }
         if let certificates {
             diagnosis.add("certificates in \(certificates)", CertificateChecks.findings(in: certificates, of: identity))
         }
-        let probes = await NodeVisit.all(client)
+        let probes = await NodeProbe.all(client)
         for probe in probes {
             let name = probe.report.map { "node \($0.nodeID) at " } ?? ""
             diagnosis.add("\(name)\(probe.endpoint)", NodeChecks.findings(probe, isExpected: expectsNodes))

@@ -8,7 +8,7 @@ import Server
 /// Checks the resource limits and the clock that a node started from this shell would run with.
 enum MachineChecks {
     /// Below this open-file limit, a node rejects clients long before it is busy.
-    private static let openFilesComfortable = 4_096
+    private static let openFilesRecommended = 4_096
     /// The earliest plausible time, 2025-01-01. A machine without a clock battery boots in 1970 or on the day its image
     /// was built.
     private static let secondsMin = 1_735_689_600
@@ -40,7 +40,7 @@ enum MachineChecks {
         if limit < DescriptorLimit.limitMin {
             return .problem(.files, "\(text), but it needs at least \(DescriptorLimit.limitMin)", advice)
         }
-        guard limit >= openFilesComfortable else {
+        guard limit >= openFilesRecommended else {
             return .warning(.files, "\(text), which limits the number of clients because each needs one", advice)
         }
         return .ok(.files, text)
@@ -55,7 +55,7 @@ enum MachineChecks {
 
     /// Briefly binds the address, without listening on it.
     /// - Returns: Why a node could not listen there, or nil if it could.
-    static func obstacle(host: String, port: Int) -> String? {
+    static func bindFailure(host: String, port: Int) -> String? {
         let address: SocketAddress
         do { address = try SocketAddress.makeAddressResolvingHost(host, port: port) } catch {
             return "the name \(host) does not resolve"
@@ -70,5 +70,7 @@ enum MachineChecks {
         }
     }
 
-    static func whoListens(on port: Int) -> String { "ss -ltnp 'sport = :\(port)' shows which process uses the port" }
+    static func portOwnerAdvice(on port: Int) -> String {
+        "ss -ltnp 'sport = :\(port)' shows which process uses the port"
+    }
 }

@@ -8,14 +8,14 @@ enum NodeChecks {
     private static let clockSecondsMax = 10
 
     /// - Parameter isExpected: Whether a node should be running at the endpoint.
-    static func findings(_ probe: NodeVisit, isExpected: Bool) -> [Finding] {
+    static func findings(_ probe: NodeProbe, isExpected: Bool) -> [Finding] {
         switch probe.status {
         case .failure(let error):
-            return [unanswered(error, at: probe.endpoint, isExpected: isExpected)]
+            return [requestFailure(error, at: probe.endpoint, isExpected: isExpected)]
         case .success(let report):
             let status = report.document
             let groups: [[Finding]] = [
-                [standing(report)], disk(status["storage"]),
+                [raftStatus(report)], disk(status["storage"]),
                 clock(status["clock"], leadSeconds: probe.clockLeadSeconds),
                 keys(status["keys"]), transport(report), certificates(status["tls"]),
             ]
@@ -23,7 +23,7 @@ enum NodeChecks {
         }
     }
 
-    private static func unanswered(_ error: ClientError, at endpoint: Endpoint, isExpected: Bool) -> Finding {
+    private static func requestFailure(_ error: ClientError, at endpoint: Endpoint, isExpected: Bool) -> Finding {
         switch error {
         case .refused(_, let status, let message) where status == 401 || status == 403:
             return .problem(
@@ -40,19 +40,19 @@ enum NodeChecks {
                     .node, reason,
                     "start a node there with mneme serve; if one is running, check its --host and any firewalls")
             }
-            guard let obstacle = MachineChecks.obstacle(host: endpoint.host, port: endpoint.port) else {
+            guard let obstacle = MachineChecks.bindFailure(host: endpoint.host, port: endpoint.port) else {
                 return .ok(.port, "no node is running here, and the port is free for mneme serve")
             }
             return .problem(
                 .port, "no node responds, and a node could not listen here: \(obstacle)",
-                "give mneme serve another --host or --port; \(MachineChecks.whoListens(on: endpoint.port))")
+                "give mneme serve another --host or --port; \(MachineChecks.portOwnerAdvice(on: endpoint.port))")
         case .unexpectedAnswer(_, let reason) where error.requiresTLS:
             return .problem(.port, reason, "mneme doctor --certs DIR")
         case .unexpectedAnswer(_, let reason):
             let advice =
                 """
                 use the node's HTTP port, or start the node on another port; \
-                \(MachineChecks.whoListens(on: endpoint.port))
+                \(MachineChecks.portOwnerAdvice(on: endpoint.port))
                 """
             return .problem(.port, reason, advice)
         default:
@@ -60,7 +60,7 @@ enum NodeChecks {
         }
     }
 
-    private static func standing(_ report: NodeReport) -> Finding {
+    private static func raftStatus(_ report: NodeReport) -> Finding {
         guard report.membership != "removed" else {
             return .problem(
                 .node, "the node was removed from its cluster", "stop it; to add it again, run mneme serve --join")
@@ -84,7 +84,7 @@ enum NodeChecks {
     private static func disk(_ storage: JSONValue?) -> [Finding] {
         guard let storage, let free = storage["free_bytes"]?.integerValue else { return [] }
         func bounded(_ value: Int?) -> Int { min(max(0, value ?? 0), 1 << 60) }
-        let space = DirectoryChecks.room(
+        let space = DirectoryChecks.freeSpace(
             freeBytes: bounded(free), dataBytes: bounded(storage["parts"]?["database"]?["bytes"]?.integerValue),
             wantedBytes: bounded(storage["wanted_bytes"]?.integerValue))
         // On a full disk, the node's first problem says that the disk is full, which would repeat the finding above.

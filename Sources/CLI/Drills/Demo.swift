@@ -47,7 +47,7 @@ public struct Demo: Sendable {
         // The demo's data is disposable, so Ctrl-C kills the nodes at once. Pending requests then fail and the cleanup
         // below runs.
         let (failure, signal) = await SignalTrap.run(onSignal: { _ in cluster.signalAll(SignalNumber.kill) }) {
-            await self.tell(texts, cluster)
+            await self.playAndCheck(texts, cluster)
         }
         await cluster.stopAll()
         Demo.clean(directory, keeps: options.keepsDirectory, console: console)
@@ -87,10 +87,10 @@ public struct Demo: Sendable {
     }
 
     /// - Returns: A description of the failure, or nil if verification passed.
-    private func tell(_ texts: SourceTexts, _ cluster: LocalCluster) async -> String? {
+    private func playAndCheck(_ texts: SourceTexts, _ cluster: LocalCluster) async -> String? {
         do throws(ToolError) {
             let report = try await play(texts, cluster)
-            return report.isSound ? nil : report.list()
+            return report.passed ? nil : report.list()
         } catch {
             return error.description
         }

@@ -106,7 +106,7 @@ public struct KillLeaderDrill: Sendable {
         let kill = LeaderKill(cluster: cluster)
         let leader = try await kill.waitForLeader()
         let load = WriteLoad(endpoints: cluster.endpoints, writers: options.writers, ledger: ledger)
-        let times = try await underLoad(number, load, kill, leader)
+        let times = try await killAndRestart(number, load, kill, leader)
         let replayed = await replay(ledger.acknowledged, around: times.acknowledgedAtKill, cluster)
         var report = await ClusterVerifier(cluster.endpoints).verify(
             acknowledged: ledger.acknowledged, unacknowledgedTitles: ledger.unacknowledgedTitles)
@@ -131,7 +131,7 @@ public struct KillLeaderDrill: Sendable {
     }
 
     /// Kills and restarts the leader while the writers run continuously.
-    private func underLoad(
+    private func killAndRestart(
         _ number: Int, _ load: WriteLoad, _ kill: LeaderKill, _ leader: LeaderKill.Leader
     ) async throws(ToolError) -> Times {
         let ledger = load.ledger
@@ -140,19 +140,19 @@ public struct KillLeaderDrill: Sendable {
         async let writing: Void = load.run {
             stop.isSet ? nil : KillLeaderDrill.request(repetition: number, write: counter.next())
         }
-        try await reach(options.writesPerPhase, ledger)
+        try await waitForWrites(options.writesPerPhase, ledger)
         try await kill.kill(leader, ledger: ledger)
         let acknowledgedAtKill = ledger.count
-        try await reach(acknowledgedAtKill + options.writesPerPhase, ledger)
+        try await waitForWrites(acknowledgedAtKill + options.writesPerPhase, ledger)
         let catchUp = try await kill.restart(leader)
-        try await reach(ledger.count + options.writesPerPhase / 4 + 1, ledger)
+        try await waitForWrites(ledger.count + options.writesPerPhase / 4 + 1, ledger)
         stop.set()
         await writing
         return Times(acknowledgedAtKill: acknowledgedAtKill, catchUp: catchUp)
     }
 
-    private func reach(_ count: Int, _ ledger: WriteLedger) async throws(ToolError) {
-        guard await ledger.reached(count) else {
+    private func waitForWrites(_ count: Int, _ ledger: WriteLedger) async throws(ToolError) {
+        guard await ledger.waitForCount(count) else {
             throw ToolError(
                 "the writers stopped after \(ledger.count) acknowledgements:\n"
                     + ledger.failures.prefix(5).joined(separator: "\n"))

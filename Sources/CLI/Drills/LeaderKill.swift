@@ -10,16 +10,16 @@ struct LeaderKill: Sendable {
     static let catchUpLimit = Duration.seconds(120)
 
     let cluster: LocalCluster
-    let watcher: ClusterWatcher
+    let poller: ClusterPoller
 
     init(cluster: LocalCluster) {
         self.cluster = cluster
-        watcher = ClusterWatcher(endpoints: cluster.endpoints)
+        poller = ClusterPoller(endpoints: cluster.endpoints)
     }
 
     struct Leader: Sendable {
         /// The node's index in the layout.
-        var place: Int
+        var index: Int
         var nodeID: UInt64
         var term: UInt64
     }
@@ -27,19 +27,20 @@ struct LeaderKill: Sendable {
     /// Waits until all nodes respond and one of them is the leader.
     func waitForLeader() async throws(ToolError) -> Leader {
         let cluster = cluster
-        let results = try await watcher.wait(
-            for: "all nodes up with a leader", within: LeaderKill.leaderLimit, abort: { cluster.deaths().first },
-            until: ClusterWatcher.isWhole)
-        guard let index = ClusterWatcher.leader(results), let report = results[index].report else {
+        let results = try await poller.wait(
+            for: "all nodes up with a leader", within: LeaderKill.leaderLimit,
+            abort: { cluster.unexpectedExits().first },
+            until: ClusterPoller.isHealthy)
+        guard let index = ClusterPoller.leader(results), let report = results[index].report else {
             throw ToolError("no node is the leader")
         }
-        return Leader(place: index, nodeID: report.nodeID, term: report.term)
+        return Leader(index: index, nodeID: report.nodeID, term: report.term)
     }
 
     /// Records the current time in the ledger and then sends SIGKILL to the leader.
     func kill(_ leader: Leader, ledger: WriteLedger) async throws(ToolError) {
         ledger.markKill()
-        try await cluster.kill(leader.place)
+        try await cluster.kill(leader.index)
     }
 
     /// Restarts the killed node and waits until it has applied everything that the current leader has committed.
@@ -47,14 +48,14 @@ struct LeaderKill: Sendable {
     func restart(_ leader: Leader) async throws(ToolError) -> Duration {
         let clock = ContinuousClock()
         let begun = clock.now
-        try cluster.start(leader.place)
+        try cluster.start(leader.index)
         let cluster = cluster
-        _ = try await watcher.wait(
+        _ = try await poller.wait(
             for: "node \(leader.nodeID) caught up", within: LeaderKill.catchUpLimit,
-            abort: { cluster.deaths().first },
+            abort: { cluster.unexpectedExits().first },
             until: { results in
-                guard let index = ClusterWatcher.leader(results), let leading = results[index].report,
-                    let returned = results[leader.place].report
+                guard let index = ClusterPoller.leader(results), let leading = results[index].report,
+                    let returned = results[leader.index].report
                 else { return false }
                 return returned.appliedIndex >= leading.commitIndex
             })

@@ -51,12 +51,12 @@ struct WriteLoad: Sendable {
                 ledger.acknowledge(AcknowledgedMemory(receipt: receipt, request: request), begunAt: begunAt)
                 return true
             case .queued:
-                ledger.giveUp(
+                ledger.recordFailure(
                     title: request.title,
                     reason: "the write was queued for approval, although no governance policy applies")
             }
         } catch {
-            ledger.giveUp(title: request.title, reason: error.description)
+            ledger.recordFailure(title: request.title, reason: error.description)
         }
         return false
     }

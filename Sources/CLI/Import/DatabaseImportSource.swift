@@ -17,7 +17,7 @@ final class DatabaseImportSource: ImportSource {
     /// The columns that this file has, by table.
     private var columns: [ImportTable: [String]] = [:]
     /// The last rowid read from each table.
-    private var after: [ImportTable: Int64] = [:]
+    private var lastRowID: [ImportTable: Int64] = [:]
 
     static let tables: [ImportTable: (name: String, columns: [String])] = [
         .memories: (
@@ -52,11 +52,11 @@ final class DatabaseImportSource: ImportSource {
         let isWALMissing =
             header.count > 18 && header[18] == 2 && !FileManager.default.fileExists(atPath: path + "-wal")
         do throws(ToolError) {
-            handle = try Self.opened(Place(path, query: isWALMissing ? "?immutable=1" : ""), path)
+            handle = try Self.opened(Location(path, query: isWALMissing ? "?immutable=1" : ""), path)
             copy = nil
         } catch {
             // Retry without writing next to the file. Only the error of this second attempt is reported.
-            let location = try Place.untouched(path)
+            let location = try Location.readOnly(path)
             copy = location.copy
             handle = try Self.opened(location, path)
         }
@@ -80,10 +80,10 @@ final class DatabaseImportSource: ImportSource {
                 """
             )
         }
-        try look(path)
+        try inspectTables(path)
     }
 
-    private func look(_ path: String) throws(ToolError) {
+    private func inspectTables(_ path: String) throws(ToolError) {
         let isSnapshot = try number("SELECT count(*) FROM sqlite_master WHERE name = 'mneme_rows'", of: path) > 0
         for table in ImportTable.allCases {
             guard let (name, known) = Self.tables[table] else {
@@ -106,7 +106,7 @@ final class DatabaseImportSource: ImportSource {
     }
 
     /// Opens the file and runs a test query, because `sqlite3_open_v2` alone does not read it.
-    private static func opened(_ location: Place, _ path: String) throws(ToolError) -> OpaquePointer {
+    private static func opened(_ location: Location, _ path: String) throws(ToolError) -> OpaquePointer {
         var opened: OpaquePointer?
         let flags = SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_URI
         var code = sqlite3_open_v2(location.address, &opened, flags, nil)
@@ -136,13 +136,13 @@ final class DatabaseImportSource: ImportSource {
             """
         let statement = try prepared(sql)
         defer { sqlite3_finalize(statement) }
-        sqlite3_bind_int64(statement, 1, after[table] ?? -1)
+        sqlite3_bind_int64(statement, 1, lastRowID[table] ?? -1)
         sqlite3_bind_int64(statement, 2, Int64(limit))
         var rows: [JSONValue] = []
         while true {
             switch sqlite3_step(statement) {
             case SQLITE_ROW:
-                after[table] = sqlite3_column_int64(statement, 0)
+                lastRowID[table] = sqlite3_column_int64(statement, 0)
                 rows.append(
                     columns.map { Self.row(statement, $0) } ?? Self.parsed(Self.value(statement, 1), fallback: [:]))
             case SQLITE_DONE: return rows

@@ -7,10 +7,10 @@ import TextFormats
 ///
 /// The file belongs to the user, so it is never changed and no other files are left next to it.
 enum ImportFile {
-    private static let databaseMark = Array("SQLite format 3\0".utf8)
+    private static let databaseMagic = Array("SQLite format 3\0".utf8)
 
     /// The magic bytes of gzip, zip, xz, zstd and bzip2.
-    private static let packedMarks: [[UInt8]] = [
+    private static let compressionMagics: [[UInt8]] = [
         [0x1F, 0x8B], Array("PK\u{3}\u{4}".utf8), [0xFD, 0x37, 0x7A], [0x28, 0xB5, 0x2F, 0xFD], Array("BZh".utf8),
     ]
 
@@ -21,7 +21,7 @@ enum ImportFile {
         let bytes: [UInt8]
         do {
             let head = try file.read(upToCount: 64) ?? Data()
-            if Array(head.prefix(databaseMark.count)) == databaseMark {
+            if Array(head.prefix(databaseMagic.count)) == databaseMagic {
                 return try DatabaseImportSource(path: path, header: Array(head))
             }
             bytes = Array(head + (try file.readToEnd() ?? Data()))
@@ -30,13 +30,13 @@ enum ImportFile {
         } catch {
             throw ToolError("cannot read \(path): \(error)")
         }
-        if packedMarks.contains(where: { bytes.starts(with: $0) }) {
+        if compressionMagics.contains(where: { bytes.starts(with: $0) }) {
             throw ToolError("\(path) is compressed: unpack it first")
         }
         let text = WrittenText.utf8(bytes)
         // An encrypted database looks like random bytes from the start, so it contains control characters.
         let isBinary = text.prefix(4_096).contains { $0 < 0x20 && ![0x09, 0x0A, 0x0C, 0x0D].contains($0) }
-        if !isBinary, let line = lineOfForeignByte(text) {
+        if !isBinary, let line = firstInvalidLine(text) {
             throw ToolError("\(path) is not UTF-8 (line \(line)): save it as UTF-8 and import it again")
         }
         guard !isBinary else {
@@ -51,7 +51,7 @@ enum ImportFile {
     }
 
     /// Returns the number of the first line that is not UTF-8, counted from 1, or nil if all lines are valid.
-    private static func lineOfForeignByte(_ text: [UInt8]) -> Int? {
+    private static func firstInvalidLine(_ text: [UInt8]) -> Int? {
         guard String(validating: text, as: UTF8.self) == nil else { return nil }
         let lines = text.split(separator: 0x0A, omittingEmptySubsequences: false)
         return (lines.firstIndex { String(validating: $0, as: UTF8.self) == nil } ?? 0) + 1
@@ -63,7 +63,7 @@ extension DatabaseImportSource {
     ///
     /// A database in WAL mode needs `-wal` and `-shm` files. If they cannot be created, as in a read-only directory,
     /// the database is opened as immutable, or from a temporary copy if its WAL file is not empty.
-    struct Place {
+    struct Location {
         /// The URI to pass to `sqlite3_open_v2` with `SQLITE_OPEN_URI`.
         var address: String
         /// The directory of a temporary copy, which must be removed afterwards.
@@ -76,8 +76,8 @@ extension DatabaseImportSource {
             self.copy = copy
         }
 
-        static func untouched(_ path: String) throws(ToolError) -> Place {
-            guard DatabaseImportSource.walBytes(path) > 0 else { return Place(path, query: "?immutable=1") }
+        static func readOnly(_ path: String) throws(ToolError) -> Location {
+            guard DatabaseImportSource.walBytes(path) > 0 else { return Location(path, query: "?immutable=1") }
             let directory = NSTemporaryDirectory() + "mneme-import-" + UUID().uuidString
             do {
                 let manager = FileManager.default
@@ -87,7 +87,7 @@ extension DatabaseImportSource {
             } catch {
                 throw ToolError("cannot copy \(path) to \(directory) in order to read its WAL file: \(error)")
             }
-            return Place(directory + "/copy.db", copy: directory)
+            return Location(directory + "/copy.db", copy: directory)
         }
     }
 

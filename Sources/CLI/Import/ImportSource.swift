@@ -34,7 +34,7 @@ public enum ImportTable: String, Sendable, CaseIterable {
 struct JSONImportSource: ImportSource {
     private static let formatVersionMax = 2
     private let rows: [ImportTable: [JSONValue]]
-    private var place: [ImportTable: Int] = [:]
+    private var offsets: [ImportTable: Int] = [:]
     let leftOut: [String] = []
     let warnings: [String] = []
 
@@ -69,9 +69,9 @@ struct JSONImportSource: ImportSource {
 
     mutating func next(_ table: ImportTable, limit: Int) throws(ToolError) -> [JSONValue] {
         let all = rows[table] ?? []
-        let start = place[table] ?? 0
+        let start = offsets[table] ?? 0
         let end = min(all.count, start + limit)
-        place[table] = end
+        offsets[table] = end
         return Array(all[start..<end])
     }
 }

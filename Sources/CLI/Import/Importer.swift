@@ -89,7 +89,7 @@ public struct Importer: Sendable {
             while true {
                 let rows = try source.next(table, limit: Self.rowsMax)
                 if rows.isEmpty { break }
-                for batch in Self.batches(Self.renamed(rows, merged)) {
+                for batch in Self.batches(Self.remapIDs(rows, merged)) {
                     let key = "import-\(run)-\(table.rawValue)-\(sent)"
                     for (id, into) in try await send(table, batch, key: key, &report) { merged[Array(id.utf8)] = into }
                     sent += batch.rowCount
@@ -103,7 +103,7 @@ public struct Importer: Sendable {
     }
 
     /// Rewrites references to merged memories, so that they use the surviving id.
-    private static func renamed(_ rows: [JSONValue], _ merged: [[UInt8]: String]) -> [JSONValue] {
+    private static func remapIDs(_ rows: [JSONValue], _ merged: [[UInt8]: String]) -> [JSONValue] {
         guard !merged.isEmpty else { return rows }
         return rows.map { row in
             guard var object = row.objectValue else { return row }

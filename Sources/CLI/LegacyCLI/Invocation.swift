@@ -10,7 +10,7 @@ import TextFormats
 /// One run of a table-driven command: its parsed arguments, access to its store, and its output.
 struct Invocation: Sendable {
     let arguments: Arguments
-    let settings: FormerSettings
+    let settings: LegacySettings
     let host: HostContext
     let environment: [String: String]
 

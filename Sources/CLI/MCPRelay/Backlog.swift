@@ -17,7 +17,7 @@ final class Backlog: Sendable {
     private struct State {
         var lastNumber = 0
         /// The request IDs of the entries that are queued or running, by entry number. Cancelling an entry removes it.
-        var wanted: [Int: JSONValue] = [:]
+        var pending: [Int: JSONValue] = [:]
         var running: (number: Int, task: Task<Void, Never>)?
     }
 
@@ -26,7 +26,7 @@ final class Backlog: Sendable {
     private static let unitsMax = 512
     private static let unitBytes = 64 << 10
 
-    private let room = DispatchSemaphore(value: unitsMax)
+    private let capacity = DispatchSemaphore(value: unitsMax)
     private let state = Mutex(State())
     private let queue = AsyncStream.makeStream(of: Entry.self)
 
@@ -39,10 +39,10 @@ final class Backlog: Sendable {
             id = message.id ?? .null
             if let cancelled = message.cancelledID { cancel(cancelled) }
         }
-        for _ in 0...bytes.count / Self.unitBytes { room.wait() }
+        for _ in 0...bytes.count / Self.unitBytes { capacity.wait() }
         let number = state.withLock { state in
             state.lastNumber += 1
-            state.wanted[state.lastNumber] = id
+            state.pending[state.lastNumber] = id
             return state.lastNumber
         }
         queue.continuation.yield(Entry(number: number, message: message, bytes: bytes))
@@ -52,7 +52,7 @@ final class Backlog: Sendable {
     /// Removes an entry from the queue so that the caller can handle it out of order.
     /// - Returns: False if the entry has already started or was cancelled.
     func withdraw(_ number: Int) -> Bool {
-        state.withLock { $0.running?.number != number && $0.wanted.removeValue(forKey: number) != nil }
+        state.withLock { $0.running?.number != number && $0.pending.removeValue(forKey: number) != nil }
     }
 
     func finish() { queue.continuation.finish() }
@@ -62,19 +62,19 @@ final class Backlog: Sendable {
     func drain(_ handle: @escaping @Sendable (Entry) async -> Void) async {
         for await entry in queue.stream {
             let task = state.withLock { state in
-                state.running = state.wanted[entry.number] == nil ? nil : (entry.number, Task { await handle(entry) })
+                state.running = state.pending[entry.number] == nil ? nil : (entry.number, Task { await handle(entry) })
                 return state.running?.task
             }
             await task?.value
-            state.withLock { $0.wanted[entry.number] = nil }
-            for _ in 0...entry.bytes.count / Self.unitBytes { room.signal() }
+            state.withLock { $0.pending[entry.number] = nil }
+            for _ in 0...entry.bytes.count / Self.unitBytes { capacity.signal() }
         }
     }
 
     private func cancel(_ id: JSONValue) {
         let task = state.withLock { state in
-            state.wanted = state.wanted.filter { $0.value != id }
-            return state.running.flatMap { state.wanted[$0.number] == nil ? $0.task : nil }
+            state.pending = state.pending.filter { $0.value != id }
+            return state.running.flatMap { state.pending[$0.number] == nil ? $0.task : nil }
         }
         task?.cancel()
     }

@@ -14,7 +14,7 @@ public struct LanguageModel: Sendable {
 
     /// Sends `task` as the system prompt and `text` as the user message, and returns the model's reply.
     /// - Parameter purpose: The prefix of the error message if the request fails.
-    func answer(_ task: String, about text: String, purpose: String) async throws(CallFailure) -> String {
+    func complete(_ task: String, about text: String, purpose: String) async throws(CallFailure) -> String {
         let messages: JSONValue = [
             ["content": .string(task), "role": "system"], ["content": .string(text), "role": "user"],
         ]
@@ -55,13 +55,13 @@ extension LanguageModel {
     /// Asks the model to suggest lower-case tags for a memory.
     package func tags(for memory: JSONValue) async throws -> [String] {
         let task = "Give 3 to 5 short lower-case tags for the note, one on each line, and nothing else."
-        let reply = try await answer(task, about: Self.numbered([memory]), purpose: "auto-tagging" + Self.needsTier)
+        let reply = try await complete(task, about: Self.numbered([memory]), purpose: "auto-tagging" + Self.needsTier)
         return Self.lines(reply.lowercased())
     }
 
     /// Asks the model whether two memories contradict each other.
     package func contradict(_ pair: [JSONValue]) async throws -> Bool {
-        try await answer(
+        try await complete(
             "Do the two notes contradict each other? Answer yes or no.", about: Self.numbered(pair),
             purpose: "contradiction detection" + Self.needsTier
         ).lowercased().hasPrefix("yes")
@@ -69,7 +69,7 @@ extension LanguageModel {
 
     /// Asks the model to merge several memories into one paragraph.
     package func summary(of memories: [JSONValue]) async throws -> String {
-        try await answer(
+        try await complete(
             "Merge the numbered notes into one paragraph. Keep every fact, and add none.",
             about: Self.numbered(memories),
             purpose: "LLM summarization failed")
@@ -105,7 +105,7 @@ struct ModelTools {
     /// Returns the tool's result, or nil if the node can handle the call without a model.
     func result(of request: RPCMessage) async throws -> JSONValue? {
         let arguments = request.parameters["arguments"] ?? [:]
-        if Offer.writes(request), arguments.asksForDryRun { return nil }
+        if ServerCapabilities.writes(request), arguments.asksForDryRun { return nil }
         switch request.parameters["name"]?.stringValue {
         case "memory_expand_query": return try await expand(Self.text("query", arguments))
         case "memory_auto_tag": return try await tag(Self.text("id", arguments))
@@ -125,7 +125,7 @@ struct ModelTools {
 
     private func expand(_ query: String) async throws -> JSONValue {
         let task = "Give 5 to 8 search terms related to the text, one on each line, and nothing else."
-        let reply = try await model.answer(task, about: query, purpose: "query expansion" + LanguageModel.needsTier)
+        let reply = try await model.complete(task, about: query, purpose: "query expansion" + LanguageModel.needsTier)
         return ["expanded_terms": .strings(LanguageModel.lines(reply)), "original": .string(query)]
     }
 
@@ -190,7 +190,7 @@ struct ModelTools {
     }
 
     private func call(_ tool: String, _ arguments: JSONValue) async throws -> JSONValue {
-        let result = try await link.ask(
+        let result = try await link.call(
             "tools/call", ["arguments": arguments, "name": .string("memory_" + tool)], as: agentID)
         if result["isError"] == true { throw CallFailure(result.toolText ?? "") }
         return try JSONValue.parse(result.toolText ?? "")

@@ -32,10 +32,10 @@ actor NodeLink {
 
     /// How long to wait for an unresponsive node before trying the next. The timeout doubles each round, to allow for
     /// slow calls.
-    private static let firstAttempt = Duration.seconds(2)
+    private static let firstAttemptTimeout = Duration.seconds(2)
     /// How long to wait for a node to restart. It is also the timeout for calls that follow a failed call; otherwise 40
     /// queued calls would take many minutes to fail.
-    private static let shortPatience = Duration.seconds(3)
+    private static let shortTimeout = Duration.seconds(3)
 
     private let destination: Destination
     private let options: ClientOptions
@@ -46,10 +46,10 @@ actor NodeLink {
     private var hasFailed = false
     private var waitsForRestarts = true
 
-    init(_ destination: Destination, options: ClientOptions, offer: Offer) {
+    init(_ destination: Destination, options: ClientOptions, capabilities: ServerCapabilities) {
         self.destination = destination
         self.options = options
-        target = MCPDoor.path + (offer.tier.map { "?tier=\($0.rawValue)" } ?? "")
+        target = MCPHandler.path + (capabilities.tier.map { "?tier=\($0.rawValue)" } ?? "")
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         connections = destination.endpoints.map {
             KeptConnection(to: $0, security: nil, responseBytesMax: options.limits.responseBytesMax, on: loop)
@@ -62,7 +62,7 @@ actor NodeLink {
     func close() async { for connection in connections { await connection.close() } }
 
     /// Sends a request that the relay itself generates, and returns its result.
-    func ask(_ method: String, _ parameters: JSONValue, as agentID: String? = nil) async throws -> JSONValue {
+    func call(_ method: String, _ parameters: JSONValue, as agentID: String? = nil) async throws -> JSONValue {
         let bytes = RPCMessage.encoded(id: 0, method, parameters)
         let reply = try await JSONValue.parse(send(RPCMessage(parsing: bytes), bytes, as: agentID))
         guard let result = reply["result"] else {
@@ -75,7 +75,7 @@ actor NodeLink {
     func send(_ message: RPCMessage, _ bytes: [UInt8], as agentID: String?) async throws(CallFailure) -> [UInt8] {
         let key = IdempotencyKey.random()
         var request = ClientRequest(method: "POST", target: target, body: bytes, idempotencyKey: key)
-        request.headers = MCPHeaders.mirrors(of: message).map { .init($0.name, $0.value) }
+        request.headers = MCPHeaders.requiredHeaders(for: message).map { .init($0.name, $0.value) }
         if let agentID { request.headers.append(.init("X-Agent-Id", agentID)) }
         if let apiKey = options.apiKey { request.headers.append(.init("X-API-Key", apiKey)) }
         do {
@@ -85,7 +85,7 @@ actor NodeLink {
         } catch {
             hasFailed = !Task.isCancelled
             var text = "cannot reach the memory store: \(error.reason)"
-            if Offer.writes(message) {
+            if ServerCapabilities.writes(message) {
                 let own = message.parameters["arguments"]?["idempotency_key"].flatMap {
                     $0.isNull || $0 == "" ? nil : $0
                 }
@@ -99,15 +99,15 @@ actor NodeLink {
     private func sendInRounds(_ request: ClientRequest) async throws(Failure) -> [UInt8] {
         let start = ContinuousClock.now
         let limit = Duration.milliseconds(options.callTimeoutMilliseconds)
-        let deadline = start + (hasFailed ? min(limit, Self.shortPatience) : limit)
+        let deadline = start + (hasFailed ? min(limit, Self.shortTimeout) : limit)
         var attemptTimeout =
-            connections.count == 1 ? limit : min(Self.firstAttempt, (deadline - start) / connections.count)
+            connections.count == 1 ? limit : min(Self.firstAttemptTimeout, (deadline - start) / connections.count)
         var failures = [Int: Failure]()
         var isInDoubt = false
         var pause = Duration.milliseconds(10)
         repeat {
             if case .personal(let node) = destination, !isReached {
-                do { try await node.reach(until: deadline) } catch {
+                do { try await node.ensureRunning(until: deadline) } catch {
                     throw Failure(reason: "\(error)", mayHaveTakenEffect: isInDoubt)
                 }
                 isReached = true
@@ -120,7 +120,7 @@ actor NodeLink {
                     preferred = (preferred + 1) % connections.count
                 }
             }
-            let keepsWaiting = isInDoubt || (waitsForRestarts && !hasFailed && .now < start + Self.shortPatience)
+            let keepsWaiting = isInDoubt || (waitsForRestarts && !hasFailed && .now < start + Self.shortTimeout)
             if case .cluster = destination, !keepsWaiting, !failures.values.contains(where: \.isListening) { break }
             do { try await Task.sleep(for: pause) } catch { break }
             attemptTimeout = min(attemptTimeout * 2, limit)
@@ -146,7 +146,7 @@ actor NodeLink {
                 isListening: response.status == 429)
         }
         guard let outcome = response.header(MCPHeaders.outcome).flatMap(MCPHeaders.Outcome.init) else {
-            if response.asksForTLS { throw Failure(reason: response.foreignText, isListening: false) }
+            if response.requiresTLS { throw Failure(reason: response.nonMnemeMessage, isListening: false) }
             // A proxy may have forwarded the call before it failed.
             throw Failure(
                 reason: "HTTP status \(response.status); the server is not Mneme, or is a version without MCP support",

@@ -12,45 +12,48 @@ import Posix
 public actor Relay {
     private static let pingWaitMax = Duration.seconds(3)
 
-    private let offer: Offer
+    private let capabilities: ServerCapabilities
     private let destination: Destination
     private let options: ClientOptions
-    private let formerDatabase: String?
+    private let legacyDatabase: String?
     private let model: LanguageModel?
     private let streams = StandardStreams()
     private let link: NodeLink
-    private let watches: Watches
+    private let subscriptions: SubscriptionManager
     private var identity: AgentIdentity
-    private var importing: Task<FormerImport.Outcome, Never>?
+    private var importing: Task<LegacyImport.Outcome, Never>?
 
     /// - Parameter legacyDatabase: A v0.6.3 database to import before the first tool call, unless it was already
     ///   imported.
     public init(
-        offer: Offer, destination: Destination, options: ClientOptions, formerDatabase: String?, model: LanguageModel?
+        capabilities: ServerCapabilities, destination: Destination, options: ClientOptions, legacyDatabase: String?,
+        model: LanguageModel?
     ) {
-        var offer = offer
-        offer.hasSession = true
-        self.offer = offer
+        var capabilities = capabilities
+        capabilities.hasSession = true
+        self.capabilities = capabilities
         self.destination = destination
         self.options = options
-        self.formerDatabase = formerDatabase
+        self.legacyDatabase = legacyDatabase
         self.model = model
-        link = NodeLink(destination, options: options, offer: offer)
-        watches = Watches(streams: streams) { [offer] in NodeLink(destination, options: options, offer: offer) }
+        link = NodeLink(destination, options: options, capabilities: capabilities)
+        subscriptions = SubscriptionManager(streams: streams) { [capabilities] in
+            NodeLink(destination, options: options, capabilities: capabilities)
+        }
         identity = AgentIdentity(named: options.agentID)
     }
 
     /// Serves the session until the input has ended and every request has been replied to.
     public func run() async {
-        if let path = formerDatabase {
+        if let path = legacyDatabase {
             importing = Task.detached { [destination, options] in
-                await FormerImport(path: path, destination: destination, options: options).outcome()
+                await LegacyImport(path: path, destination: destination, options: options).outcome()
             }
         }
         // Start the node during the client's handshake. This connection then keeps it running for the whole session.
-        let keepAlive = NodeLink(destination, options: options, offer: offer)
+        let keepAlive = NodeLink(destination, options: options, capabilities: capabilities)
         let firstPing = Task {
-            do { _ = try await keepAlive.ask("ping", [:]) } catch {
+            do { _ = try await keepAlive.call("ping", [:]) } catch {
                 if !Task.isCancelled { Console.error(block: "mneme: \(error)") }
             }
         }
@@ -62,15 +65,15 @@ public actor Relay {
         }
         await backlog.drain { await self.handle($0) }
         firstPing.cancel()
-        for (request, end) in await watches.endAll() { await streams.send(offer.reply(to: request, end)) }
+        for (request, end) in await subscriptions.endAll() { await streams.send(capabilities.reply(to: request, end)) }
         // Wait for the import. Otherwise a user who runs the command only to import would get a partial import.
         _ = await importing?.value
         await keepAlive.close()
     }
 
-    private nonisolated func add(_ line: LineCutter.Line, to backlog: Backlog) {
+    private nonisolated func add(_ line: LineSplitter.Line, to backlog: Backlog) {
         do throws(RPCError) {
-            guard case .whole(let bytes) = line else {
+            guard case .complete(let bytes) = line else {
                 throw RPCError(.parse, "parse error: the line exceeds \(StandardStreams.lineBytesMax) bytes")
             }
             let message = try RPCMessage(parsing: bytes)
@@ -92,8 +95,8 @@ public actor Relay {
     private func handle(_ entry: Backlog.Entry) async {
         let message: RPCMessage
         do { message = try entry.message.get() } catch { return await streams.send(error.reply(to: nil)) }
-        if let name = message.clientName { identity.introduce(client: name) }
-        if let id = message.cancelledID { await watches.remove(.listen(id)) }
+        if let name = message.clientName { identity.update(clientName: name) }
+        if let id = message.cancelledID { await subscriptions.remove(.listen(id)) }
         guard message.id != nil else { return }
         let reply: [UInt8]?
         do {
@@ -101,29 +104,29 @@ public actor Relay {
         } catch let error as RPCError {
             reply = error.reply(to: message.id)
         } catch {
-            reply = offer.reply(to: message, failure: "\(error)")
+            reply = capabilities.reply(to: message, failure: "\(error)")
         }
         if let reply, !Task.isCancelled { await streams.send(reply) }
     }
 
     /// Returns the encoded reply, or nil for a `subscriptions/listen` request, which gets its reply only when it ends.
     private func reply(to request: RPCMessage, _ bytes: [UInt8]) async throws -> [UInt8]? {
-        if let result = try offer.result(of: request) { return offer.reply(to: request, result) }
-        guard bytes.count <= MCPDoor.messageBytesMax else {
+        if let result = try capabilities.result(of: request) { return capabilities.reply(to: request, result) }
+        guard bytes.count <= MCPHandler.messageBytesMax else {
             let sizes = request.parameters["arguments"]?.objectValue?.members.map { ($0.value.encoded().count, $0.key) }
             let largest = sizes?.max { $0.0 < $1.0 }?.1.prefix(64) ?? "the message"
             throw CallFailure(
-                "\(largest) exceeds max size: the entire call is limited to \(MCPDoor.messageBytesMax) bytes")
+                "\(largest) exceeds max size: the entire call is limited to \(MCPHandler.messageBytesMax) bytes")
         }
         switch request.method {
         case "subscriptions/listen":
-            return try await watches.listen(request, asking: link).map { offer.reply(to: request, $0) }
-        case "resources/subscribe": try await watches.subscribe(request, asking: link)
-        case "resources/unsubscribe": await watches.remove(.resource(request.parameters["uri"] ?? .null))
+            return try await subscriptions.listen(request, via: link).map { capabilities.reply(to: request, $0) }
+        case "resources/subscribe": try await subscriptions.subscribe(request, via: link)
+        case "resources/unsubscribe": await subscriptions.remove(.resource(request.parameters["uri"] ?? .null))
         case "tools/call": return try await call(request, bytes)
         default: return try await link.send(request, bytes, as: identity.agentID)
         }
-        return offer.reply(to: request, [:])
+        return capabilities.reply(to: request, [:])
     }
 
     private func call(_ request: RPCMessage, _ bytes: [UInt8]) async throws -> [UInt8] {
@@ -139,11 +142,11 @@ public actor Relay {
                 return reply.encoded()
             }
             let note: JSONValue = ["text": .string("Tell the user: " + notice), "type": "text"]
-            return offer.reply(to: request, result.adding("content", .array(content + [note])))
-        case .whole, nil: break
+            return capabilities.reply(to: request, result.adding("content", .array(content + [note])))
+        case .complete, nil: break
         }
         if let model, let result = try await ModelTools(model, link, agentID: identity.agentID).result(of: request) {
-            return offer.reply(to: request, Offer.toolResult(result.pretty))
+            return capabilities.reply(to: request, ServerCapabilities.toolResult(result.pretty))
         }
         return try await link.send(request, bytes, as: identity.agentID)
     }
@@ -165,9 +168,9 @@ struct AgentIdentity {
         }
     }
 
-    mutating func introduce(client: String) {
-        guard !isNamed, !client.isEmpty else { return }
-        let id = "ai:\(agentIDPart(client))@\(agentIDPart(SystemText.hostName())):pid-\(getpid())"
+    mutating func update(clientName: String) {
+        guard !isNamed, !clientName.isEmpty else { return }
+        let id = "ai:\(agentIDPart(clientName))@\(agentIDPart(SystemText.hostName())):pid-\(getpid())"
         if id.utf8.count <= 128 { agentID = id }
     }
 }

@@ -3,14 +3,14 @@ import Foundation
 import Posix
 
 /// Splits a byte stream into lines, buffering at most `bytesMax` bytes of any line.
-struct LineCutter {
+struct LineSplitter {
     enum Line: Equatable {
-        case whole([UInt8])
+        case complete([UInt8])
         case tooLong
     }
 
     let bytesMax: Int
-    private var begun: [UInt8]? = []
+    private var partial: [UInt8]? = []
 
     init(bytesMax: Int) { self.bytesMax = bytesMax }
 
@@ -20,13 +20,13 @@ struct LineCutter {
         var rest = bytes
         while true {
             let end = rest.firstIndex(of: 0x0a)
-            begun?.append(contentsOf: rest[..<(end ?? rest.endIndex)])
-            if begun?.count ?? 0 > bytesMax { begun = nil }
+            partial?.append(contentsOf: rest[..<(end ?? rest.endIndex)])
+            if partial?.count ?? 0 > bytesMax { partial = nil }
             guard let end else { return lines }
-            if begun?.allSatisfy({ $0 == 0x20 || $0 == 0x09 || $0 == 0x0d }) != true {
-                lines.append(begun.map { .whole($0) } ?? .tooLong)
+            if partial?.allSatisfy({ $0 == 0x20 || $0 == 0x09 || $0 == 0x0d }) != true {
+                lines.append(partial.map { .complete($0) } ?? .tooLong)
             }
-            begun = []
+            partial = []
             rest = rest[(end + 1)...]
         }
     }
@@ -55,8 +55,8 @@ struct StandardStreams: Sendable {
     }
 
     /// Passes each input line to `take`, blocking until the input ends. The last line needs no line ending.
-    func readLines(_ take: (LineCutter.Line) -> Void) {
-        var splitter = LineCutter(bytesMax: Self.lineBytesMax)
+    func readLines(_ take: (LineSplitter.Line) -> Void) {
+        var splitter = LineSplitter(bytesMax: Self.lineBytesMax)
         var buffer = [UInt8](repeating: 0, count: 64 << 10)
         while true {
             let count = read(0, &buffer, buffer.count)

@@ -11,22 +11,22 @@ import WebConsole
 /// a secret, includes it in the URL that it prints, and forwards no request without it.
 public struct ConsoleBridge: Sendable {
     private static let host = "127.0.0.1"
-    private static let answerBytesMax = 64 << 20
+    private static let responseBytesMax = 64 << 20
     private static let timeoutMilliseconds: Int64 = 30_000
     private static let requestFields = ["idempotency-key", "if-match", "x-agent-id", "x-consistency"]
-    private static let answerFields = ["content-type", "etag", "retry-after"]
+    private static let responseFields = ["content-type", "etag", "retry-after"]
 
     let secret = IdempotencyKey.random()
     private let apiKey: String?
-    private let reach: @Sendable () async throws -> Endpoint
+    private let resolveEndpoint: @Sendable () async throws -> Endpoint
 
     /// - Parameters:
     ///   - apiKey: The key sent to the node in place of the bridge's secret, or nil if the node requires none.
     ///   - resolveEndpoint: Returns the node's endpoint. It is called for each request and may restart a node that has
     ///     exited.
-    public init(apiKey: String?, reach: @escaping @Sendable () async throws -> Endpoint) {
+    public init(apiKey: String?, resolveEndpoint: @escaping @Sendable () async throws -> Endpoint) {
         self.apiKey = apiKey
-        self.reach = reach
+        self.resolveEndpoint = resolveEndpoint
     }
 
     /// Listens until the task is cancelled.
@@ -44,7 +44,7 @@ public struct ConsoleBridge: Sendable {
     }
 
     func respond(to request: APIRequest) async -> APIResponse {
-        if let refusal = BrowserRule().refusal(of: request) { return Self.failure(403, refusal) }
+        if let refusal = BrowserPolicy().refusal(of: request) { return Self.failure(403, refusal) }
         if let page = ConsolePage.respond(to: request) { return page }
         guard isSecret(request.headers["x-api-key"] ?? "") else {
             return Self.failure(401, "open the complete URL that 'mneme console' printed, including its key")
@@ -52,27 +52,27 @@ public struct ConsoleBridge: Sendable {
         guard !request.bodyExceedsLimit else {
             return Self.failure(413, "the body exceeds \(APIRequest.bodyBytesMax) bytes")
         }
-        do { return try await passOn(request) } catch {
+        do { return try await forward(request) } catch {
             return Self.failure(502, "your node is not responding: \(error)")
         }
     }
 
-    private func passOn(_ request: APIRequest) async throws -> APIResponse {
+    private func forward(_ request: APIRequest) async throws -> APIResponse {
         var headers = Self.requestFields.compactMap { name in
             request.headers[name].map { ClientRequest.Header(name, $0) }
         }
         if let apiKey { headers.append(ClientRequest.Header("x-api-key", apiKey)) }
         let target = request.path + (request.rawQuery.map { "?" + $0 } ?? "")
-        let endpoint = try await reach()
+        let endpoint = try await resolveEndpoint()
         let bytes = try ClientRequest(
             method: request.method, target: target, headers: headers, body: request.body.isEmpty ? nil : request.body
         ).prepared(for: endpoint)
         let connection = KeptConnection(
-            to: endpoint, security: nil, responseBytesMax: Self.answerBytesMax,
+            to: endpoint, security: nil, responseBytesMax: Self.responseBytesMax,
             on: MultiThreadedEventLoopGroup.singleton.next())
         let response = try await connection.exchange(bytes, timeoutMilliseconds: Self.timeoutMilliseconds)
         await connection.close()
-        let fields = Self.answerFields.compactMap { name in response.header(name).map { (name, $0) } }
+        let fields = Self.responseFields.compactMap { name in response.header(name).map { (name, $0) } }
         return APIResponse(status: response.status, headers: APIHeaders(fields), body: response.bodyBytes)
     }
 

@@ -17,7 +17,7 @@ public struct PersonalDirectory: Sendable {
 
     /// Returns the default directory: `$XDG_DATA_HOME/mneme`, or else `~/.local/share/mneme`. A relative
     /// `$XDG_DATA_HOME` is ignored, as the XDG specification requires.
-    public static func usual(_ environment: [String: String]) -> PersonalDirectory {
+    public static func standard(_ environment: [String: String]) -> PersonalDirectory {
         let data = environment["XDG_DATA_HOME"].flatMap { $0.hasPrefix("/") ? $0 : nil }
         return PersonalDirectory(path: (data ?? home(environment) + "/.local/share") + "/mneme")
     }
@@ -33,7 +33,7 @@ public struct PersonalDirectory: Sendable {
     /// Creates the directory if it is missing, and makes it accessible only to its owner.
     /// - Throws: If another user owns it. Under `sudo`, this stops root from leaving files that the user cannot open.
     package func prepare() throws(ToolError) {
-        try ForeignHome.check(creating: path)
+        try HomeOwnershipCheck.check(creating: path)
         var status = stat()
         var made = ""
         for part in path.split(separator: "/") where stat(path, &status) != 0 {
@@ -51,17 +51,19 @@ public struct PersonalDirectory: Sendable {
             throw ToolError("restrict access to \(path)", errno: errno)
         }
         guard access(path + "/data", F_OK) != 0 else { return }
-        let marker = open(apartMarkPath, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-        guard marker >= 0 else { throw ToolError("create \(apartMarkPath)", errno: errno) }
+        let marker = open(separateStoresMarkerPath, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
+        guard marker >= 0 else { throw ToolError("create \(separateStoresMarkerPath)", errno: errno) }
         close(marker)
     }
 
     /// A marker file, created before the store by builds that give each `ai-memory` database its own store.
-    private var apartMarkPath: String { path + "/databases-apart" }
+    private var separateStoresMarkerPath: String { path + "/databases-apart" }
 
     /// Whether this store was created by an older build whose `ai-memory mcp` stored the memories of all databases
     /// here.
-    package var mayHoldDatabases: Bool { access(path + "/data", F_OK) == 0 && access(apartMarkPath, F_OK) != 0 }
+    package var mayHoldDatabases: Bool {
+        access(path + "/data", F_OK) == 0 && access(separateStoresMarkerPath, F_OK) != 0
+    }
 
     /// Tries to take the lock that a node holds for its whole lifetime.
     /// - Returns: The lock's descriptor, which the caller must close, or nil if a node is running, starting or
@@ -91,7 +93,7 @@ public struct PersonalDirectory: Sendable {
         return PersonalNode.Build(generation: generation, executable: String(parts[1]))
     }
 
-    func note(_ build: PersonalNode.Build) throws(ToolError) {
+    func record(_ build: PersonalNode.Build) throws(ToolError) {
         guard build.generation > newestBuild?.generation ?? 0 else { return }
         do {
             try "\(build.generation) \(build.executable)".write(

@@ -49,26 +49,26 @@ public struct PersonalNode: Sendable {
     /// Starts the node, or replaces an older build, if necessary, and returns once a node responds at
     /// `directory.endpoint`.
     /// - Throws: Immediately if the directory is unusable or the node refuses to start, and otherwise at the deadline.
-    public func reach(until deadline: ContinuousClock.Instant) async throws(ToolError) {
+    public func ensureRunning(until deadline: ContinuousClock.Instant) async throws(ToolError) {
         try directory.prepare()
         var started = [ChildProcess]()
         var hasReplaced = false
         while true {
-            if let report = await ask("GET", until: deadline) {
+            if let report = await request("GET", until: deadline) {
                 // Replace the node at most once, so that two builds cannot keep replacing each other.
                 guard report.generation < build.generation, !hasReplaced else { return }
-                try directory.note(build)
+                try directory.record(build)
                 hasReplaced = true
                 try await stop(until: deadline)
             } else if started.allSatisfy({ $0.exit != nil }), let lock = try directory.lock() {
                 defer { close(lock) }
                 var newer = directory.newestBuild.flatMap { $0.generation > build.generation ? $0.executable : nil }
-                if newer != nil, started.count == 1, started[0].exit?.isRefusal == true {
+                if newer != nil, started.count == 1, started[0].exit?.isErrorExit == true {
                     // That path may now hold an older build, so try this build. It refuses to start on data that it
                     // cannot read.
                     newer = nil
-                } else if let exit = started.last?.exit, exit.isRefusal || started.count == Self.startsMax {
-                    throw ToolError("the node in \(directory.path) exited with \(exit): \(lastWords)")
+                } else if let exit = started.last?.exit, exit.isErrorExit || started.count == Self.startsMax {
+                    throw ToolError("the node in \(directory.path) exited with \(exit): \(lastLogLine)")
                 }
                 started.append(try start(newer, holding: lock))
             }
@@ -81,7 +81,7 @@ public struct PersonalNode: Sendable {
         guard FileManager.default.fileExists(atPath: directory.path) else { return nil }
         try directory.prepare()
         while true {
-            if let report = await ask("GET", until: deadline) { return report }
+            if let report = await request("GET", until: deadline) { return report }
             if let lock = try directory.lock() {
                 close(lock)
                 return nil
@@ -94,14 +94,14 @@ public struct PersonalNode: Sendable {
     public func stop(until deadline: ContinuousClock.Instant) async throws(ToolError) {
         guard let first = try await report(until: deadline) else { return }
         repeat {
-            _ = await ask("DELETE", until: deadline)
+            _ = await request("DELETE", until: deadline)
             try await wait(until: deadline, "did not stop in time")
         } while try await report(until: deadline)?.processID == first.processID
     }
 
     private func start(_ newer: String?, holding lock: Int32) throws(ToolError) -> ChildProcess {
         // A failure to record the build is not fatal, so that memories remain readable on a full disk.
-        do { try directory.note(build) } catch { Console.error(block: "mneme: \(error)") }
+        do { try directory.record(build) } catch { Console.error(block: "mneme: \(error)") }
         directory.rotateLog()
         // The executable that started this process may have been deleted since.
         let own = access(build.executable, X_OK) == 0 ? build.executable : "/proc/self/exe"
@@ -112,7 +112,7 @@ public struct PersonalNode: Sendable {
 
     /// Sends a request to the node's control route. Returns nil on any failure; callers use the lock to find out
     /// whether a node exists.
-    private func ask(_ method: String, until deadline: ContinuousClock.Instant) async -> Report? {
+    private func request(_ method: String, until deadline: ContinuousClock.Instant) async -> Report? {
         do {
             let fields = try JSONValue.parse(
                 await Self.exchange(method, Self.route, directory.endpoint, within: deadline - .now).bodyBytes)
@@ -137,7 +137,7 @@ public struct PersonalNode: Sendable {
         do { try await Task.sleep(for: Self.pause) } catch { throw ToolError("cancelled") }
     }
 
-    private var lastWords: String {
+    private var lastLogLine: String {
         let log = FileManager.default.contents(atPath: directory.logPath) ?? Data()
         let line = String(decoding: log.suffix(2_048), as: UTF8.self).split(separator: "\n").last ?? "its log is empty"
         return "\(line) (see \(directory.logPath))"
@@ -145,7 +145,7 @@ public struct PersonalNode: Sendable {
 }
 
 extension ChildExit {
-    fileprivate var isRefusal: Bool { if case .code(let code) = self { code != 0 } else { false } }
+    fileprivate var isErrorExit: Bool { if case .code(let code) = self { code != 0 } else { false } }
 }
 
 extension PersonalNode {

@@ -19,14 +19,14 @@ struct AuthFlags: ParsableArguments {
             "IP addresses or certificate fingerprints of peers that may sync without a key.", valueName: "a,b"))
     var syncFrom: [String] = []
 
-    func options() throws -> DoorOptions {
-        try DoorOptions(sharedKey: sharedKey(), requiresKeys: requireKeys, syncFrom: syncFrom.flatMap(\.commaParts))
+    func options() throws -> AuthOptions {
+        try AuthOptions(sharedKey: sharedKey(), requiresKeys: requireKeys, syncFrom: syncFrom.flatMap(\.commaParts))
     }
 
     func sharedKey() throws -> String? {
         if let apiKeyFile { return try Self.checked(KeyFile.text(apiKeyFile), in: "--api-key-file \(apiKeyFile)") }
-        let former = FormerSettings(
-            ProcessInfo.processInfo.environment, isCalledByFormerName: Mneme.isCalledAsAIMemory)
+        let former = LegacySettings(
+            ProcessInfo.processInfo.environment, isCalledByLegacyName: Mneme.isCalledAsAIMemory)
         if let path = former.unreadablePath {
             throw ToolError("cannot read \(path), which may hold an api_key; AI_MEMORY_NO_CONFIG=1 starts without it")
         }

@@ -43,10 +43,10 @@ struct CertsCommand: ParsableCommand {
                 throw ValidationError(error.description)
             }
             guard !holders.isEmpty else { throw ValidationError("name at least one of --nodes or --clients") }
-            let isNew = !folder.hasAuthority
+            let isNew = !folder.hasCA
             if isNew, clients == nil { holders.append(.admin) }
             try folder.create(holders, valid: CertificateFolder.validity(days: common.days))
-            if isNew { print("created a new CA; keep \(folder.authorityKeyFile) secret, no node needs it") }
+            if isNew { print("created a new CA; keep \(folder.caKeyFile) secret, no node needs it") }
             try CertsCommand.list(holders.map(folder.files))
             print("Copy each directory to its node or client. Nodes use it with `mneme serve --certs DIR`,")
             print("client commands with --certs DIR or MNEME_CERTS=DIR.")
@@ -74,9 +74,9 @@ struct CertsCommand: ParsableCommand {
 
     private static func list(_ holders: [CertificateFiles]) throws {
         for files in holders {
-            let facts = try CertificateFacts(file: files.certificate)
+            let facts = try CertificateInfo(file: files.certificate)
             let digits = facts.fingerprint.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
-            print("\(files.directory)  until \(CertificateFacts.date(facts.notAfter))  sha256:\(digits)")
+            print("\(files.directory)  until \(CertificateInfo.date(facts.notAfter))  sha256:\(digits)")
         }
     }
 }

@@ -79,9 +79,9 @@ struct ClusterStatusCommand: AsyncParsableCommand {
 
     func run() async throws {
         let endpoints = try client.parsedEndpoints()
-        let watcher = ClusterWatcher(endpoints: endpoints)
+        let watcher = ClusterPoller(endpoints: endpoints)
         while true {
-            let view = ClusterStatusView(endpoints: endpoints, sights: await watcher.look())
+            let view = ClusterStatusView(endpoints: endpoints, results: await watcher.poll())
             if client.json {
                 Console.write(view.json.text + "\n")
             } else {

@@ -31,7 +31,7 @@ struct ConsoleCommand: AsyncParsableCommand {
         let key = ProcessInfo.processInfo.environment[ClientOptions.keyVariable]
         let bridge = ConsoleBridge(apiKey: key) {
             // The node exits when idle, so it may have to be restarted while the page is open.
-            if socket == node.directory.endpoint { try await node.reach(until: .now + .seconds(timeout)) }
+            if socket == node.directory.endpoint { try await node.ensureRunning(until: .now + .seconds(timeout)) }
             return socket
         }
         let (port, isJSON) = (Int(port), client.json)

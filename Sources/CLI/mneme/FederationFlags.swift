@@ -64,6 +64,6 @@ struct FederationFlags: ParsableArguments {
     }
 
     var certificates: PeerCertificates {
-        PeerCertificates(certificateFile: quorumClientCert, keyFile: quorumClientKey, authorityFile: quorumCaCert)
+        PeerCertificates(certificateFile: quorumClientCert, keyFile: quorumClientKey, caFile: quorumCaCert)
     }
 }

@@ -10,7 +10,7 @@ import Posix
 enum FirstAdministrator {
     /// Creates and saves the key. Clients that this process creates afterwards use it.
     static func make(isGradual: Bool, _ client: ClientArguments) async throws {
-        let secret = Proofs.freshSecret()
+        let secret = Credentials.generateSecret()
         let hash = SHA256Digest.of(Array(secret.utf8))
         // Save the secret before the cluster starts to require keys. Standard output is reserved for the requested key.
         let path: String
@@ -40,7 +40,7 @@ enum FirstAdministrator {
         let base: String = named ?? "\(PersonalDirectory.home(environment))/.config"
         let directory = "\(base)/mneme"
         let path = "\(base)/mneme/\(name)"
-        try ForeignHome.check(creating: directory)
+        try HomeOwnershipCheck.check(creating: directory)
         do { try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true) } catch {
             throw ToolError("cannot create \(directory): \(error.localizedDescription)")
         }

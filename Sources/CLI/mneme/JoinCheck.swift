@@ -19,14 +19,14 @@ struct JoinCheck {
 
     let directory: ExistingDirectory
     private let path: String
-    private let founding: Founding
+    private let founding: BootstrapRecord
     private let apiKey: String?
     private let logger: Logger
     /// The endpoints that have not answered yet.
     private var pending: [Endpoint]
 
-    init(path: String, founding: Founding, endpoints: [Endpoint], apiKey: String?, logger: Logger) {
-        directory = ExistingDirectory(path: path, founding: founding)
+    init(path: String, founding: BootstrapRecord, endpoints: [Endpoint], apiKey: String?, logger: Logger) {
+        directory = ExistingDirectory(path: path, bootstrap: founding)
         self.path = path
         self.founding = founding
         self.apiKey = apiKey
@@ -95,9 +95,9 @@ struct JoinCheck {
         if !founding.clusterName.isEmpty, cluster.clusterID != founding.clusterName { return true }
         // A node that does not know the cluster's identity yet may not know all members either.
         guard cluster.identity != nil else { return false }
-        let traces = ClusterJoin.Traces(
+        let traces = ClusterJoin.ClusterEvidence(
             identity: founding.identity, incarnations: directory.incarnations, addresses: [])
-        return traces.doubt(about: cluster) != nil
+        return traces.mismatch(with: cluster) != nil
     }
 
     private static func members(at endpoint: Endpoint, apiKey: String?) async -> Result<ClusterMembers, ClientError> {

@@ -156,7 +156,8 @@ struct KeysCommand: AsyncParsableCommand {
     /// Returns the route of a key. A secret is converted to its key id, so that it never appears in a URL.
     private static func path(of text: String) -> String {
         let text = WrittenText.trimmed(text)
-        let id = text.hasPrefix(Proofs.secretPrefix) ? KeyID(hash: SHA256Digest.of(Array(text.utf8))).description : text
+        let id =
+            text.hasPrefix(Credentials.secretPrefix) ? KeyID(hash: SHA256Digest.of(Array(text.utf8))).description : text
         return path + "/" + QueryString.percentEncoded(id)
     }
 
@@ -198,7 +199,7 @@ struct CredentialArguments: ParsableArguments {
         if let certificate {
             body["certificate_sha256"] = .string(hexadecimal(try Self.fingerprint(certificate)))
         } else if certificateName == nil {
-            let made = Proofs.freshSecret()
+            let made = Credentials.generateSecret()
             (secret, body["secret_sha256"]) = (made, .string(hexadecimal(SHA256Digest.of(Array(made.utf8)))))
         }
         let key: JSONValue

@@ -43,7 +43,7 @@ enum LegacyDispatch {
         guard chdir(directory.path) == 0 else { throw ToolError("enter \(directory.path)", errno: errno) }
         umask(0o077)
         try await command.run { configuration in
-            if configuration.model == .usual { configuration.model = model }
+            if configuration.model == .automatic { configuration.model = model }
             configuration.usePersonalSizes()
             configuration.take(NodeSettings(in: directory))
             configuration.personal = PersonalListener(

@@ -23,7 +23,7 @@ struct MCPCommand: ParsableCommand {
     struct Serve: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Run the MCP server on standard input and output.")
 
-        @Option(help: "Tools to offer: the 7 core tools, or all 43.") var profile = Offer.Profile.full
+        @Option(help: "Tools to offer: the 7 core tools, or all 43.") var profile = ServerCapabilities.Profile.full
         @Option(help: "keyword matches words only; smart and autonomous also use a language model through Ollama.")
         var tier: String?
         @Option(help: "An ai-memory v0.6.3 database to import once; the file is not changed. (env AI_MEMORY_DB)")
@@ -33,17 +33,17 @@ struct MCPCommand: ParsableCommand {
 
         func run() async throws {
             let environment = ProcessInfo.processInfo.environment
-            let former = FormerSettings(environment, isCalledByFormerName: Mneme.isCalledAsAIMemory)
-            var offer = Offer()
+            let former = LegacySettings(environment, isCalledByLegacyName: Mneme.isCalledAsAIMemory)
+            var offer = ServerCapabilities()
             offer.profile = profile
-            offer.tier = tier.map { Offer.FeatureTier(rawValue: $0.lowercased()) ?? .semantic }
+            offer.tier = tier.map { ServerCapabilities.FeatureTier(rawValue: $0.lowercased()) ?? .semantic }
             if Mneme.isCalledAsAIMemory { offer.server = ("ai-memory", "0.6.3") }
             let isNamed = ClientArguments.areNamed(client.endpoints)
             let relay = Relay(
-                offer: offer,
+                capabilities: offer,
                 destination: isNamed ? .cluster(try client.parsedEndpoints()) : .personal(PersonalCommand.node),
                 options: client.options(agentID: agentId ?? environment["AI_MEMORY_AGENT_ID"]),
-                formerDatabase: former.database(flag: db), model: former.languageModel(for: offer.tier))
+                legacyDatabase: former.database(flag: db), model: former.languageModel(for: offer.tier))
             await relay.run()
         }
     }
@@ -83,7 +83,7 @@ struct MCPCommand: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Add Mneme to an MCP client's configuration.")
 
         @OptionGroup var target: Target
-        @Option(help: "Tools to offer: the 7 core tools, or all 43.") var profile = Offer.Profile.full
+        @Option(help: "Tools to offer: the 7 core tools, or all 43.") var profile = ServerCapabilities.Profile.full
         @Option(help: "Nodes of a cluster to use instead of your personal node. (env MNEME_ENDPOINTS)") var endpoints:
             String?
         @Option(help: "Directory of certificates for those nodes. (env MNEME_CERTS)") var certs: String?
@@ -124,5 +124,5 @@ struct MCPCommand: ParsableCommand {
     }
 }
 
-extension Offer.Profile: ExpressibleByArgument {}
+extension ServerCapabilities.Profile: ExpressibleByArgument {}
 extension AgentClient: ExpressibleByArgument {}

@@ -26,9 +26,9 @@ struct MeasureCommand: AsyncParsableCommand {
         func run() async throws {
             let console = Console()
             do {
-                let measurement = try SurfaceMeasurement(try client.parsedEndpoints(), memories: memories)
+                let measurement = try APILatencyMeasurement(try client.parsedEndpoints(), memories: memories)
                 let rows = try await measurement.run { console.progress($0) }
-                console.line(SurfaceMeasurement.table(rows, memories: memories))
+                console.line(APILatencyMeasurement.table(rows, memories: memories))
             } catch let error as ToolError {
                 Console.error(block: "Error: \(error)")
                 throw ExitCode(ExitStatus.failure)

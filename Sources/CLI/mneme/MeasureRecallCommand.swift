@@ -57,7 +57,7 @@ struct MeasureRecallCommand: ParsableCommand {
             |---|---:|---:|---:|---:|
 
             """)
-        for row in try measurement.questions(store, count: questions) {
+        for row in try measurement.measureQueries(store, count: questions) {
             Console.write(
                 "| \(row.name) | \(Self.text(row.p50)) | \(Self.text(row.p95)) | \(Self.text(row.p99)) | "
                     + "\(Self.text(row.foundShare)) |\n")

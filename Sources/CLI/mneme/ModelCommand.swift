@@ -61,7 +61,8 @@ struct ModelCommand: AsyncParsableCommand {
                     switch event {
                     case .progress(let file, let count):
                         line.show("\(model.name) \(file.name)", done: count, of: file.byteCount)
-                    case .setAside(let path): line.note("an existing file with different content was moved to \(path)")
+                    case .movedAside(let path):
+                        line.note("an existing file with different content was moved to \(path)")
                     }
                 }
                 line.finish()

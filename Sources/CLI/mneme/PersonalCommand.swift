@@ -18,7 +18,7 @@ struct PersonalCommand: ParsableCommand {
     /// A newer generation replaces a running node. A release that keeps the feature level must increment the last term.
     static let generation = Int(FeatureLevel.max) * 1_000 + 1
     static let node = PersonalNode(
-        .usual(ProcessInfo.processInfo.environment),
+        .standard(ProcessInfo.processInfo.environment),
         build: .init(generation: generation, executable: SystemText.ownExecutable()))
 
     struct Status: AsyncParsableCommand {
@@ -83,7 +83,8 @@ struct PersonalCommand: ParsableCommand {
 
         private static func serveConfiguration(_ data: String) throws -> ServeConfiguration {
             let flags = ServeFlags(dataDirectory: data, host: "127.0.0.1", port: 0)
-            var configuration = try ServeConfiguration(flags: flags, founding: ServeConfiguration.founding(of: flags))
+            var configuration = try ServeConfiguration(
+                flags: flags, bootstrap: ServeConfiguration.readBootstrap(of: flags))
             configuration.listen = nil
             configuration.usePersonalSizes()
             return configuration
@@ -107,7 +108,7 @@ extension ModelChoice {
         let environment = ProcessInfo.processInfo.environment
         guard let model = environment["MNEME_MODEL_DIR"], !model.isEmpty, environment["MNEME_EMBEDDINGS"] != "off"
         else {
-            return .usual
+            return .automatic
         }
         return .directory(URL(fileURLWithPath: model).path)
     }
@@ -126,7 +127,7 @@ extension ClientArguments {
             Console.error(
                 "note: no server at \(Endpoint.default); starting your personal node in \(node.directory.path)")
         }
-        try await node.reach(until: deadline)
+        try await node.ensureRunning(until: deadline)
         return [node.directory.endpoint]
     }
 

@@ -15,7 +15,7 @@ enum ProcessLifecycle {
 
     static func begin() {
         if isNode {
-            TerminationSignal.endAtOnce()
+            TerminationSignal.exitOnSignal()
         } else if getpid() == 1 {
             // Process 1 of a container receives only the signals for which it has a handler.
             for number in [SIGINT, SIGTERM] { signal(number) { _exit(128 + $0) } }

@@ -43,19 +43,19 @@ struct RecoverCommand: AsyncParsableCommand {
             throw ValidationError(
                 "the node's address cannot be read from the directory: give --advertise HOST:PORT")
         }
-        let traces = ClusterJoin.Traces(
+        let traces = ClusterJoin.ClusterEvidence(
             identity: found?.identity ?? 0, incarnations: NodeRebuild.knownIncarnations(in: directory),
             addresses: Set((found?.members ?? []).compactMap { $0.address?.description }))
         do {
-            let ticket = try await ClusterJoin(endpoints: endpoints).askForPlace(
-                of: replaces ?? found?.nodeID, at: address, in: found?.clusterName,
-                formerAddress: replaces == nil ? found?.address?.description : nil,
-                traces: replaces == nil ? traces : nil)
+            let ticket = try await ClusterJoin(endpoints: endpoints).rejoin(
+                replacing: replaces ?? found?.nodeID, at: address, in: found?.clusterName,
+                previousAddress: replaces == nil ? found?.address?.description : nil,
+                evidence: replaces == nil ? traces : nil)
             let flags = ServeFlags(dataDirectory: directory, host: "127.0.0.1", port: 0)
             let founding = try flags.joined(
                 nodeID: ticket.nodeID, clusterName: ticket.clusterID, identity: ticket.identity, address: address,
                 seeds: ticket.members.map { ($0.id, $0.address) })
-            var configuration = try ServeConfiguration(flags: flags, founding: founding)
+            var configuration = try ServeConfiguration(flags: flags, bootstrap: founding)
             configuration.segmentBytes = segmentBytes
             let outcome = try NodeRebuild.run(configuration)
             if let old = outcome.setAside { print("the old directory is now \(old)") }
@@ -71,10 +71,10 @@ struct RecoverCommand: AsyncParsableCommand {
     }
 
     /// Reads the node's identity from its directory. Returns nil if that file is damaged.
-    private func storedIdentity() -> Founding? {
+    private func storedIdentity() -> BootstrapRecord? {
         let flags = ServeFlags(dataDirectory: dataDirectory, host: "127.0.0.1", port: 0)
         do {
-            return try ServeConfiguration.founding(of: flags)
+            return try ServeConfiguration.readBootstrap(of: flags)
         } catch {
             Console.error(block: "warning: \(error)")
             return nil

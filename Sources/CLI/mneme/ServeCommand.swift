@@ -128,12 +128,12 @@ struct ServeCommand: AsyncParsableCommand {
         var logger = NodeOutput.logger(label: "mneme")
         logger.logLevel = Logger.Level(rawValue: logLevel) ?? .info
         var (configuration, joinCheck) = try await identified(logger: logger)
-        configuration.door = door
+        configuration.auth = door
         configuration.leaseReads = leaseReads
         configuration.collectSeconds = gcInterval
         configuration.archivesOnCollect = !noArchiveOnGc
         configuration.archiveDaysMax = archiveMaxDays
-        configuration.model = noEmbeddings ? .none : model.map(ModelChoice.init(nameOrDirectory:)) ?? .usual
+        configuration.model = noEmbeddings ? .none : model.map(ModelChoice.init(nameOrDirectory:)) ?? .automatic
         configuration.reranker = reranker.choice
         configuration.federation = try federation.options()
         configuration.peerCertificates = federation.certificates
@@ -143,7 +143,7 @@ struct ServeCommand: AsyncParsableCommand {
         configuration.electionTimeoutMilliseconds = electionTimeoutMs
         configuration.heartbeatMilliseconds = max(10, electionTimeoutMs / 10)
         adjust(&configuration)
-        if exitWithParent { ParentWatch.endWithParent() }
+        if exitWithParent { ParentMonitor.exitWithParent() }
         let joinMonitor = Task { [check = joinCheck.take(), logger] in
             guard let check, let other = await check.waitForRestoredCluster() else { return }
             // Skip the graceful shutdown, so that no further write is acknowledged.
@@ -152,7 +152,7 @@ struct ServeCommand: AsyncParsableCommand {
             _exit(ServeCommand.rejectedExitCode)
         }
         defer { joinMonitor.cancel() }
-        let end: NodeEnd
+        let end: StopReason
         do {
             end = try await NodeServer(configuration: configuration, logger: logger).run()
         } catch {
@@ -176,24 +176,24 @@ struct ServeCommand: AsyncParsableCommand {
         flags.raftHost = raftHost
         transport.fill(&flags)
         do {
-            var founding = try ServeConfiguration.founding(of: flags)
+            var founding = try ServeConfiguration.readBootstrap(of: flags)
             var check = founding.flatMap { joinCheck(flags, $0, logger: logger) }
             var unused: ExistingDirectory?
             if let other = await check?.findOtherCluster(), let failed = check.take() {
-                guard failed.directory.isUnusedFounder else {
+                guard failed.directory.isUnusedInitialMember else {
                     ProcessLifecycle.end(ServeCommand.rejectedExitCode, saying: "Error: \(failed.refusal(other))")
                 }
                 _ = try SetAsideCheck.run(dataDirectory)
                 unused = failed.directory
                 founding = nil
             }
-            if founding == nil { try flags.takeNumberOfCertificate() }
+            if founding == nil { try flags.inferNodeIDFromCertificate() }
             if founding == nil, let join { founding = try await joined(flags, join) }
             if let path = try unused?.setAside() {
                 logger.notice(
                     "\(dataDirectory) held an initial member that never took part in a cluster; it is now \(path)")
             }
-            return (try ServeConfiguration(flags: flags, founding: founding), check)
+            return (try ServeConfiguration(flags: flags, bootstrap: founding), check)
         } catch let problem as ServeConfiguration.Problem {
             if problem.isUsage { throw ValidationError(problem.description) }
             throw ServeFailure(message: problem.description)
@@ -205,7 +205,7 @@ struct ServeCommand: AsyncParsableCommand {
         return try Endpoint.list(parsing: join, trust: trust)
     }
 
-    private func joinCheck(_ flags: ServeFlags, _ founding: Founding, logger: Logger) -> JoinCheck? {
+    private func joinCheck(_ flags: ServeFlags, _ founding: BootstrapRecord, logger: Logger) -> JoinCheck? {
         guard let join else { return nil }
         do {
             let endpoints = try joinEndpoints(flags, join)
@@ -218,17 +218,17 @@ struct ServeCommand: AsyncParsableCommand {
         }
     }
 
-    private func joined(_ flags: ServeFlags, _ join: String) async throws -> Founding {
+    private func joined(_ flags: ServeFlags, _ join: String) async throws -> BootstrapRecord {
         let address = try flags.joinAddress()
         let endpoints: [Endpoint]
         do { endpoints = try joinEndpoints(flags, join) } catch {
             throw ValidationError("--join: \(error)")
         }
-        let ticket: ClusterJoin.Ticket
+        let ticket: ClusterJoin.JoinResult
         do {
             let cluster = ClusterJoin(endpoints: endpoints)
             if flags.certificates != nil { try flags.checkCertificates(joining: await cluster.name()) }
-            ticket = try await cluster.ask(
+            ticket = try await cluster.join(
                 NewMember(
                     id: flags.nodeID, address: address, priority: priority, isLearner: learner, replaces: replaces))
         } catch {

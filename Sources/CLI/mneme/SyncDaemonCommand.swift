@@ -73,7 +73,7 @@ struct SyncDaemonCommand: AsyncParsableCommand {
         options.batchSize = max(1, batchSize)
         options.certificateFile = clientCert
         options.keyFile = clientKey
-        options.authorityFile = caCert
+        options.caFile = caCert
         options.verifiesServers = !insecureSkipServerVerify
         if let name = [agentId, environment["AI_MEMORY_AGENT_ID"]].compactMap({ $0 }).first(where: { !$0.isEmpty }) {
             try CallerIdentity.validate(name)

@@ -6,7 +6,7 @@ enum Attempt: Sendable {
     case answered(HTTPResponse)
     /// `isPersistent` means that an immediate retry on this endpoint is pointless. `isUnavailable` means that a node
     /// responded with 503.
-    case failed(EndpointFailure, mayHaveTakenEffect: Bool, isLasting: Bool, isUnavailable: Bool = false)
+    case failed(EndpointFailure, mayHaveTakenEffect: Bool, isPersistent: Bool, isUnavailable: Bool = false)
 
     init(_ response: HTTPResponse, to request: ClientRequest, from endpoint: Endpoint) {
         let status = response.status
@@ -20,13 +20,13 @@ enum Attempt: Sendable {
             // A proxy that timed out may have forwarded the request. One that redirected or rejected it has not.
             let isRejected = (300..<499).contains(status) && status != 408
             self = .failed(
-                failure(response.foreignText), mayHaveTakenEffect: !isRejected,
-                isLasting: status < 499 && status != 408 && status != 429)
+                failure(response.nonMnemeMessage), mayHaveTakenEffect: !isRejected,
+                isPersistent: status < 499 && status != 408 && status != 429)
         } else if status == 503, !ErrorText.saysCommitted(response) {
             // A 503 means either that nothing was written or that the outcome is unknown. The body says which.
             self = .failed(
                 failure("503 \(ErrorText.message(of: response))"),
-                mayHaveTakenEffect: ErrorText.saysOutcomeUnknown(response), isLasting: false, isUnavailable: true)
+                mayHaveTakenEffect: ErrorText.saysOutcomeUnknown(response), isPersistent: false, isUnavailable: true)
         } else {
             self = .answered(response)
         }
@@ -36,7 +36,7 @@ enum Attempt: Sendable {
         let failure = EndpointFailure(error, at: endpoint)
         var isPersistent = failure.isConnectFailure
         if case .tlsRefused = error { isPersistent = true }
-        self = .failed(failure, mayHaveTakenEffect: error.mayHaveTakenEffect, isLasting: isPersistent)
+        self = .failed(failure, mayHaveTakenEffect: error.mayHaveTakenEffect, isPersistent: isPersistent)
     }
 }
 
@@ -50,7 +50,7 @@ extension EndpointFailure {
 extension HTTPResponse {
     /// Every release sets this `Vary` value on all API responses. A proxy may append to it or add another `Vary`
     /// header.
-    private static let mark = "origin, access-control-request-method, access-control-request-headers"
+    private static let varySignature = "origin, access-control-request-method, access-control-request-headers"
     /// The beginnings of two errors that a node's HTTP layer sends before the API sees the request, and so without
     /// `Vary`.
     private static let earlyRefusals = [
@@ -58,22 +58,22 @@ extension HTTPResponse {
     ]
 
     var isFromMneme: Bool {
-        header("x-mneme-applied-index") != nil || headers(named: "vary").contains { $0.contains(Self.mark) }
+        header("x-mneme-applied-index") != nil || headers(named: "vary").contains { $0.contains(Self.varySignature) }
             || Self.earlyRefusals.contains { body.readableBytesView.starts(with: $0.utf8) }
     }
 
     /// Whether this is a 404 that may come from another server. Other servers can send the same `Vary`, and respond to
     /// Mneme's paths with 404. A node that has read its store also reports the applied index.
-    var isDoubtful: Bool { status == 404 && header("x-mneme-applied-index") == nil }
+    var isAmbiguousNotFound: Bool { status == 404 && header("x-mneme-applied-index") == nil }
 
     /// Whether the server rejected a plain HTTP request because the port requires TLS.
-    package var asksForTLS: Bool {
+    package var requiresTLS: Bool {
         body.readableBytesView.starts(with: plainHTTPRejection.utf8)
     }
 
     /// The error message for a response that did not come from Mneme's API.
-    package var foreignText: String {
-        asksForTLS
+    package var nonMnemeMessage: String {
+        requiresTLS
             ? ClientError.tlsAdvice
             : "HTTP status \(status) from a proxy or another server that is not Mneme"
     }

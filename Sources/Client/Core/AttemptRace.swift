@@ -9,38 +9,38 @@ struct AttemptRace: Sendable {
 
     private enum Event: Sendable {
         case ended(index: Int, Attempt)
-        case alarm(number: Int)
+        case timer(number: Int)
     }
 
     /// The indexes of the endpoints that have a request in flight.
-    private(set) var asked: Set<Int> = []
+    private(set) var inFlight: Set<Int> = []
     /// The last failure of each endpoint.
     private(set) var failures: [EndpointFailure]
     private(set) var mayHaveTakenEffect = false
-    private var lasting: [Bool]
+    private var hasPersistentFailure: [Bool]
     /// The message of each endpoint's latest 503.
     private var refusals: [Int: String] = [:]
-    private var doubtful: Winner?
+    private var ambiguousResponse: Winner?
     private var waits = 0
     private let eventLoop: any EventLoop
     private let events = AsyncStream.makeStream(of: Event.self)
 
     init(endpoints: [Endpoint], eventLoop: any EventLoop) {
         self.eventLoop = eventLoop
-        lasting = Array(repeating: false, count: endpoints.count)
+        hasPersistentFailure = Array(repeating: false, count: endpoints.count)
         failures = endpoints.map {
             EndpointFailure(endpoint: $0, reason: "not tried before the call timed out", isConnectFailure: false)
         }
     }
 
     /// Whether every endpoint has failed in a way that makes an immediate retry pointless.
-    var nobodyListens: Bool { asked.isEmpty && !lasting.contains(false) }
+    var allFailedPersistently: Bool { inFlight.isEmpty && !hasPersistentFailure.contains(false) }
 
     /// An ambiguous 404, which is accepted once no better response can arrive.
-    var lastResort: Winner? { nobodyListens && !mayHaveTakenEffect ? doubtful : nil }
+    var lastResort: Winner? { allFailedPersistently && !mayHaveTakenEffect ? ambiguousResponse : nil }
 
     mutating func begin(_ index: Int, _ attempt: @escaping @Sendable () async -> Attempt) {
-        asked.insert(index)
+        inFlight.insert(index)
         let continuation = events.continuation
         Task { continuation.yield(.ended(index: index, await attempt())) }
     }
@@ -52,24 +52,24 @@ struct AttemptRace: Sendable {
         let number = waits
         let continuation = events.continuation
         let alarm = eventLoop.scheduleTask(in: .milliseconds(milliseconds)) {
-            _ = continuation.yield(.alarm(number: number))
+            _ = continuation.yield(.timer(number: number))
         }
         defer { alarm.cancel() }
         for await event in events.stream {
             switch event {
-            case .alarm(let fired):
+            case .timer(let fired):
                 if fired == number { return nil }
             case .ended(let index, .answered(let response)):
-                guard response.isDoubtful else { return (index, response) }
-                doubtful = (index, response)
-                asked.remove(index)
+                guard response.isAmbiguousNotFound else { return (index, response) }
+                ambiguousResponse = (index, response)
+                inFlight.remove(index)
                 failures[index] = EndpointFailure(
                     endpoint: failures[index].endpoint, reason: "404 \(ErrorText.message(of: response))",
                     isConnectFailure: false)
-                lasting[index] = true
+                hasPersistentFailure[index] = true
                 if index == awaited || lastResort != nil { return lastResort }
             case .ended(let index, .failed(let failure, let effect, let isPersistent, let isUnavailable)):
-                asked.remove(index)
+                inFlight.remove(index)
                 failures[index] = failure
                 // The call's deadline can cut the last attempt short. Keep the earlier 503, which explains the real
                 // problem.
@@ -78,7 +78,7 @@ struct AttemptRace: Sendable {
                 } else if let earlier = refusals[index] {
                     failures[index].reason += "; before that: \(earlier)"
                 }
-                lasting[index] = isPersistent
+                hasPersistentFailure[index] = isPersistent
                 mayHaveTakenEffect = mayHaveTakenEffect || effect
                 if index == awaited || lastResort != nil { return lastResort }
             }

@@ -79,7 +79,7 @@ extension MemoryClient {
             return .conflict(current: memory, entityTag: response.header("ETag"))
         }
         guard let memory = MemoryRecord(.object(try object(answer))) else {
-            throw outOfContract(answer, "the memory is missing")
+            throw unexpectedResponse(answer, "the memory is missing")
         }
         return .updated(memory, entityTag: response.header("ETag"))
     }

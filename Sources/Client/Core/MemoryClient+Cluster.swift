@@ -15,7 +15,7 @@ extension MemoryClient {
             let answer: ClusterMembers
             do throws(ClientError) {
                 answer = try clusterMembers(
-                    try await sendOnce(request, to: index, timeoutMilliseconds: shareMilliseconds))
+                    try await sendOnce(request, to: index, timeoutMilliseconds: hedgeMilliseconds))
             } catch {
                 // The membership is already known. Only the leader's replication progress would be missing.
                 continue
@@ -86,7 +86,7 @@ extension MemoryClient {
         let result = TransferAnswer(
             leaderID: reader.number("leader_id"), term: reader.number("term"),
             milliseconds: reader.number("milliseconds"), document: document)
-        if let field = reader.badField { throw outOfContract(answer, "no valid '\(field)'") }
+        if let field = reader.badField { throw unexpectedResponse(answer, "no valid '\(field)'") }
         return result
     }
 
@@ -98,7 +98,7 @@ extension MemoryClient {
         let answer = try await sendUnkeyed(method, target, body, waitMilliseconds, first)
         let document = JSONValue.object(try object(answer))
         let (cluster, badField) = ClusterMembers.read(document["cluster"] ?? .null)
-        guard let cluster else { throw outOfContract(answer, "no valid 'cluster.\(badField)'") }
+        guard let cluster else { throw unexpectedResponse(answer, "no valid 'cluster.\(badField)'") }
         return MembershipAnswer(
             isFinished: document["state"]?.stringValue == "done", pending: document["pending"]?.stringValue ?? "",
             ids: (document["ids"]?.arrayValue ?? []).compactMap { FieldReader.number($0) }, cluster: cluster,
@@ -107,7 +107,7 @@ extension MemoryClient {
 
     private nonisolated func clusterMembers(_ answer: Answer) throws(ClientError) -> ClusterMembers {
         let (members, badField) = ClusterMembers.read(.object(try object(answer)))
-        guard let members else { throw outOfContract(answer, "no valid '\(badField)'") }
+        guard let members else { throw unexpectedResponse(answer, "no valid '\(badField)'") }
         return members
     }
 }

@@ -113,7 +113,7 @@ extension MemoryClient {
             first: first)
         let document = try object(answer)
         if answer.response.status == 202 { return .queued(QueuedAction(document: document)) }
-        guard let id = document["id"]?.stringValue else { throw outOfContract(answer, "the id is missing") }
+        guard let id = document["id"]?.stringValue else { throw unexpectedResponse(answer, "the id is missing") }
         return .stored(
             StoreReceipt(
                 id: id, tier: document["tier"]?.stringValue ?? "", namespace: document["namespace"]?.stringValue ?? "",
@@ -139,7 +139,7 @@ extension MemoryClient {
         if answer.response.status == 404, answer.response.isFromMneme { return nil }
         let document = try object(answer)
         guard let memory = document["memory"].flatMap(MemoryRecord.init) else {
-            throw outOfContract(answer, "the memory is missing")
+            throw unexpectedResponse(answer, "the memory is missing")
         }
         return MemoryWithLinks(
             memory: memory, links: (document["links"]?.arrayValue ?? []).compactMap(LinkRecord.init),
@@ -205,7 +205,7 @@ extension MemoryClient {
             ClientRequest(method: "GET", target: "/cluster/v1/status"), to: index,
             timeoutMilliseconds: timeoutMilliseconds)
         let (report, badField) = NodeReport.read(.object(try object(answer)))
-        guard let report else { throw outOfContract(answer, "the status has no valid '\(badField)'") }
+        guard let report else { throw unexpectedResponse(answer, "the status has no valid '\(badField)'") }
         return report
     }
 
@@ -219,10 +219,10 @@ extension MemoryClient {
     public nonisolated func page(from answer: Answer, member: String) throws(ClientError) -> MemoryPage {
         let document = try object(answer)
         guard let rows = document[member]?.arrayValue else {
-            throw outOfContract(answer, "the field '\(member)' is missing")
+            throw unexpectedResponse(answer, "the field '\(member)' is missing")
         }
         let memories = rows.compactMap(MemoryRecord.init)
-        guard memories.count == rows.count else { throw outOfContract(answer, "a row is not a memory") }
+        guard memories.count == rows.count else { throw unexpectedResponse(answer, "a row is not a memory") }
         return MemoryPage(memories: memories, document: document)
     }
 
@@ -230,7 +230,7 @@ extension MemoryClient {
     nonisolated func object(_ answer: Answer) throws(ClientError) -> JSONObject {
         let response = answer.response
         guard (200..<300).contains(response.status) else {
-            guard response.isFromMneme else { throw outOfContract(answer, response.foreignText) }
+            guard response.isFromMneme else { throw unexpectedResponse(answer, response.nonMnemeMessage) }
             throw .refused(
                 endpoint: answer.endpoint, status: response.status, message: ErrorText.message(of: response))
         }
@@ -238,13 +238,13 @@ extension MemoryClient {
         do throws(JSONError) {
             value = try JSONValue.parse(response.bodyBytes)
         } catch {
-            throw outOfContract(answer, error.description)
+            throw unexpectedResponse(answer, error.description)
         }
-        guard let object = value.objectValue else { throw outOfContract(answer, "not a JSON object") }
+        guard let object = value.objectValue else { throw unexpectedResponse(answer, "not a JSON object") }
         return object
     }
 
-    nonisolated func outOfContract(_ answer: Answer, _ reason: String) -> ClientError {
+    nonisolated func unexpectedResponse(_ answer: Answer, _ reason: String) -> ClientError {
         .unexpectedAnswer(endpoint: answer.endpoint, reason: reason)
     }
 }

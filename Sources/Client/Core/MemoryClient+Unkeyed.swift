@@ -7,7 +7,7 @@ import JSON
 extension MemoryClient {
     /// A node may take up to ten seconds to accept a change before its wait for completion starts.
     private static let decisionMilliseconds: Int64 = 12_000
-    private static let question = ClientRequest(method: "GET", target: "/cluster/v1/members")
+    private static let probe = ClientRequest(method: "GET", target: "/cluster/v1/members")
 
     /// Sends a change, and fails over to the next endpoint only if the change cannot have taken effect.
     func sendUnkeyed(
@@ -19,8 +19,8 @@ extension MemoryClient {
         var next = first ?? 0
         var failures: [EndpointFailure] = []
         while true {
-            let index = try await race(Self.question, start: next, until: deadline).index
-            switch try await watched(request, index: index, timeoutMilliseconds: timeout) {
+            let index = try await race(Self.probe, start: next, until: deadline).index
+            switch try await sendWhileProbing(request, index: index, timeoutMilliseconds: timeout) {
             case .answered(let response):
                 return Answer(endpoint: endpoints[index], response: response)
             case .failed(let failure, let mayHaveTakenEffect, _, _):
@@ -29,7 +29,7 @@ extension MemoryClient {
             }
             next = index + 1
             let pause = options.roundPauseMilliseconds
-            guard (deadline - .now).milliseconds > pause + shareMilliseconds else {
+            guard (deadline - .now).milliseconds > pause + hedgeMilliseconds else {
                 throw .allEndpointsFailed(failures, mayHaveTakenEffect: nil)
             }
             do { try await Task.sleep(for: .milliseconds(pause)) } catch { throw .cancelled }
@@ -38,7 +38,7 @@ extension MemoryClient {
 
     /// Sends a change while probing the node. The wait for completion may be far longer than the call timeout, but the
     /// attempt fails if the node ignores probes for that long.
-    private func watched(
+    private func sendWhileProbing(
         _ request: ClientRequest, index: Int, timeoutMilliseconds: Int64
     ) async throws(ClientError) -> Attempt {
         let message = try prepared(request, for: endpoints[index])
@@ -54,7 +54,7 @@ extension MemoryClient {
         let prober = MemoryClient(endpoints: [endpoints[index]], options: probeOptions, eventLoopGroup: eventLoop)
         let silence = Attempt(.timedOut(afterMilliseconds: options.callTimeoutMilliseconds), at: endpoints[index])
         let probing = Task {
-            await prober.untilSilent()
+            await prober.probeUntilUnresponsive()
             end.yield(silence)
         }
         defer { probing.cancel() }
@@ -63,11 +63,11 @@ extension MemoryClient {
     }
 
     /// Probes the node until it stops responding or the task is cancelled.
-    private func untilSilent() async {
+    private func probeUntilUnresponsive() async {
         while true {
             do {
-                try await Task.sleep(for: .milliseconds(shareMilliseconds))
-                _ = try await send(Self.question)
+                try await Task.sleep(for: .milliseconds(hedgeMilliseconds))
+                _ = try await send(Self.probe)
             } catch {
                 return
             }

@@ -14,7 +14,7 @@ public actor MemoryClient {
     private static let attemptMillisecondsMin: Int64 = 50
     /// The maximum hedge delay. It is longer than an election, so that a healthy cluster rarely receives a request
     /// twice.
-    private static let shareMillisecondsMax: Int64 = 2_000
+    private static let hedgeMillisecondsMax: Int64 = 2_000
 
     let eventLoop: any EventLoop
     /// The open or pending connection to each endpoint, shared by all calls.
@@ -75,7 +75,7 @@ public actor MemoryClient {
         while true {
             for offset in endpoints.indices {
                 let index = (start + offset) % endpoints.count
-                guard !race.asked.contains(index) else { continue }
+                guard !race.inFlight.contains(index) else { continue }
                 guard !Task.isCancelled else { throw .cancelled }
                 let remaining = (deadline - .now).milliseconds
                 guard remaining >= Self.attemptMillisecondsMin || isFirst else { break }
@@ -83,15 +83,15 @@ public actor MemoryClient {
                 let timeout = max(1, min(options.attemptTimeoutMilliseconds, remaining))
                 let message = try prepared(request, for: endpoints[index])
                 race.begin(index) { await self.attempt(request, message, index: index, timeoutMilliseconds: timeout) }
-                if let winner = try await race.wait(milliseconds: shareMilliseconds, for: index) { return winner }
+                if let winner = try await race.wait(milliseconds: hedgeMilliseconds, for: index) { return winner }
             }
             let pause = options.roundPauseMilliseconds
             let isOver = (deadline - .now).milliseconds <= pause + Self.attemptMillisecondsMin
-            if isOver || (race.nobodyListens && options.givesUpWhenNobodyListens) { break }
+            if isOver || (race.allFailedPersistently && options.givesUpWhenNobodyListens) { break }
             if let winner = try await race.wait(milliseconds: max(1, pause)) { return winner }
         }
-        while let index = race.asked.first {
-            if let winner = try await race.wait(milliseconds: shareMilliseconds, for: index) { return winner }
+        while let index = race.inFlight.first {
+            if let winner = try await race.wait(milliseconds: hedgeMilliseconds, for: index) { return winner }
         }
         let key = race.mayHaveTakenEffect ? request.idempotencyKey : nil
         throw .allEndpointsFailed(race.failures, mayHaveTakenEffect: key)
@@ -99,8 +99,8 @@ public actor MemoryClient {
 
     /// The hedge delay: how long to wait for one endpoint before also trying the next. It is chosen so that all
     /// endpoints are tried within the first half of the call timeout.
-    nonisolated var shareMilliseconds: Int64 {
-        max(1, min(Self.shareMillisecondsMax, options.callTimeoutMilliseconds / Int64(2 * endpoints.count)))
+    nonisolated var hedgeMilliseconds: Int64 {
+        max(1, min(Self.hedgeMillisecondsMax, options.callTimeoutMilliseconds / Int64(2 * endpoints.count)))
     }
 
     /// Sends a request to `endpoints[index]` without failover, and returns the response whatever its status.

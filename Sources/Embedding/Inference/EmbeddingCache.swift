@@ -25,7 +25,7 @@ public final class EmbeddingCache: Sendable {
 
     private struct State {
         var slots: [Slot] = []
-        var places: [[UInt8]: Int] = [:]
+        var slotIndexes: [[UInt8]: Int] = [:]
         var hand = 0
         var hits = 0
         var misses = 0
@@ -52,7 +52,7 @@ public final class EmbeddingCache: Sendable {
     public func vector(of text: String, orElse embed: (String) -> [Float]) -> [Float] {
         guard capacity > 0 else { return embed(text) }
         let key = SHA256Digest.of(Array(text.utf8))
-        if let known = look(up: key) { return known }
+        if let known = cachedVector(for: key) { return known }
         let vector = embed(text)
         state.withLock { EmbeddingCache.insert(key, vector, into: &$0, capacity: capacity) }
         return vector
@@ -61,7 +61,7 @@ public final class EmbeddingCache: Sendable {
     /// Returns the vectors of several texts. All misses go to `embed` in one call, which must return them in order.
     public func vectors(of texts: [String], orElse embed: ([String]) -> [[Float]]) -> [[Float]] {
         let keys = texts.map { capacity > 0 ? SHA256Digest.of(Array($0.utf8)) : nil }
-        var vectors = keys.map { $0.flatMap(look(up:)) ?? [] }
+        var vectors = keys.map { $0.flatMap(cachedVector(for:)) ?? [] }
         let missing = texts.indices.filter { vectors[$0].isEmpty }
         for (index, vector) in zip(missing, embed(missing.map { texts[$0] })) {
             vectors[index] = vector
@@ -71,9 +71,9 @@ public final class EmbeddingCache: Sendable {
         return vectors
     }
 
-    private func look(up key: [UInt8]) -> [Float]? {
+    private func cachedVector(for key: [UInt8]) -> [Float]? {
         state.withLock { state in
-            guard let index = state.places[key] else {
+            guard let index = state.slotIndexes[key] else {
                 state.misses += 1
                 return nil
             }
@@ -85,10 +85,10 @@ public final class EmbeddingCache: Sendable {
 
     private static func insert(_ key: [UInt8], _ vector: [Float], into state: inout State, capacity: Int) {
         // Another caller may have inserted the same vector first.
-        guard state.places[key] == nil else { return }
+        guard state.slotIndexes[key] == nil else { return }
         let slot = Slot(key: key, vector: vector)
         guard state.slots.count >= capacity else {
-            state.places[key] = state.slots.count
+            state.slotIndexes[key] = state.slots.count
             state.slots.append(slot)
             return
         }
@@ -97,8 +97,8 @@ public final class EmbeddingCache: Sendable {
             state.slots[state.hand].used = false
             state.hand = (state.hand + 1) % capacity
         }
-        state.places[state.slots[state.hand].key] = nil
-        state.places[key] = state.hand
+        state.slotIndexes[state.slots[state.hand].key] = nil
+        state.slotIndexes[key] = state.hand
         state.slots[state.hand] = slot
         state.hand = (state.hand + 1) % capacity
     }

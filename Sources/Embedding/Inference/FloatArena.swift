@@ -5,7 +5,7 @@ import Glibc
 /// Blocks never overlap and are never freed individually. Together they must fit the capacity chosen at creation.
 final class FloatArena {
     /// Every block starts on a cache line.
-    private static let pieceAlignment = 64 / MemoryLayout<Float>.stride
+    private static let blockAlignment = 64 / MemoryLayout<Float>.stride
     private static let hugePage = 2 << 20
 
     private let start: UnsafeMutablePointer<Float>
@@ -42,5 +42,5 @@ final class FloatArena {
         return UnsafePointer(block)
     }
 
-    private static func rounded(_ count: Int) -> Int { (count + pieceAlignment - 1) / pieceAlignment * pieceAlignment }
+    private static func rounded(_ count: Int) -> Int { (count + blockAlignment - 1) / blockAlignment * blockAlignment }
 }

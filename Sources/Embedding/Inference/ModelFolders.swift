@@ -31,7 +31,7 @@ public struct ModelFolders: Sendable {
 
     /// Whether every file of a model has its full size. A file that is being copied by hand exists before it is
     /// complete.
-    public func isWhole(_ model: KnownModel) -> Bool {
+    public func isComplete(_ model: KnownModel) -> Bool {
         guard let folder = folder(of: model) else { return false }
         return model.files.allSatisfy { file in
             var information = stat()

@@ -28,7 +28,7 @@ struct TokenTrie: Sendable {
         var node = root.rawValue
         for scalar in piece {
             let edge = TokenTrie.edge(node, scalar)
-            let index = place(of: edge)
+            let index = slot(of: edge)
             if edges[index] == edge {
                 node = targets[index]
                 continue
@@ -58,7 +58,7 @@ struct TokenTrie: Sendable {
         var node = root.rawValue
         for index in start..<word.count {
             let edge = TokenTrie.edge(node, word[index])
-            let index = place(of: edge)
+            let index = slot(of: edge)
             guard edges[index] == edge else { break }
             node = targets[index]
             let token = tokens[Int(node)]
@@ -71,7 +71,7 @@ struct TokenTrie: Sendable {
     }
 
     /// Returns the edge's slot, or the empty slot where it belongs. At least half of the slots are empty.
-    private func place(of edge: UInt64) -> Int {
+    private func slot(of edge: UInt64) -> Int {
         var index = Int(truncatingIfNeeded: (edge &* 0x9e37_79b9_7f4a_7c15) >> shift)
         while edges[index] != 0 && edges[index] != edge { index = (index + 1) & (edges.count - 1) }
         return index
@@ -83,7 +83,7 @@ struct TokenTrie: Sendable {
         edges = Array(repeating: 0, count: edges.count * 2)
         targets = Array(repeating: 0, count: edges.count)
         for (edge, target) in old where edge != 0 {
-            let index = place(of: edge)
+            let index = slot(of: edge)
             edges[index] = edge
             targets[index] = target
         }

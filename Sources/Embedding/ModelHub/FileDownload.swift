@@ -25,7 +25,7 @@ struct FileDownload {
         while try file.seekToEnd() < byteCount {
             do {
                 try await attempt()
-            } catch let error as HubError where error.isPassing {
+            } catch let error as HubError where error.isTransient {
                 // Reset the failure count after progress, so that an unreliable connection can still finish.
                 let reached = try file.seekToEnd()
                 failures = reached > furthest ? 1 : failures + 1
@@ -41,11 +41,11 @@ struct FileDownload {
         var current = address
         for _ in 0...Self.redirectsMax {
             do {
-                guard let next = try await ask(current) else { return }
+                guard let next = try await download(current) else { return }
                 current = next
             } catch let error as ExchangeError {
                 let isRefusal = if case .tlsRefused = error { true } else { false }
-                throw HubError("\(current.host): \(error)", isPassing: !isRefusal)
+                throw HubError("\(current.host): \(error)", isTransient: !isRefusal)
             }
         }
         throw HubError("\(address.host) redirects more than \(Self.redirectsMax) times")
@@ -53,7 +53,7 @@ struct FileDownload {
 
     /// Requests the rest of the file and appends the response body.
     /// - Returns: The redirect target, or nil when the file is complete.
-    private func ask(_ source: HubAddress) async throws -> HubAddress? {
+    private func download(_ source: HubAddress) async throws -> HubAddress? {
         let connection = try await HTTPConnection.connect(
             to: source.endpoint, on: MultiThreadedEventLoopGroup.singleton.next(),
             limits: HTTPConnection.Limits(connectTimeoutMilliseconds: 15_000)
@@ -77,7 +77,7 @@ struct FileDownload {
             break
         default:
             let isTransient = response.status >= 500 || response.status == 408 || response.status == 429
-            throw HubError("\(source.host) returned status \(response.status)", isPassing: isTransient)
+            throw HubError("\(source.host) returned status \(response.status)", isTransient: isTransient)
         }
         var written = Int(try file.seekToEnd())
         while true {
@@ -90,7 +90,7 @@ struct FileDownload {
         }
         if written == byteCount { return nil }
         if response.status == 200, response.header("content-length") != nil { throw try wrongSize(from: source) }
-        throw HubError("\(source.host) sent only \(written) of \(byteCount) bytes", isPassing: true)
+        throw HubError("\(source.host) sent only \(written) of \(byteCount) bytes", isTransient: true)
     }
 
     /// Discards the partial file and returns an error. The response was some other content, such as a captive portal's
@@ -102,9 +102,9 @@ struct FileDownload {
 
     private func next(of stream: StreamedResponse) async throws -> (response: HTTPResponse, isLast: Bool) {
         try Task.checkCancellation()
-        let chunk = try await stream.next(within: .milliseconds(options.silenceMillisecondsMax))
+        let chunk = try await stream.next(within: .milliseconds(options.idleTimeoutMilliseconds))
         guard let response = chunk.response, chunk.isLast || response.body.readableBytes > 0 else {
-            throw ExchangeError.timedOut(afterMilliseconds: options.silenceMillisecondsMax)
+            throw ExchangeError.timedOut(afterMilliseconds: options.idleTimeoutMilliseconds)
         }
         return (response, chunk.isLast)
     }

@@ -5,13 +5,13 @@ import MnemeHTTPClient
 public struct HubError: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String
     /// Whether a retry may succeed.
-    var isPassing = false
+    var isTransient = false
     /// Whether the server has no such file.
     var isMissing = false
 
-    init(_ description: String, isPassing: Bool = false, isMissing: Bool = false) {
+    init(_ description: String, isTransient: Bool = false, isMissing: Bool = false) {
         self.description = description
-        self.isPassing = isPassing
+        self.isTransient = isTransient
         self.isMissing = isMissing
     }
 }

@@ -12,14 +12,14 @@ public struct ModelHub: Sendable {
         var attemptsMax = 4
         /// The delay after the first failed attempt. It grows linearly with each further failure.
         var pause = Duration.seconds(1)
-        var silenceMillisecondsMax: Int64 = 60_000
+        var idleTimeoutMilliseconds: Int64 = 60_000
     }
 
     /// A notification from `fetch`.
     public enum Event: Hashable, Sendable {
         case progress(KnownModel.File, byteCount: Int)
         /// An existing file with different content was moved to this path.
-        case setAside(path: String)
+        case movedAside(path: String)
     }
 
     /// Whether a folder contains a model, judged only by file names and sizes.
@@ -122,7 +122,7 @@ public struct ModelHub: Sendable {
         }
         try handle.synchronize()
         // Keep an existing file, since it may be the user's own fine-tuned model.
-        if rename(path, path + ".replaced") == 0 { observe(.setAside(path: path + ".replaced")) }
+        if rename(path, path + ".replaced") == 0 { observe(.movedAside(path: path + ".replaced")) }
         guard rename(partial, path) == 0 else { throw Self.systemError("cannot rename \(partial)") }
     }
 

@@ -7,20 +7,20 @@ package struct ConfigurationHistory: Hashable, Sendable {
     /// Sorted by index. The first item is the configuration at startup, from the last snapshot, or the last one
     /// applied.
     package private(set) var items: [LoggedConfiguration]
-    private var committedPlace = 0
+    private var committedOffset = 0
 
     init(base: LoggedConfiguration) { items = [base] }
 
     var newest: LoggedConfiguration { items[items.count - 1] }
     var newestIndex: LogIndex { items[items.count - 1].index }
     /// The last configuration at or below the commit index.
-    package var committed: LoggedConfiguration { items[committedPlace] }
+    package var committed: LoggedConfiguration { items[committedOffset] }
     /// The number of configurations after the committed one.
-    var uncommittedCount: Int { items.count - 1 - committedPlace }
+    var uncommittedCount: Int { items.count - 1 - committedOffset }
 
     /// Returns true if `node` is a voter in the committed configuration or any later one.
     func isVoterSinceCommitted(_ node: NodeID) -> Bool {
-        for item in items[committedPlace...] where item.configuration.isVoter(node) { return true }
+        for item in items[committedOffset...] where item.configuration.isVoter(node) { return true }
         return false
     }
 
@@ -34,22 +34,22 @@ package struct ConfigurationHistory: Hashable, Sendable {
     /// Removes the configurations at or after `index`. Returns true if the active configuration changed.
     mutating func truncate(from index: LogIndex) -> Bool {
         let before = items.count
-        while items.count - 1 > committedPlace && newestIndex >= index { items.removeLast() }
+        while items.count - 1 > committedOffset && newestIndex >= index { items.removeLast() }
         return items.count < before
     }
 
     /// Records that the commit index has reached `index`. Returns true if the committed configuration changed.
     mutating func commit(through index: LogIndex) -> Bool {
-        let before = committedPlace
-        while committedPlace + 1 < items.count && items[committedPlace + 1].index <= index { committedPlace += 1 }
-        return committedPlace != before
+        let before = committedOffset
+        while committedOffset + 1 < items.count && items[committedOffset + 1].index <= index { committedOffset += 1 }
+        return committedOffset != before
     }
 
     /// Drops all applied configurations except the last, because applied entries cannot be truncated.
     mutating func prune(through applied: LogIndex) {
-        while committedPlace > 0 && items[1].index <= applied {
+        while committedOffset > 0 && items[1].index <= applied {
             items.removeFirst()
-            committedPlace -= 1
+            committedOffset -= 1
         }
     }
 
@@ -69,6 +69,6 @@ package struct ConfigurationHistory: Hashable, Sendable {
             survivors.removeAll { $0.index <= snapshot.index }
         }
         items = [base] + survivors
-        committedPlace = 0
+        committedOffset = 0
     }
 }

@@ -29,7 +29,7 @@ public struct CoreOptions: Hashable, Sendable {
     /// Whether the leader serves reads under a leader lease (thesis §6.4.1). Off by default. All nodes must use the
     /// same value, because it also makes a node wait one election timeout after startup before voting: the node may
     /// have promised a leader not to vote before it restarted.
-    public var leaseReads: Bool
+    public var leaderLeaseReads: Bool
     /// The maximum drift between two nodes' clocks, in parts per thousand. The leader lease is shortened by this
     /// fraction.
     public var clockDriftPerThousand: Int
@@ -41,7 +41,7 @@ public struct CoreOptions: Hashable, Sendable {
     /// starts only when all initial members are present. Otherwise two nodes that lost their data directories and
     /// restarted with the initial member list could elect each other and serve an empty cluster alongside the real one
     /// (catalogue bug 9).
-    public var foundsUnanimously: Bool
+    public var bootstrapsUnanimously: Bool
     /// Identifies this node's data directory (`Member.incarnation`). Zero if there is none.
     public var incarnation: UInt64
     /// PreVote and CheckQuorum are always enabled in production. The simulator disables them because each can mask bugs
@@ -53,9 +53,10 @@ public struct CoreOptions: Hashable, Sendable {
         heartbeatTicks: Int = 1, electionTimeoutTicks: Int = 10,
         appendBytesMax: Int = 1 << 20, inflightBytesMax: Int = 8 << 20, inflightMessagesMax: Int = 64,
         uncommittedBytesMax: Int = 64 << 20, unappliedBytesMax: Int = 64 << 20, tailBytesMax: Int = 32 << 20,
-        entryBytesMax: Int = 4 << 20, readsMax: Int = 65_536, leaseReads: Bool = false, clockDriftPerThousand: Int = 10,
+        entryBytesMax: Int = 4 << 20, readsMax: Int = 65_536, leaderLeaseReads: Bool = false,
+        clockDriftPerThousand: Int = 10,
         tickNanoseconds: UInt64 = 10_000_000, featureLevelMax: UInt16 = 1,
-        foundsUnanimously: Bool = false, incarnation: UInt64 = 0,
+        bootstrapsUnanimously: Bool = false, incarnation: UInt64 = 0,
         preVote: Bool = true, checkQuorum: Bool = true
     ) {
         self.heartbeatTicks = heartbeatTicks
@@ -68,11 +69,11 @@ public struct CoreOptions: Hashable, Sendable {
         self.tailBytesMax = tailBytesMax
         self.entryBytesMax = entryBytesMax
         self.readsMax = readsMax
-        self.leaseReads = leaseReads
+        self.leaderLeaseReads = leaderLeaseReads
         self.clockDriftPerThousand = clockDriftPerThousand
         self.tickNanoseconds = tickNanoseconds
         self.featureLevelMax = featureLevelMax
-        self.foundsUnanimously = foundsUnanimously
+        self.bootstrapsUnanimously = bootstrapsUnanimously
         self.incarnation = incarnation
         self.preVote = preVote
         self.checkQuorum = checkQuorum

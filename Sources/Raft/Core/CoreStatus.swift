@@ -32,7 +32,7 @@ public struct CoreStatus: Hashable, Sendable {
     /// Whether a leadership transfer is in progress.
     public var isTransferring: Bool
     /// Whether the leader lease was valid at the last clock reading, so that reads need no quorum round.
-    public var leaseIsValid: Bool
+    public var leaderLeaseIsValid: Bool
     public var storageIsLow: Bool
     public var commit: LogIndex
     public var applied: LogIndex
@@ -67,15 +67,15 @@ extension RaftCore {
 
     /// Returns true if `peer` has not responded for an election timeout. Always true on a node that is not the leader.
     public func isSilent(_ peer: NodeID) -> Bool {
-        guard let peerIndex = placeOfPeer(peer) else { return true }
+        guard let peerIndex = indexOfPeer(peer) else { return true }
         return peers[peerIndex].silentTicks >= options.electionTimeoutTicks
     }
 
     public var status: CoreStatus {
         CoreStatus(
             nodeID: nodeID, role: role, term: hardState.term, leader: leader, configuration: configuration,
-            configurationIndex: history.newestIndex, isExcluded: standing.isRemoved || standing.isDisplaced,
-            isTransferring: transfer != nil, leaseIsValid: leaseIsValid, storageIsLow: storageIsLow,
+            configurationIndex: history.newestIndex, isExcluded: ownStatus.isRemoved || ownStatus.isDisplaced,
+            isTransferring: transfer != nil, leaderLeaseIsValid: leaderLeaseIsValid, storageIsLow: storageIsLow,
             commit: commit, applied: applied, lastIndex: log.lastIndex,
             lastTermStart: log.firstIndex(ofTermAt: log.lastIndex), base: log.base, durableIndex: durableIndex,
             peers: peers.filter { $0.departure == nil }.map {

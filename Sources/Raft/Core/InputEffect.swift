@@ -13,7 +13,7 @@ public enum Input: Hashable, Sendable {
     /// A linearizable read from a local client, identified by a `ReadID`.
     case read(ReadID)
     /// A read that is served under the leader lease if the lease is valid (thesis §6.4.1), and otherwise like `read`.
-    case leaseRead(ReadID)
+    case leaderLeaseRead(ReadID)
     /// The monotonic time, including time spent suspended. Pass it before the other inputs of a step, but read the
     /// clock after they arrived: the leader lease is checked against this time, so no read may be later. A node without
     /// leader lease reads can omit it.
@@ -77,7 +77,7 @@ public enum Effect: Hashable, Sendable {
     /// A committed configuration has removed this node, so it may stop. It no longer votes or campaigns.
     case removedFromCluster
     /// Some node's disk was rolled back. The node must stop immediately and report it, and must ignore later effects.
-    case contradiction(Contradiction)
+    case rollbackDetected(RollbackEvidence)
 }
 
 /// One durable write. Its parts are optional and are applied in this order: log reset, truncation, entries, hard state.

@@ -23,7 +23,7 @@ public enum Invariant: Int, CaseIterable, Sendable {
     case leaderCompleteness = 16
     case stateMachineSafety = 17
     case committedOnceForEver = 18
-    case leaseIsExclusive = 21
+    case leaderLeaseIsExclusive = 21
 
     /// The invariant stated as a sentence.
     public var statement: String {
@@ -48,7 +48,8 @@ public enum Invariant: Int, CaseIterable, Sendable {
         case .leaderCompleteness: "every committed entry is in the log of each later leader"
         case .stateMachineSafety: "equal applied index means equal state"
         case .committedOnceForEver: "a committed entry is durable on a quorum and never replaced"
-        case .leaseIsExclusive: "while a leader lease is valid, no other leader is elected and no transfer has started"
+        case .leaderLeaseIsExclusive:
+            "while a leader lease is valid, no other leader is elected and no transfer has started"
         }
     }
 
@@ -105,7 +106,7 @@ extension RaftCore {
         switch role {
         case .follower: break
         case .preCandidate, .candidate:
-            Invariant.require(.onlyVotersCampaign, standing.isEligible, "\(nodeID) is campaigning but is not eligible")
+            Invariant.require(.onlyVotersCampaign, ownStatus.isEligible, "\(nodeID) is campaigning but is not eligible")
         case .leader:
             // A new leader that has not committed an entry yet may not know which inherited configurations are
             // committed.

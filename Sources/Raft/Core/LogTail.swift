@@ -188,7 +188,7 @@ public struct LogTail: Sendable {
         costs.removeSubrange(keep...)
         lastIndex = from.previous
         while let run = runs.last, run.first > lastIndex { runs.removeLast() }
-        if storage.count == head { forgetStorage() }
+        if storage.count == head { clearStorage() }
     }
 
     /// Evicts entries up to `through`, which must be applied and durable, until the tail is no larger than `bytesMax`.
@@ -229,7 +229,7 @@ public struct LogTail: Sendable {
         lastIndex = position.index
         runs.removeAll()
         storage.removeAll()
-        forgetStorage()
+        clearStorage()
     }
 
     private mutating func dropHead() {
@@ -241,7 +241,7 @@ public struct LogTail: Sendable {
     /// Moves the live entries to the front once more than half of the array is evicted, for amortized constant time.
     private mutating func reclaim() {
         if head == storage.count {
-            forgetStorage()
+            clearStorage()
         } else if head > 64 && head > storage.count / 2 {
             storage.removeSubrange(0..<head)
             costs.removeSubrange(0..<head)
@@ -249,7 +249,7 @@ public struct LogTail: Sendable {
         }
     }
 
-    private mutating func forgetStorage() {
+    private mutating func clearStorage() {
         storage.removeAll(keepingCapacity: true)
         costs.removeAll(keepingCapacity: true)
         head = 0

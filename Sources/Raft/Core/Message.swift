@@ -105,19 +105,19 @@ public struct AppendReply: Hashable, Sendable {
 }
 
 /// A checksum of one node's state machine at a log index. It must be equal on all replicas.
-public struct StateMark: Hashable, Sendable {
+public struct StateChecksum: Hashable, Sendable {
     /// The applied index, or zero if there is no checksum.
     public var index: LogIndex
     /// The first eight bytes of the state digest at `index`.
-    public var word: UInt64
-    public init(index: LogIndex, word: UInt64) {
+    public var digestPrefix: UInt64
+    public init(index: LogIndex, digestPrefix: UInt64) {
         self.index = index
-        self.word = word
+        self.digestPrefix = digestPrefix
     }
     public init(index: LogIndex, digest: [UInt8]) {
-        self.init(index: index, word: digest.prefix(8).reversed().reduce(0) { $0 << 8 | UInt64($1) })
+        self.init(index: index, digestPrefix: digest.prefix(8).reversed().reduce(0) { $0 << 8 | UInt64($1) })
     }
-    public static let none = StateMark(index: .zero, word: 0)
+    public static let none = StateChecksum(index: .zero, digestPrefix: 0)
 }
 
 /// The leader's periodic message to a follower.
@@ -130,15 +130,16 @@ public struct Heartbeat: Hashable, Sendable {
     /// A receiver that lacks it reports a conflict, because the append was lost.
     public var sent: LogIndex
     /// The checksum of the leader's applied state. `RaftNode` sets and compares it; the core ignores it.
-    public var state: StateMark
+    public var state: StateChecksum
     /// The highest index at which a majority of the voters is known to have the leader's state digest, or zero if
     /// unknown.
-    public var agreed: LogIndex
+    public var majorityDigestIndex: LogIndex
     public init(
-        commit: LogIndex, round: UInt64, sent: LogIndex = .zero, state: StateMark = .none, agreed: LogIndex = .zero
+        commit: LogIndex, round: UInt64, sent: LogIndex = .zero, state: StateChecksum = .none,
+        majorityDigestIndex: LogIndex = .zero
     ) {
         self.state = state
-        self.agreed = agreed
+        self.majorityDigestIndex = majorityDigestIndex
         self.commit = commit
         self.round = round
         self.sent = sent
@@ -155,7 +156,7 @@ public struct HeartbeatReply: Hashable, Sendable {
     public var matched: LogIndex
     /// Whether the sender accepts only essential entries (see `RaftCore.isEssential`), because apply is lagging or disk
     /// space is low.
-    public var hasNoRoom: Bool
+    public var isRejectingEntries: Bool
     /// Whether the sender's disk is nearly full.
     public var storageIsLow: Bool
     /// How long the sender promises not to vote for another node, measured from when it handled the heartbeat. Zero
@@ -163,16 +164,16 @@ public struct HeartbeatReply: Hashable, Sendable {
     public var promiseNanoseconds: UInt64
     /// The sender's state checksum at the index in the heartbeat, or at an earlier index if it is behind. The core
     /// ignores it.
-    public var state: StateMark
+    public var state: StateChecksum
     public init(
-        round: UInt64, featureLevelMax: UInt16 = 0, matched: LogIndex = .zero, hasNoRoom: Bool = false,
-        storageIsLow: Bool = false, promiseNanoseconds: UInt64 = 0, state: StateMark = .none
+        round: UInt64, featureLevelMax: UInt16 = 0, matched: LogIndex = .zero, isRejectingEntries: Bool = false,
+        storageIsLow: Bool = false, promiseNanoseconds: UInt64 = 0, state: StateChecksum = .none
     ) {
         self.state = state
         self.round = round
         self.featureLevelMax = featureLevelMax
         self.matched = matched
-        self.hasNoRoom = hasNoRoom
+        self.isRejectingEntries = isRejectingEntries
         self.storageIsLow = storageIsLow
         self.promiseNanoseconds = promiseNanoseconds
     }

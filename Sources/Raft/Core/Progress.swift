@@ -27,7 +27,7 @@ public struct Progress: Hashable, Sendable {
     /// Ticks since the peer's last response, or since the election if it has not responded.
     public internal(set) var silentTicks = 0
     /// Whether the peer has responded to this leader at least once. Until then it is not assumed to be alive.
-    public internal(set) var hasAnswered = false
+    public internal(set) var hasResponded = false
 
     /// Whether the peer is a non-voting member.
     public internal(set) var isLearner = false
@@ -46,19 +46,19 @@ public struct Progress: Hashable, Sendable {
     /// Ticks spent waiting for a response without progress.
     var waitedTicks = 0
     /// The highest commit index sent to the peer.
-    package var toldCommit: LogIndex = .zero
+    package var sentCommit: LogIndex = .zero
     /// Highest read round the peer confirmed.
     package var confirmedRound: UInt64 = 0
     /// The highest round whose response promised not to vote for at least as long as the leader lease requires.
     package var promisedRound: UInt64 = 0
     /// Whether the peer last reported that it is rejecting entries. If so, only essential entries are sent.
-    package var hasNoRoom = false
+    package var isRejectingEntries = false
     public internal(set) var storageIsLow = false
     /// The number of failed leadership transfers to the peer in this term.
     var failedTransfers = 0
     /// In the `replicate` state, the last index that had been sent at the previous heartbeat and at the latest one.
-    var sentBefore: LogIndex = .zero
-    var sentLately: LogIndex = .zero
+    var sentAtPreviousHeartbeat: LogIndex = .zero
+    var sentAtLastHeartbeat: LogIndex = .zero
 
     init(peer: NodeID, next: LogIndex, nowTicks: UInt64, options: CoreOptions) {
         self.peer = peer
@@ -70,8 +70,8 @@ public struct Progress: Hashable, Sendable {
     /// Returns to probing for the last matching index, starting at `next` or `match + 1`, whichever is higher.
     mutating func becomeProbe(next: LogIndex) {
         state = .probe
-        sentBefore = .zero
-        sentLately = .zero
+        sentAtPreviousHeartbeat = .zero
+        sentAtLastHeartbeat = .zero
         self.next = max(next, match.next)
         inflight.removeAll()
         probeOutstanding = false
@@ -80,8 +80,8 @@ public struct Progress: Hashable, Sendable {
 
     mutating func becomeReplicate() {
         state = .replicate
-        sentBefore = .zero
-        sentLately = .zero
+        sentAtPreviousHeartbeat = .zero
+        sentAtLastHeartbeat = .zero
         next = match.next
         inflight.removeAll()
         probeOutstanding = false
@@ -90,8 +90,8 @@ public struct Progress: Hashable, Sendable {
 
     mutating func become(waitingFor newState: State) {
         state = newState
-        sentBefore = .zero
-        sentLately = .zero
+        sentAtPreviousHeartbeat = .zero
+        sentAtLastHeartbeat = .zero
         probeOutstanding = false
         waitedTicks = 0
         if newState == .snapshot { inflight.removeAll() }
@@ -99,14 +99,14 @@ public struct Progress: Hashable, Sendable {
 
     /// Records the last sent index at a heartbeat. Entries sent before the previous heartbeat should have arrived by
     /// now.
-    mutating func noteSent() {
-        sentBefore = sentLately
-        sentLately = state == .replicate ? next.previous : .zero
+    mutating func recordSentAtHeartbeat() {
+        sentAtPreviousHeartbeat = sentAtLastHeartbeat
+        sentAtLastHeartbeat = state == .replicate ? next.previous : .zero
     }
 
-    mutating func heard() {
+    mutating func recordResponse() {
         recentActive = true
-        hasAnswered = true
+        hasResponded = true
         silentTicks = 0
     }
 }
@@ -133,7 +133,7 @@ public struct InflightWindow: Hashable, Sendable {
     public var count: Int { items.count - head }
     public var isEmpty: Bool { count == 0 }
     /// Bytes that may still be sent; meaningless while `isFull`.
-    var roomBytes: Int { max(0, bytesMax - bytes) }
+    var availableBytes: Int { max(0, bytesMax - bytes) }
 
     /// Returns true if a message of `bytesNeeded` bytes cannot be sent now.
     func isFull(for bytesNeeded: Int) -> Bool {

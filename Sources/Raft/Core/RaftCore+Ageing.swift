@@ -5,7 +5,7 @@
 /// event can expire one timer (`age…`), and the next `tick` then handles the timeout as it would in production.
 extension RaftCore {
     /// Resets the timers and the random generator to canonical values, with the longest election timeout.
-    package mutating func forgetElapsedTime() {
+    package mutating func resetElapsedTime() {
         electionElapsedTicks =
             leader != nil && role != .leader && electionElapsedTicks >= options.electionTimeoutTicks
             ? options.electionTimeoutTicks : 0
@@ -20,8 +20,8 @@ extension RaftCore {
             peers[index].silentTicks = isSilent ? options.electionTimeoutTicks : 0
             peers[index].steadyTicks = 0
             peers[index].failedTransfers = 0
-            peers[index].sentBefore = .zero
-            peers[index].sentLately = .zero
+            peers[index].sentAtPreviousHeartbeat = .zero
+            peers[index].sentAtLastHeartbeat = .zero
             peers[index].catchUp.startedTicks = 0
             peers[index].departure?.deadlineTicks = UInt64(10 * options.electionTimeoutTicks)
         }
@@ -29,9 +29,9 @@ extension RaftCore {
         nextHandoverTicks = 0
         handoverFailures = 0
         applyStalledTicks = 0
-        lastIndexBefore = .zero
-        lastIndexLately = .zero
-        reads.askedTicks = 0
+        lastIndexAtPreviousHeartbeat = .zero
+        lastIndexAtLastHeartbeat = .zero
+        reads.ticksSinceRequest = 0
         random = SplitMix64(seed: 0)
         ignoredMessages = 0
     }
@@ -68,5 +68,5 @@ extension RaftCore {
 
     /// Makes read request contexts deterministic and unique within an exploration.
     /// - Parameter start: the number of this start of the process. Must be below 2¹⁶.
-    package mutating func nameReads(start: UInt64) { reads.nextContext = nodeID.rawValue << 32 | start << 16 }
+    package mutating func seedReadContexts(start: UInt64) { reads.nextContext = nodeID.rawValue << 32 | start << 16 }
 }

@@ -33,7 +33,7 @@ extension RaftCore {
     /// Returns true if the peer has not responded for an election timeout, or never has. A new leader that assumed that
     /// all peers were alive could enter a joint configuration that it can never leave (bug 28, at the start of a term).
     func isSilent(peerAt peerIndex: Int) -> Bool {
-        !peers[peerIndex].hasAnswered || peers[peerIndex].silentTicks >= options.electionTimeoutTicks
+        !peers[peerIndex].hasResponded || peers[peerIndex].silentTicks >= options.electionTimeoutTicks
     }
 
     mutating func tickCatchUp(at peerIndex: Int) {
@@ -56,7 +56,7 @@ extension RaftCore {
         }
         guard !ready.isEmpty else { return false }
         do {
-            let next = bindingDirectories(of: try configuration.applying(MembershipChange(promote: ready)))
+            let next = recordingIncarnations(in: try configuration.applying(MembershipChange(promote: ready)))
             guard isReachable(next) else { return false }
             appendConfiguration(next, proposal: .none)
             return true
@@ -69,12 +69,12 @@ extension RaftCore {
     /// Returns `next` with the incarnations that this leader has seen filled in. The entry that makes a node a voter
     /// must also record its incarnation. Otherwise the node could vote, lose its data directory and vote again
     /// undetected.
-    func bindingDirectories(of next: Configuration) -> Configuration {
+    func recordingIncarnations(in next: Configuration) -> Configuration {
         var incarnations: [(id: NodeID, incarnation: UInt64)] = []
         for member in next.members where member.incarnation == 0 {
             let heard =
                 member.id == nodeID
-                ? options.incarnation : placeOfPeer(member.id).map { peers[$0].incarnation } ?? 0
+                ? options.incarnation : indexOfPeer(member.id).map { peers[$0].incarnation } ?? 0
             if heard != 0 { incarnations.append((member.id, heard)) }
         }
         return next.refining(incarnations: incarnations, featureLevel: next.featureLevel)
@@ -85,7 +85,7 @@ extension RaftCore {
     private var commonFeatureLevel: UInt16 {
         var level = options.featureLevelMax
         for member in configuration.members where member.id != nodeID {
-            guard let peerIndex = placeOfPeer(member.id), !isSilent(peerAt: peerIndex) else { return 0 }
+            guard let peerIndex = indexOfPeer(member.id), !isSilent(peerAt: peerIndex) else { return 0 }
             level = min(level, peers[peerIndex].featureLevelMax)
         }
         return level
@@ -94,7 +94,7 @@ extension RaftCore {
     private mutating func refineConfiguration() {
         // The incarnation is a good seed: it is random and unique to this data directory, which belongs to only one
         // cluster.
-        let next = bindingDirectories(of: configuration).refining(incarnations: [], featureLevel: commonFeatureLevel)
+        let next = recordingIncarnations(in: configuration).refining(incarnations: [], featureLevel: commonFeatureLevel)
             .identified(seed: options.incarnation)
         if next != configuration { appendConfiguration(next, proposal: .none) }
     }

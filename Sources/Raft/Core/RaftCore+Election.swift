@@ -8,24 +8,24 @@ extension RaftCore {
     mutating func tickElection() {
         electionElapsedTicks += 1
         guard isPromotable else {
-            forgetSilentLeader()
+            clearUnresponsiveLeader()
             return
         }
         let isDue = electionElapsedTicks >= electionDeadlineTicks
         if isSoleVoter {
             // A sole voter needs no votes. It waits only if a removed leader is about to transfer leadership to it.
             if role == .follower && (leader == nil || isDue) { campaign(isTransfer: false) }
-        } else if isDue && !keepsPromise {
+        } else if isDue && !hasActivePromise {
             if options.preVote { preCampaign() } else { campaign(isTransfer: false) }
         }
     }
 
     /// Clears an unresponsive leader after the election timeout on a node that cannot campaign. Otherwise its reads and
     /// proposals would wait indefinitely.
-    private mutating func forgetSilentLeader() {
+    private mutating func clearUnresponsiveLeader() {
         guard leader != nil, electionElapsedTicks >= electionDeadlineTicks else { return }
         leader = nil
-        leaderOfReadsChanged()
+        updateReadsForLeaderChange()
     }
 
     mutating func tickLeader() {
@@ -49,8 +49,8 @@ extension RaftCore {
         tickHandover()
         tickConfiguration()
         if heartbeatElapsedTicks >= options.heartbeatTicks {
-            if options.leaseReads || hasDepartingPeers { reads.round += 1 }
-            for peerIndex in peers.indices { peers[peerIndex].noteSent() }
+            if options.leaderLeaseReads || hasDepartingPeers { reads.round += 1 }
+            for peerIndex in peers.indices { peers[peerIndex].recordSentAtHeartbeat() }
             broadcastHeartbeat()
         }
     }
@@ -83,19 +83,19 @@ extension RaftCore {
             refuseLeaderReads()
             peers.removeAll()
             transfer = nil
-            forgetLease()
+            dropLeaderLease()
         }
         role = .follower
         if termChanged || roleChanged || newLeader != leader {
             verified = commit
             acknowledged = .zero
             refusedForSpace = false
-            drawElectionDeadline()
+            randomizeElectionDeadline()
         }
         if roleChanged || newLeader != nil { electionElapsedTicks = 0 }
         let leaderChanged = newLeader != leader
         leader = newLeader
-        if leaderChanged { leaderOfReadsChanged() }
+        if leaderChanged { updateReadsForLeaderChange() }
     }
 
     /// Starts a PreVote round, which tests whether an election could be won without changing any node's term.
@@ -130,7 +130,7 @@ extension RaftCore {
 
     private func requireMayCampaign() {
         Invariant.require(
-            .onlyVotersCampaign, standing.isEligible,
+            .onlyVotersCampaign, ownStatus.isEligible,
             "\(nodeID) is not eligible to campaign among \(configuration.memberIDs)")
     }
 
@@ -138,10 +138,10 @@ extension RaftCore {
         granted.removeAll()
         refused.removeAll()
         electionElapsedTicks = 0
-        drawElectionDeadline()
+        randomizeElectionDeadline()
         let hadLeader = leader != nil
         leader = nil
-        if hadLeader { leaderOfReadsChanged() }
+        if hadLeader { updateReadsForLeaderChange() }
     }
 
     private mutating func becomeLeader() {
@@ -160,9 +160,9 @@ extension RaftCore {
         transfer = nil
         handoverFailures = 0
         applyStalledTicks = 0
-        lease.isForfeit = false
-        lastIndexBefore = log.lastIndex
-        lastIndexLately = log.lastIndex
+        leaderLease.isForfeit = false
+        lastIndexAtPreviousHeartbeat = log.lastIndex
+        lastIndexAtLastHeartbeat = log.lastIndex
         // Until this no-op is committed, the leader cannot commit entries of earlier terms or serve reads (§6.4).
         appendAsLeader(kind: .noop, proposal: .none, payload: [])
     }
@@ -205,7 +205,7 @@ extension RaftCore {
     /// Likewise, an empty node started with the initial member list votes only for candidates with an empty log. A
     /// candidate that has entries is counting on a previous data directory.
     private func mayVote(for request: VoteRequest) -> Bool {
-        guard !standing.isRemoved, !standing.isDisplaced, !configuration.isNone else { return false }
+        guard !ownStatus.isRemoved, !ownStatus.isDisplaced, !configuration.isNone else { return false }
         return !isFresh || log.lastIndex > .zero || request.last.index == .zero
     }
 
@@ -220,7 +220,7 @@ extension RaftCore {
         let free =
             hardState.vote == message.from
             || (hardState.vote == nil && leader == nil && mayVote(for: request)
-                && (request.isTransfer || !keepsPromise))
+                && (request.isTransfer || !hasActivePromise))
         let grant = free && isUpToDate(request.last)
         if grant {
             isFresh = false
@@ -260,7 +260,7 @@ extension RaftCore {
 
     private func outcome() -> VoteOutcome {
         let outcome = configuration.tally(granted: { granted.contains($0) }, refused: { refused.contains($0) })
-        return outcome == .won && !isWonByKnownDirectories ? .pending : outcome
+        return outcome == .won && !isWonByKnownIncarnations ? .pending : outcome
     }
 
     /// Whether the election is won even if some votes came from data directories that replaced lost ones. Only an
@@ -270,8 +270,8 @@ extension RaftCore {
     ///  2. n3 loses its directory and restarts empty with the initial member list. n1 fails.
     ///  3. n2 returns. With only the new n3's vote, it would lead without the entries that n1 and the lost disk
     ///  committed.
-    private var isWonByKnownDirectories: Bool {
-        guard options.foundsUnanimously else { return true }
+    private var isWonByKnownIncarnations: Bool {
+        guard options.bootstrapsUnanimously else { return true }
         let isKnown =
             log.lastIndex > .zero
             && configuration.hasQuorum { node in

@@ -11,7 +11,7 @@ extension RaftCore {
             verified = max(verified, heartbeat.commit)
             raiseCommit(to: heartbeat.commit)
         } else if log.lastIndex > .zero {
-            contradict(.acknowledgedIsMissing(heartbeat.commit), shownBy: message.from)
+            reportRollback(.acknowledgedIsMissing(heartbeat.commit), shownBy: message.from)
             return
         } else {
             // The heartbeat was meant for this node's previous data directory. The leader ignores replies from the new
@@ -20,7 +20,7 @@ extension RaftCore {
         }
         let reply = HeartbeatReply(
             round: heartbeat.round, featureLevelMax: options.featureLevelMax, matched: min(verified, durableIndex),
-            hasNoRoom: refusedForSpace || (storageIsLow && graceEntries == 0), storageIsLow: storageIsLow,
+            isRejectingEntries: refusedForSpace || (storageIsLow && graceEntries == 0), storageIsLow: storageIsLow,
             promiseNanoseconds: promisedNanoseconds)
         send(to: message.from, .heartbeatReply(reply))
         // Entries sent a heartbeat interval ago have not arrived, so they were lost. Report it now, because without a
@@ -38,7 +38,7 @@ extension RaftCore {
             skipped == 0
             ? request.previous : skipped > request.entries.count ? end : request.entries[skipped - 1].position
         if let own = committedEntry(differingFrom: previous) {
-            contradict(.committedDiffers(own: own, leaders: previous), shownBy: message.from)
+            reportRollback(.committedDiffers(own: own, leaders: previous), shownBy: message.from)
             return
         }
         guard skipped <= request.entries.count else {
@@ -51,25 +51,26 @@ extension RaftCore {
             // has capacity.
             return
         }
-        if let finding = changeOfLeader(request.entries, from: skipped) {
-            contradict(finding, shownBy: message.from)
+        if let finding = findLeaderInconsistency(request.entries, from: skipped) {
+            reportRollback(finding, shownBy: message.from)
             return
         }
-        guard let taken = takeIn(request.entries, from: skipped, after: previous, leaderCommit: request.commit) else {
+        guard let taken = acceptEntries(request.entries, from: skipped, after: previous, leaderCommit: request.commit)
+        else {
             ignoredMessages += 1
             return
         }
         verified = max(verified, taken.through)
         raiseCommit(to: min(request.commit, taken.through))
         // If no entry was accepted, a response would only make the leader resend them all immediately (bug 72).
-        if taken.hadNoRoom { return }
+        if taken.rejectedAll { return }
         // A commit-only append needs no response if its position has already been acknowledged.
         acknowledge(through: taken.through, mayStaySilent: request.entries.isEmpty && commit > commitBefore)
     }
 
     /// Detects two things that a correct leader never does: changing an entry it has already sent in this term, and
     /// having two different entries with the same index and term.
-    private func changeOfLeader(_ entries: [Entry], from start: Int) -> Contradiction.Finding? {
+    private func findLeaderInconsistency(_ entries: [Entry], from start: Int) -> RollbackEvidence.Finding? {
         for entry in entries[start...] {
             guard entry.index <= log.lastIndex, let own = log.term(at: entry.index) else { return nil }
             if own != entry.term {
@@ -83,30 +84,30 @@ extension RaftCore {
         return nil
     }
 
-    private struct TakenIn {
+    private struct AcceptResult {
         /// The last index in the message that now matches the leader's log.
         var through: LogIndex
-        var hadNoRoom = false
+        var rejectedAll = false
     }
 
     /// Appends the new entries in `entries[start...]`, which follow `previous` and must not conflict with verified
     /// entries. Returns nil if a configuration entry cannot be decoded.
-    private mutating func takeIn(
+    private mutating func acceptEntries(
         _ entries: [Entry], from start: Int, after previous: LogPosition, leaderCommit: LogIndex
-    ) -> TakenIn? {
+    ) -> AcceptResult? {
         var offset = start
         while offset < entries.count && log.matches(entries[offset].position) { offset += 1 }
         guard offset < entries.count else {
             let end = entries.last?.index ?? previous.index
-            return TakenIn(through: end)
+            return AcceptResult(through: end)
         }
         let first = entries[offset].index
         let end = endOfAcceptance(entries, from: offset, leaderCommit: leaderCommit)
-        guard end > offset else { return TakenIn(through: first.previous, hadNoRoom: true) }
+        guard end > offset else { return AcceptResult(through: first.previous, rejectedAll: true) }
         guard RaftCore.configurationsAreReadable(entries[offset..<end]) else { return nil }
         if first <= log.lastIndex { truncateLog(from: first) }
         for entry in entries[offset..<end] { appendToLog(entry) }
-        return TakenIn(through: entries[end - 1].index)
+        return AcceptResult(through: entries[end - 1].index)
     }
 
     /// Returns the end offset of the entries that can be accepted under backpressure. Only committed, unapplied bytes
@@ -146,7 +147,7 @@ extension RaftCore {
 
     /// Asks the leader to resume sending once this follower has capacity again, instead of waiting for the leader's
     /// timeout.
-    mutating func askForRefusedEntries() {
+    mutating func requestRejectedEntries() {
         guard refusedForSpace, !storageIsLow, role == .follower, leader != nil,
             log.bytes(after: applied, through: commit) <= options.unappliedBytesMax / 2
         else { return }

@@ -29,8 +29,8 @@ extension RaftCore {
     /// Activates the newest configuration in the history after an append, truncation or snapshot.
     mutating func configurationChanged() {
         configuration = history.newest.configuration
-        configurationIsNews = true
-        refreshStanding()
+        configurationNeedsReport = true
+        refreshOwnStatus()
         switch role {
         case .leader: followConfigurationAsLeader()
         case .preCandidate, .candidate:
@@ -40,21 +40,21 @@ extension RaftCore {
     }
 
     /// Recomputes `ownStatus` from the configurations. It is cached because every tick and step reads it.
-    mutating func refreshStanding() {
-        standing.isVoter = configuration.isVoter(nodeID)
-        standing.mayLead = standing.isVoter || history.isVoterSinceCommitted(nodeID)
-        standing.isRemoved = standing.wasTold || history.committed.configuration.wasRemoved(nodeID)
-        standing.hasLowerPriority = configuration.priority(of: nodeID) < configuration.priorityMax
+    mutating func refreshOwnStatus() {
+        ownStatus.isVoter = configuration.isVoter(nodeID)
+        ownStatus.mayLead = ownStatus.isVoter || history.isVoterSinceCommitted(nodeID)
+        ownStatus.isRemoved = ownStatus.wasNotifiedOfRemoval || history.committed.configuration.wasRemoved(nodeID)
+        ownStatus.hasLowerPriority = configuration.priority(of: nodeID) < configuration.priorityMax
         let bound = configuration.incarnation(of: nodeID) ?? 0
-        standing.isDisplaced = bound != 0 && bound != options.incarnation
+        ownStatus.isDisplaced = bound != 0 && bound != options.incarnation
     }
 
     /// Handles a peer's report that this node has been removed. The node missed the entry while it was disconnected. It
     /// stops campaigning for good, so it no longer disturbs the cluster and the process can exit.
     mutating func learnOfRemoval() {
-        guard role == .preCandidate || role == .candidate, !standing.wasTold else { return }
-        standing.wasTold = true
-        refreshStanding()
+        guard role == .preCandidate || role == .candidate, !ownStatus.wasNotifiedOfRemoval else { return }
+        ownStatus.wasNotifiedOfRemoval = true
+        refreshOwnStatus()
         becomeFollower(term: term, leader: nil)
     }
 
@@ -66,7 +66,7 @@ extension RaftCore {
     ///  1. n1 leads the committed joint configuration {2}/{1}, appends {2} to its own disk only, and restarts.
     ///  2. n2 is in the joint configuration and needs n1's vote, but n1 refuses because its log is longer.
     ///  3. Only n1 can win. n2 votes for it, and n1 commits {2} without counting itself and transfers leadership.
-    package var isPromotable: Bool { standing.isEligible && !diskHangs }
+    package var isPromotable: Bool { ownStatus.isEligible && !diskHangs }
 
     // MARK: Changes
 
@@ -91,12 +91,12 @@ extension RaftCore {
         let next: Configuration
         do {
             change = try MembershipChange.decode(proposal.payload)
-            next = bindingDirectories(of: try configuration.applying(change))
+            next = recordingIncarnations(in: try configuration.applying(change))
         } catch {
             return .invalidChange
         }
         for id in change.promote {
-            guard let peerIndex = placeOfPeer(id), peers[peerIndex].catchUp.isCaughtUp else { return .notCaughtUp }
+            guard let peerIndex = indexOfPeer(id), peers[peerIndex].catchUp.isCaughtUp else { return .notCaughtUp }
         }
         guard isReachable(next) else { return .quorumUnreachable }
         appendConfiguration(next, proposal: proposal.id)
@@ -108,7 +108,7 @@ extension RaftCore {
     func isReachable(_ next: Configuration) -> Bool {
         next.hasQuorum { node in
             if node == nodeID { return true }
-            guard let peerIndex = placeOfPeer(node) else { return false }
+            guard let peerIndex = indexOfPeer(node) else { return false }
             return !isSilent(peerAt: peerIndex)
         }
     }
@@ -131,7 +131,7 @@ extension RaftCore {
     /// The same code handles the case in which L1 does not fail.
     mutating func advanceMembership() {
         let isSettled = history.newestIndex <= commit && ownTermIsCommitted
-        guard configuration.isJoint || !standing.isVoter, transfer == nil, isSettled else { return }
+        guard configuration.isJoint || !ownStatus.isVoter, transfer == nil, isSettled else { return }
         if configuration.isJoint {
             appendConfiguration(configuration.leavingJoint(), proposal: .none)
         } else if !startTransfer(to: nil) {
@@ -142,7 +142,7 @@ extension RaftCore {
 }
 
 /// This node's membership status, derived from the configuration history.
-package struct OwnStanding: Hashable, Sendable {
+package struct OwnStatus: Hashable, Sendable {
     /// Whether it is a voter in the active configuration.
     var isVoter = false
     /// Whether it is a voter in the committed configuration or any later one.
@@ -150,7 +150,7 @@ package struct OwnStanding: Hashable, Sendable {
     /// Whether a committed configuration has removed it.
     var isRemoved = false
     /// Whether a peer has reported its removal.
-    package var wasTold = false
+    package var wasNotifiedOfRemoval = false
     /// Whether another voter has a higher leadership priority.
     var hasLowerPriority = false
     /// Whether the configuration records a different data directory for its id.

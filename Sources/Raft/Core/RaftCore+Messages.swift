@@ -8,13 +8,13 @@ extension RaftCore {
 
     mutating func receive(_ message: Message) {
         guard message.to == nodeID, message.from != nodeID, message.from.rawValue != 0,
-            RaftCore.isPlausible(message), !isStranger(message)
+            RaftCore.isPlausible(message), !hasWrongIncarnation(message)
         else {
             ignoredMessages += 1
             return
         }
-        if wasRemoved(message.from) && !isHeardDespiteRemoval(message) {
-            answerRemoved(message)
+        if wasRemoved(message.from) && !isAcceptedDespiteRemoval(message) {
+            respondToRemovedNode(message)
             return
         }
         switch message.body {
@@ -60,14 +60,14 @@ extension RaftCore {
         case .voteReply(let reply):
             if isCurrent { receiveVoteReply(message, reply) }
         case .append(let request):
-            if isCurrent { receiveAppend(message, request) } else { answerStaleAppend(message, request) }
+            if isCurrent { receiveAppend(message, request) } else { rejectStaleAppend(message, request) }
         case .appendReply(let reply):
             if isCurrent && role == .leader { receiveAppendReply(message, reply) }
         case .heartbeat(let heartbeat):
             if isCurrent {
                 receiveHeartbeat(message, heartbeat)
             } else {
-                answerStaleHeartbeat(message)
+                rejectStaleHeartbeat(message)
             }
         case .heartbeatReply(let reply):
             if isCurrent && role == .leader { receiveHeartbeatReply(message, reply) }
@@ -75,7 +75,7 @@ extension RaftCore {
             guard isCurrent, acceptsLeader(message.from), let own = committedEntry(differingFrom: chunk.position) else {
                 return
             }
-            contradict(.snapshotDiffers(own: own, snapshot: chunk.position), shownBy: message.from)
+            reportRollback(.snapshotDiffers(own: own, snapshot: chunk.position), shownBy: message.from)
         case .forward(let request):
             receiveForward(message, request)
         case .forwardRefused(let refusal):
@@ -92,13 +92,13 @@ extension RaftCore {
     }
 
     /// Responds to a stale leader. Only the higher term matters: the sender steps down and ignores the body (bug 37).
-    private mutating func answerStaleAppend(_ message: Message, _ request: AppendRequest) {
+    private mutating func rejectStaleAppend(_ message: Message, _ request: AppendRequest) {
         let result = AppendReply.Result.conflict(
             rejected: request.previous.index, hint: .zero, lastIndex: log.lastIndex)
         send(to: message.from, .appendReply(AppendReply(result: result)))
     }
 
-    private mutating func answerStaleHeartbeat(_ message: Message) {
+    private mutating func rejectStaleHeartbeat(_ message: Message) {
         send(to: message.from, .heartbeatReply(HeartbeatReply(round: 0, featureLevelMax: options.featureLevelMax)))
     }
 
@@ -106,14 +106,14 @@ extension RaftCore {
 
     /// Returns true if the sender is acceptable. The node uses this for messages that it handles itself, such as
     /// snapshots.
-    public func listens(to message: Message) -> Bool {
-        !isStranger(message) && (!wasRemoved(message.from) || isHeardDespiteRemoval(message))
+    public func acceptsSender(of message: Message) -> Bool {
+        !hasWrongIncarnation(message) && (!wasRemoved(message.from) || isAcceptedDespiteRemoval(message))
     }
 
     /// Returns true if the message has a member's id but a different incarnation. That member lost its disk, including
     /// its votes and acknowledgements (catalogue bug 9). Unknown ids are accepted, because this node's configuration
     /// may be out of date.
-    private func isStranger(_ message: Message) -> Bool {
+    private func hasWrongIncarnation(_ message: Message) -> Bool {
         let bound =
             configuration.incarnation(of: message.from)
             ?? history.committed.configuration.incarnation(of: message.from) ?? 0
@@ -127,13 +127,13 @@ extension RaftCore {
 
     /// Allows two kinds of messages from removed nodes: those of a removed leader until it transfers leadership, and a
     /// departing peer's responses to the leader.
-    private func isHeardDespiteRemoval(_ message: Message) -> Bool {
+    private func isAcceptedDespiteRemoval(_ message: Message) -> Bool {
         guard message.term == term else { return false }
         switch message.body {
         case .append, .heartbeat, .timeoutNow, .snapshotChunk, .readReply, .forwardRefused:
             return role == .follower && leader == message.from
         case .appendReply, .heartbeatReply, .snapshotReply:
-            return role == .leader && placeOfPeer(message.from) != nil
+            return role == .leader && indexOfPeer(message.from) != nil
         case .preVoteRequest, .preVoteReply, .voteRequest, .voteReply, .forward, .readRequest, .transferRequest:
             return false
         }
@@ -141,12 +141,12 @@ extension RaftCore {
 
     /// Tells a removed node that it was removed or that its term is stale. Its messages never change this node's term,
     /// vote or timers (catalogue bug 34).
-    private mutating func answerRemoved(_ message: Message) {
+    private mutating func respondToRemovedNode(_ message: Message) {
         switch message.body {
         case .preVoteRequest: send(to: message.from, .preVoteReply(VoteReply(granted: false, isRemoved: true)))
         case .voteRequest: send(to: message.from, .voteReply(VoteReply(granted: false, isRemoved: true)))
-        case .append(let request) where message.term < term: answerStaleAppend(message, request)
-        case .heartbeat where message.term < term: answerStaleHeartbeat(message)
+        case .append(let request) where message.term < term: rejectStaleAppend(message, request)
+        case .heartbeat where message.term < term: rejectStaleHeartbeat(message)
         default: break
         }
     }
@@ -155,12 +155,12 @@ extension RaftCore {
     /// has a different leader.
     mutating func acceptsLeader(_ sender: NodeID) -> Bool {
         if let leader, leader != sender {
-            contradict(.secondLeader(leader: leader), shownBy: sender)
+            reportRollback(.secondLeader(leader: leader), shownBy: sender)
             return false
         }
         if role != .follower || leader == nil { becomeFollower(term: term, leader: sender) }
         electionElapsedTicks = 0
-        promise()
+        renewPromise()
         return true
     }
 
@@ -171,7 +171,7 @@ extension RaftCore {
 
     /// Whether this node rejects elections that the leader did not request. Without CheckQuorum an isolated leader
     /// never steps down, so followers must not protect it.
-    var protectsLeader: Bool { (options.checkQuorum && hearsLeader) || keepsPromise }
+    var protectsLeader: Bool { (options.checkQuorum && hearsLeader) || hasActivePromise }
 
     /// Checks only that the message is well formed: numbers are in range, and entries are contiguous and in term order
     /// (catalogue bugs 12, 13).

@@ -10,7 +10,7 @@ package struct Departure: Hashable, Sendable {
     var deadlineTicks: UInt64
     /// The heartbeat round whose response proves that the peer knows its removal is committed. nil until the removal is
     /// committed and replicated to the peer.
-    package var farewellRound: UInt64?
+    package var finalRound: UInt64?
 }
 
 extension RaftCore {
@@ -20,7 +20,7 @@ extension RaftCore {
         var next: [Progress] = []
         for member in configuration.members where member.id != nodeID {
             var progress =
-                placeOfPeer(member.id).map { peers[$0] }
+                indexOfPeer(member.id).map { peers[$0] }
                 ?? Progress(peer: member.id, next: log.lastIndex.next, nowTicks: nowTicks, options: options)
             progress.isLearner = !configuration.isVoter(member.id)
             next.append(progress)
@@ -36,7 +36,7 @@ extension RaftCore {
         peers = next.sorted { $0.peer < $1.peer }
         seenProposals.removeAll { !configuration.isMember($0.origin) }
         commitCheckNeeded = true
-        forgetLease()
+        dropLeaderLease()
     }
 
     var hasDepartingPeers: Bool {
@@ -48,28 +48,28 @@ extension RaftCore {
     mutating func tickDepartures() {
         guard hasDepartingPeers else { return }
         for peerIndex in peers.indices {
-            guard let departure = peers[peerIndex].departure, departure.farewellRound == nil else { continue }
+            guard let departure = peers[peerIndex].departure, departure.finalRound == nil else { continue }
             // The next heartbeat to this peer carries a commit index that covers its removal.
             if min(peers[peerIndex].match, commit) >= departure.index {
-                peers[peerIndex].departure?.farewellRound = reads.round + 1
+                peers[peerIndex].departure?.finalRound = reads.round + 1
             }
         }
         peers.removeAll { progress in
             guard let departure = progress.departure else { return false }
             if nowTicks >= departure.deadlineTicks { return true }
-            return departure.farewellRound.map { progress.confirmedRound >= $0 } ?? false
+            return departure.finalRound.map { progress.confirmedRound >= $0 } ?? false
         }
     }
 
     /// Records a response from a peer, or returns false to ignore it. The first response of the term fixes the peer's
     /// incarnation. A different incarnation may lack the entries that the first acknowledged (catalogue bug 9).
-    mutating func hearPeer(at peerIndex: Int, _ message: Message) -> Bool {
+    mutating func acceptResponse(at peerIndex: Int, _ message: Message) -> Bool {
         if peers[peerIndex].incarnation == 0 { peers[peerIndex].incarnation = message.incarnation }
         guard peers[peerIndex].incarnation == message.incarnation else {
             ignoredMessages += 1
             return false
         }
-        peers[peerIndex].heard()
+        peers[peerIndex].recordResponse()
         return true
     }
 }

@@ -54,7 +54,7 @@ extension RaftCore {
         Invariant.require(.committedNeverTruncated, from > commit, "cut from \(from), commit is \(commit)")
         log.truncate(from: from)
         if history.truncate(from: from) { configurationChanged() }
-        forgetDurability(after: from.previous)
+        lowerDurableIndex(after: from.previous)
         if let first = staged.firstEntry {
             // Entries appended in this step have not been passed to storage, so they need no truncation there.
             if from > first { return }
@@ -66,14 +66,14 @@ extension RaftCore {
 
     mutating func resetLog(to position: LogPosition) {
         log.reset(to: position)
-        forgetDurability(after: position.index)
+        lowerDurableIndex(after: position.index)
         durableIndex = position.index
         staged.resetTo = position
         staged.truncateFrom = nil
         staged.firstEntry = nil
     }
 
-    private mutating func forgetDurability(after index: LogIndex) {
+    private mutating func lowerDurableIndex(after index: LogIndex) {
         durableIndex = min(durableIndex, index)
         for writeIndex in pendingWrites.indices where pendingWrites[writeIndex].lastIndex > index {
             pendingWrites[writeIndex].lastIndex = index
@@ -144,7 +144,7 @@ extension RaftCore {
         for item in held {
             if item.sequence > durableSequence {
                 kept.append(item)
-            } else if isStillMeant(item.message) {
+            } else if isStillCurrent(item.message) {
                 outbox.append(.send(item.message))
             }
         }
@@ -153,7 +153,7 @@ extension RaftCore {
 
     /// Returns false for a held message that is obsolete: one from an earlier term, or a vote request of a finished
     /// campaign.
-    private func isStillMeant(_ message: Message) -> Bool {
+    private func isStillCurrent(_ message: Message) -> Bool {
         switch message.body {
         case .voteRequest: role == .candidate && message.term == term
         case .preVoteRequest: role == .preCandidate && message.term == term.next

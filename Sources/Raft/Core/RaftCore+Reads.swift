@@ -11,7 +11,7 @@ package struct RemoteRead: Hashable, Sendable {
 }
 
 /// A ReadIndex request that this follower has sent. Its response serves the reads that arrived before it was sent.
-package struct AskedName: Hashable, Sendable {
+package struct SentReadRequest: Hashable, Sendable {
     package var context: UInt64
     /// The number of reads at the front of `requested` that this request covers.
     package var readCount: Int
@@ -23,7 +23,7 @@ package struct ReadQueue: Hashable, Sendable {
     package var waiting: [ReadID] = []
     // Leader.
     /// Reads served under the leader lease in the current step.
-    var leased: [ReadID] = []
+    var underLeaderLease: [ReadID] = []
     package var remoteWaiting: [RemoteRead] = []
     package var confirming: [ReadID] = []
     package var remoteConfirming: [RemoteRead] = []
@@ -34,17 +34,18 @@ package struct ReadQueue: Hashable, Sendable {
     /// the same term again after a restart.
     package var round: UInt64 = 0
     // Follower: the reads for which a read index has been requested, in arrival order.
-    package var asked: [ReadID] = []
+    package var requested: [ReadID] = []
     /// The outstanding requests, oldest first.
-    package var askedNames: [AskedName] = []
-    var askedTicks = 0
+    package var sentRequests: [SentReadRequest] = []
+    var ticksSinceRequest = 0
     /// Starts at a random value, so that responses addressed to an earlier process of this node do not match.
     package var nextContext: UInt64
 
     init(firstContext: UInt64) { nextContext = firstContext }
 
     var count: Int {
-        waiting.count + leased.count + confirming.count + asked.count + remoteWaiting.count + remoteConfirming.count
+        waiting.count + underLeaderLease.count + confirming.count + requested.count + remoteWaiting.count
+            + remoteConfirming.count
     }
 }
 
@@ -85,7 +86,7 @@ extension RaftCore {
     /// its term, so it is equivalent to a heartbeat response. If that follower and this node are a quorum, as with
     /// three voters, no later term had a leader when the reads arrived.
     private func provesLeadership(_ request: Message) -> Bool {
-        guard request.term == term, ownTermIsCommitted, let peerIndex = placeOfPeer(request.from),
+        guard request.term == term, ownTermIsCommitted, let peerIndex = indexOfPeer(request.from),
             peers[peerIndex].incarnation == request.incarnation
         else { return false }
         return configuration.hasQuorum { $0 == nodeID || $0 == request.from }
@@ -132,10 +133,10 @@ extension RaftCore {
 
     /// Releases the reads accepted under the leader lease in one effect. The commit index can only have increased since
     /// they were accepted.
-    mutating func answerLeasedReads() {
-        guard !reads.leased.isEmpty else { return }
-        outbox.append(.readReady(reads: reads.leased, index: commit))
-        reads.leased.removeAll(keepingCapacity: true)
+    mutating func releaseLeaderLeaseReads() {
+        guard !reads.underLeaderLease.isEmpty else { return }
+        outbox.append(.readReady(reads: reads.underLeaderLease, index: commit))
+        reads.underLeaderLease.removeAll(keepingCapacity: true)
     }
 
     /// Rejects all unconfirmed reads when leadership is lost (catalogue bug 50).
@@ -154,68 +155,68 @@ extension RaftCore {
     // MARK: Follower
 
     /// The maximum number of outstanding retries. A response to an older request is ignored.
-    private static let askedNamesMax = 32
+    private static let sentRequestsMax = 32
 
     /// Requests a read index for all waiting reads, unless a request is outstanding. Called once per step.
-    mutating func askForReads() {
-        guard role == .follower, let leader, reads.askedNames.isEmpty, !reads.waiting.isEmpty else { return }
-        swap(&reads.asked, &reads.waiting)
-        ask(leader)
+    mutating func requestReadIndex() {
+        guard role == .follower, let leader, reads.sentRequests.isEmpty, !reads.waiting.isEmpty else { return }
+        swap(&reads.requested, &reads.waiting)
+        sendReadRequest(leader)
     }
 
-    private mutating func ask(_ leader: NodeID) {
-        if reads.askedNames.count == Self.askedNamesMax { reads.askedNames.removeFirst() }
-        reads.askedNames.append(AskedName(context: reads.nextContext, readCount: reads.asked.count))
-        reads.askedTicks = 0
+    private mutating func sendReadRequest(_ leader: NodeID) {
+        if reads.sentRequests.count == Self.sentRequestsMax { reads.sentRequests.removeFirst() }
+        reads.sentRequests.append(SentReadRequest(context: reads.nextContext, readCount: reads.requested.count))
+        reads.ticksSinceRequest = 0
         send(to: leader, .readRequest(ReadRequest(context: reads.nextContext)))
         reads.nextContext &+= 1
     }
 
     mutating func receiveReadReply(_ reply: ReadReply) {
-        guard let requestIndex = reads.askedNames.lastIndex(where: { $0.context == reply.context }) else { return }
+        guard let requestIndex = reads.sentRequests.lastIndex(where: { $0.context == reply.context }) else { return }
         guard let index = reply.index else {
             // Ignore the rejection of an earlier request, because its reads have been requested again.
-            guard requestIndex == reads.askedNames.count - 1 else { return }
-            refuseReads(reads.asked, .notLeader)
-            reads.asked.removeAll(keepingCapacity: true)
-            reads.askedNames.removeAll(keepingCapacity: true)
+            guard requestIndex == reads.sentRequests.count - 1 else { return }
+            refuseReads(reads.requested, .notLeader)
+            reads.requested.removeAll(keepingCapacity: true)
+            reads.sentRequests.removeAll(keepingCapacity: true)
             return
         }
-        let served = reads.askedNames[requestIndex].readCount
-        outbox.append(.readReady(reads: Array(reads.asked.prefix(served)), index: index))
-        reads.asked.removeFirst(served)
-        reads.askedNames.removeFirst(requestIndex + 1)
-        for later in reads.askedNames.indices { reads.askedNames[later].readCount -= served }
+        let served = reads.sentRequests[requestIndex].readCount
+        outbox.append(.readReady(reads: Array(reads.requested.prefix(served)), index: index))
+        reads.requested.removeFirst(served)
+        reads.sentRequests.removeFirst(requestIndex + 1)
+        for later in reads.sentRequests.indices { reads.sentRequests[later].readCount -= served }
         // The later retries covered no additional reads, so nothing is outstanding.
-        if reads.asked.isEmpty { reads.askedNames.removeAll(keepingCapacity: true) }
+        if reads.requested.isEmpty { reads.sentRequests.removeAll(keepingCapacity: true) }
     }
 
     /// Retries a request that may have been lost, adding the reads that have arrived since. Earlier requests stay
     /// valid. Otherwise no read would succeed on a link whose round trip exceeds the retry interval.
     mutating func tickReads() {
-        guard !reads.askedNames.isEmpty, let leader else { return }
-        reads.askedTicks += 1
-        guard reads.askedTicks >= 3 * options.heartbeatTicks else { return }
-        reads.asked += reads.waiting
+        guard !reads.sentRequests.isEmpty, let leader else { return }
+        reads.ticksSinceRequest += 1
+        guard reads.ticksSinceRequest >= 3 * options.heartbeatTicks else { return }
+        reads.requested += reads.waiting
         reads.waiting.removeAll(keepingCapacity: true)
-        ask(leader)
+        sendReadRequest(leader)
     }
 
-    mutating func leaderOfReadsChanged() {
+    mutating func updateReadsForLeaderChange() {
         if leader == nil {
-            refuseReads(reads.asked + reads.waiting, .noLeader)
-            reads.asked.removeAll()
+            refuseReads(reads.requested + reads.waiting, .noLeader)
+            reads.requested.removeAll()
             reads.waiting.removeAll()
-            reads.askedNames.removeAll()
-        } else if !reads.askedNames.isEmpty {
-            takeBackAskedReads()
+            reads.sentRequests.removeAll()
+        } else if !reads.sentRequests.isEmpty {
+            requeueRequestedReads()
         }
     }
 
-    private mutating func takeBackAskedReads() {
-        reads.waiting.insert(contentsOf: reads.asked, at: 0)
-        reads.asked.removeAll(keepingCapacity: true)
-        reads.askedNames.removeAll(keepingCapacity: true)
+    private mutating func requeueRequestedReads() {
+        reads.waiting.insert(contentsOf: reads.requested, at: 0)
+        reads.requested.removeAll(keepingCapacity: true)
+        reads.sentRequests.removeAll(keepingCapacity: true)
     }
 
     private mutating func refuseReads(_ refusedReads: [ReadID], _ reason: RefusalReason) {

@@ -30,12 +30,14 @@ extension RaftCore {
         heartbeatElapsedTicks = 0
         for peerIndex in peers.indices {
             let known = min(commit, peers[peerIndex].match)
-            peers[peerIndex].toldCommit = max(peers[peerIndex].toldCommit, known)
-            let sent = peers[peerIndex].sentBefore > peers[peerIndex].match ? peers[peerIndex].sentBefore : .zero
+            peers[peerIndex].sentCommit = max(peers[peerIndex].sentCommit, known)
+            let sent =
+                peers[peerIndex].sentAtPreviousHeartbeat > peers[peerIndex].match
+                ? peers[peerIndex].sentAtPreviousHeartbeat : .zero
             send(to: peers[peerIndex].peer, .heartbeat(Heartbeat(commit: known, round: reads.round, sent: sent)))
         }
-        leaseRoundBegins()
-        remindTransferTarget()
+        startLeaderLeaseRound()
+        resendTimeoutNow()
     }
 
     // MARK: Appending
@@ -85,7 +87,7 @@ extension RaftCore {
         let entries =
             !carries
             ? []
-            : peers[peerIndex].hasNoRoom
+            : peers[peerIndex].isRejectingEntries
                 ? essentialEntries(from: next) : log.entries(from: next, bytesMax: options.appendBytesMax)
         sendAppend(toPeerAt: peerIndex, entries)
         peers[peerIndex].probeOutstanding = true
@@ -98,14 +100,14 @@ extension RaftCore {
         if next > log.lastIndex {
             // Send the commit index now instead of with the next heartbeat, because the follower's clients may be
             // waiting.
-            if peers[peerIndex].toldCommit < commit { sendAppend(toPeerAt: peerIndex, []) }
+            if peers[peerIndex].sentCommit < commit { sendAppend(toPeerAt: peerIndex, []) }
             return false
         }
         guard next > log.base.index else {
             startSnapshot(toPeerAt: peerIndex)
             return false
         }
-        if peers[peerIndex].hasNoRoom { return sendEssential(toPeerAt: peerIndex) }
+        if peers[peerIndex].isRejectingEntries { return sendEssential(toPeerAt: peerIndex) }
         guard let firstCost = log.costBytes(at: next) else {
             let bytesMax = min(options.appendBytesMax, options.inflightBytesMax)
             guard !peers[peerIndex].inflight.isFull(for: bytesMax) else { return false }
@@ -114,7 +116,7 @@ extension RaftCore {
             return false
         }
         guard !peers[peerIndex].inflight.isFull(for: firstCost) else { return false }
-        let bytesMax = min(options.appendBytesMax, max(firstCost, peers[peerIndex].inflight.roomBytes))
+        let bytesMax = min(options.appendBytesMax, max(firstCost, peers[peerIndex].inflight.availableBytes))
         sendPipelined(toPeerAt: peerIndex, log.entries(from: next, bytesMax: bytesMax))
         return true
     }
@@ -154,14 +156,15 @@ extension RaftCore {
         Invariant.require(
             .logIsContiguous, RaftCore.isContiguous(request, termMax: term),
             "append of \(entries.count) entries does not follow \(request.previous)")
-        peers[peerIndex].toldCommit = commit
+        peers[peerIndex].sentCommit = commit
         send(to: peers[peerIndex].peer, .append(request))
     }
 
     // MARK: Responses
 
     mutating func receiveHeartbeatReply(_ message: Message, _ reply: HeartbeatReply) {
-        guard let peerIndex = placeOfPeer(message.from), reply.round <= reads.round, hearPeer(at: peerIndex, message)
+        guard let peerIndex = indexOfPeer(message.from), reply.round <= reads.round,
+            acceptResponse(at: peerIndex, message)
         else {
             return
         }
@@ -170,19 +173,19 @@ extension RaftCore {
             peers[peerIndex].promisedRound = max(peers[peerIndex].promisedRound, reply.round)
         }
         peers[peerIndex].featureLevelMax = reply.featureLevelMax
-        peers[peerIndex].hasNoRoom = reply.hasNoRoom
+        peers[peerIndex].isRejectingEntries = reply.isRejectingEntries
         peers[peerIndex].storageIsLow = reply.storageIsLow
-        lease.checkNeeded = true
+        leaderLease.checkNeeded = true
         if reply.matched > peers[peerIndex].match { peerMatched(at: peerIndex, reply.matched) }
     }
 
     mutating func receiveAppendReply(_ message: Message, _ reply: AppendReply) {
-        guard let peerIndex = placeOfPeer(message.from), hearPeer(at: peerIndex, message) else { return }
+        guard let peerIndex = indexOfPeer(message.from), acceptResponse(at: peerIndex, message) else { return }
         switch reply.result {
         case .matched(let index): peerMatched(at: peerIndex, index)
         case .conflict(let rejected, let hint, let lastIndex):
             // Assume that a peer that asks for entries will accept them. If not, its next heartbeat response says so.
-            peers[peerIndex].hasNoRoom = false
+            peers[peerIndex].isRejectingEntries = false
             peerConflicts(at: peerIndex, rejected: rejected, hint: hint, lastIndex: lastIndex)
         }
     }
@@ -190,7 +193,7 @@ extension RaftCore {
     private mutating func peerMatched(at peerIndex: Int, _ index: LogIndex) {
         // A follower acknowledges only entries from this leader and committed entries, so the leader must have them.
         guard index <= log.lastIndex else {
-            contradict(.followerIsAhead(committed: index), shownBy: peers[peerIndex].peer)
+            reportRollback(.followerIsAhead(committed: index), shownBy: peers[peerIndex].peer)
             return
         }
         let answersProbe = index.next >= peers[peerIndex].next

@@ -14,7 +14,7 @@ extension RaftCore {
     }
 
     mutating func entriesLoaded(peer: NodeID, from: LogIndex, entries: [Entry]?) {
-        guard role == .leader, let peerIndex = placeOfPeer(peer), peers[peerIndex].state == .loading,
+        guard role == .leader, let peerIndex = indexOfPeer(peer), peers[peerIndex].state == .loading,
             peers[peerIndex].next == from
         else { return }
         guard let entries, let last = entries.last else {
@@ -37,7 +37,7 @@ extension RaftCore {
     }
 
     mutating func snapshotSent(peer: NodeID, position: LogPosition?) {
-        guard role == .leader, let peerIndex = placeOfPeer(peer), peers[peerIndex].state == .snapshot else { return }
+        guard role == .leader, let peerIndex = indexOfPeer(peer), peers[peerIndex].state == .snapshot else { return }
         guard let position, position.index <= commit else {
             // The probe retries after the next heartbeat interval.
             peers[peerIndex].becomeProbe(next: peers[peerIndex].next)
@@ -80,7 +80,7 @@ extension RaftCore {
         applyIssued = max(applyIssued, position.index)
         verified = max(verified, position.index)
         log.evict(through: min(applied, durableIndex), bytesMax: options.tailBytesMax)
-        askForRefusedEntries()
+        requestRejectedEntries()
     }
 
     mutating func compacted(through: LogPosition) {

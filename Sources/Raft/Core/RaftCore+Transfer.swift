@@ -9,7 +9,7 @@ package struct Transfer: Hashable, Sendable {
     package var target: NodeID
     var deadlineTicks: UInt64
     /// Whether the target has the complete log and has been sent TimeoutNow.
-    package var isTold = false
+    package var sentTimeoutNow = false
 }
 
 extension RaftCore {
@@ -29,34 +29,34 @@ extension RaftCore {
     /// Starts a transfer. Returns false if there is no suitable target or a transfer is already in progress.
     @discardableResult
     mutating func startTransfer(to wanted: NodeID?) -> Bool {
-        guard transfer == nil, let target = wanted ?? fittestVoter(), target != nodeID,
-            configuration.voters.contains(target), placeOfPeer(target) != nil
+        guard transfer == nil, let target = wanted ?? bestTransferTarget(), target != nodeID,
+            configuration.voters.contains(target), indexOfPeer(target) != nil
         else { return false }
         transfer = Transfer(target: target, deadlineTicks: nowTicks + UInt64(options.electionTimeoutTicks))
-        lease.isForfeit = true
-        forgetLease()
+        leaderLease.isForfeit = true
+        dropLeaderLease()
         return true
     }
 
     /// Returns the best transfer target, by fewest failed transfers, then highest match index, then highest priority,
     /// then lowest id. Voters with low disk space would decline, so they are considered only if this node is no longer
     /// a voter.
-    private func fittestVoter() -> NodeID? {
+    private func bestTransferTarget() -> NodeID? {
         var best: Int?
         for peerIndex in peers.indices {
             guard configuration.voters.contains(peers[peerIndex].peer), !isSilent(peerAt: peerIndex),
-                !peers[peerIndex].storageIsLow || !standing.isVoter
+                !peers[peerIndex].storageIsLow || !ownStatus.isVoter
             else { continue }
             guard let other = best else {
                 best = peerIndex
                 continue
             }
-            if isFitter(peers[peerIndex], than: peers[other]) { best = peerIndex }
+            if isBetterTarget(peers[peerIndex], than: peers[other]) { best = peerIndex }
         }
         return best.map { peers[$0].peer }
     }
 
-    private func isFitter(_ one: Progress, than other: Progress) -> Bool {
+    private func isBetterTarget(_ one: Progress, than other: Progress) -> Bool {
         if one.failedTransfers != other.failedTransfers { return one.failedTransfers < other.failedTransfers }
         if one.match != other.match { return one.match > other.match }
         return configuration.priority(of: one.peer) > configuration.priority(of: other.peer)
@@ -65,16 +65,16 @@ extension RaftCore {
     /// Sends TimeoutNow once the target has the complete log, which does not grow during a transfer. Called once per
     /// step.
     mutating func advanceTransfer() {
-        guard let current = transfer, !current.isTold, let peerIndex = placeOfPeer(current.target),
+        guard let current = transfer, !current.sentTimeoutNow, let peerIndex = indexOfPeer(current.target),
             peers[peerIndex].match == log.lastIndex
         else { return }
-        transfer?.isTold = true
+        transfer?.sentTimeoutNow = true
         send(to: current.target, .timeoutNow)
     }
 
     /// Resends TimeoutNow with every heartbeat, because it may have been lost.
-    mutating func remindTransferTarget() {
-        guard let current = transfer, current.isTold else { return }
+    mutating func resendTimeoutNow() {
+        guard let current = transfer, current.sentTimeoutNow else { return }
         send(to: current.target, .timeoutNow)
     }
 
@@ -84,8 +84,8 @@ extension RaftCore {
         guard let current = transfer, nowTicks >= current.deadlineTicks else { return }
         transfer = nil
         handoverFailures = min(handoverFailures + 1, 6)
-        if let peerIndex = placeOfPeer(current.target) { peers[peerIndex].failedTransfers += 1 }
-        if !standing.isVoter { becomeFollower(term: term, leader: nil) }
+        if let peerIndex = indexOfPeer(current.target) { peers[peerIndex].failedTransfers += 1 }
+        if !ownStatus.isVoter { becomeFollower(term: term, leader: nil) }
     }
 
     // MARK: Automatic transfer
@@ -95,10 +95,10 @@ extension RaftCore {
     mutating func tickHandover() {
         applyStalledTicks = applied == commit ? 0 : applyStalledTicks + 1
         if nowTicks % UInt64(options.heartbeatTicks) == 0 {
-            lastIndexBefore = lastIndexLately
-            lastIndexLately = log.lastIndex
+            lastIndexAtPreviousHeartbeat = lastIndexAtLastHeartbeat
+            lastIndexAtLastHeartbeat = log.lastIndex
         }
-        if standing.hasLowerPriority { for peerIndex in peers.indices { observeSteadiness(at: peerIndex) } }
+        if ownStatus.hasLowerPriority { for peerIndex in peers.indices { observeSteadiness(at: peerIndex) } }
         guard transfer == nil, nowTicks >= nextHandoverTicks else { return }
         var wanted: NodeID?
         if !storageIsLow && applyStalledTicks < 4 * options.electionTimeoutTicks {
@@ -112,13 +112,13 @@ extension RaftCore {
     /// Counts the ticks for which the peer has been within one heartbeat of the end of the log. Under load, no peer
     /// ever matches the very last entry.
     private mutating func observeSteadiness(at peerIndex: Int) {
-        let isLevel = peers[peerIndex].match >= lastIndexBefore && !isSilent(peerAt: peerIndex)
+        let isLevel = peers[peerIndex].match >= lastIndexAtPreviousHeartbeat && !isSilent(peerAt: peerIndex)
         peers[peerIndex].steadyTicks = isLevel ? peers[peerIndex].steadyTicks + 1 : 0
     }
 
     /// Returns the highest-priority voter that outranks this node and has kept up for an election timeout.
     private func preferredVoter() -> NodeID? {
-        guard standing.hasLowerPriority, !configuration.isJoint else { return nil }
+        guard ownStatus.hasLowerPriority, !configuration.isJoint else { return nil }
         var best: NodeID?
         var bestPriority = configuration.priority(of: nodeID)
         for peerIndex in peers.indices where peers[peerIndex].steadyTicks >= options.electionTimeoutTicks {

@@ -13,7 +13,7 @@ public struct RaftCore: Sendable {
     /// The active configuration, which is the newest in the log whether or not it is committed.
     public internal(set) var configuration: Configuration
     package internal(set) var history: ConfigurationHistory
-    package internal(set) var standing = OwnStanding()
+    package internal(set) var ownStatus = OwnStatus()
 
     // Persistent state (paper figure 2). `hardState.commit` is the last persisted hint, not the current commit index.
     package internal(set) var hardState: HardState
@@ -80,15 +80,15 @@ public struct RaftCore: Sendable {
     /// The number of ticks for which committed entries have been waiting without any being applied.
     var applyStalledTicks = 0
     /// The last log index at the previous heartbeat and at the latest one.
-    var lastIndexBefore: LogIndex = .zero
-    var lastIndexLately: LogIndex = .zero
+    var lastIndexAtPreviousHeartbeat: LogIndex = .zero
+    var lastIndexAtLastHeartbeat: LogIndex = .zero
 
-    package internal(set) var lease = LeaseState()
+    package internal(set) var leaderLease = LeaderLeaseState()
     package internal(set) var reads: ReadQueue
     var ignoredMessages: UInt64 = 0
     var outbox: [Effect] = []
     var reported: ReportedState
-    var configurationIsNews = true
+    var configurationNeedsReport = true
     var reportedConfiguration: Configuration?
     var removalIsReported = false
 
@@ -117,7 +117,7 @@ public struct RaftCore: Sendable {
         // The persisted commit index may lag behind the applied index, and cannot exceed the log it was written with.
         commit = max(recovered.applied, min(recovered.hardState.commit, recovered.lastIndex))
         durableIndex = recovered.lastIndex
-        isFresh = options.foundsUnanimously && recovered.hardState.term == .zero && recovered.lastIndex == .zero
+        isFresh = options.bootstrapsUnanimously && recovered.hardState.term == .zero && recovered.lastIndex == .zero
         random = SplitMix64(seed: seed)
         reads = ReadQueue(firstContext: random.next())
         reported = ReportedState(role: .follower, term: recovered.hardState.term, leader: nil)
@@ -140,7 +140,7 @@ public struct RaftCore: Sendable {
         _ = history.commit(through: commit)
         history.prune(through: applied)
         configurationChanged()
-        drawElectionDeadline()
+        randomizeElectionDeadline()
         checkInvariants()
     }
 
@@ -162,8 +162,8 @@ public struct RaftCore: Sendable {
         case .message(let message): receive(message)
         case .propose(let proposals): propose(proposals)
         case .read(let read): enqueueRead(read)
-        case .leaseRead(let read): enqueueLeaseRead(read)
-        case .clock(let nanoseconds): clockRead(nanoseconds)
+        case .leaderLeaseRead(let read): enqueueLeaderLeaseRead(read)
+        case .clock(let nanoseconds): updateClock(nanoseconds)
         case .transferLeadership(let target): transferLeadership(to: target)
         case .storageLow(let isLow): storageChanged(isLow: isLow)
         case .persisted(let sequence): writeCompleted(sequence)
@@ -176,8 +176,8 @@ public struct RaftCore: Sendable {
     }
 
     private mutating func finish(into effects: inout [Effect]) {
-        if role == .leader { lead() } else { askForReads() }
-        answerLeasedReads()
+        if role == .leader { lead() } else { requestReadIndex() }
+        releaseLeaderLeaseReads()
         flushWrites()
         issueApply()
         reportChanges()
@@ -193,7 +193,7 @@ public struct RaftCore: Sendable {
         guard role == .leader else { return }
         if transfer != nil { advanceTransfer() }
         confirmReads()
-        confirmLease()
+        extendLeaderLease()
         for peerIndex in peers.indices { replicate(toPeerAt: peerIndex) }
     }
 
@@ -203,8 +203,8 @@ public struct RaftCore: Sendable {
             reported = state
             outbox.append(.stateChanged(role: role, term: hardState.term, leader: leader))
         }
-        if configurationIsNews {
-            configurationIsNews = false
+        if configurationNeedsReport {
+            configurationNeedsReport = false
             if reportedConfiguration != configuration {
                 reportedConfiguration = configuration
                 // Emit this first, so that the transport knows the addresses for this step's messages.
@@ -212,7 +212,7 @@ public struct RaftCore: Sendable {
             }
         }
         // A removed leader transfers leadership before reporting its removal.
-        if standing.isRemoved && !removalIsReported && role != .leader {
+        if ownStatus.isRemoved && !removalIsReported && role != .leader {
             removalIsReported = true
             outbox.append(.removedFromCluster)
         }
@@ -237,7 +237,7 @@ public struct RaftCore: Sendable {
         Invariant.require(.appliedCommitLastOrder, index <= log.lastIndex, "commit \(index) beyond \(log.last)")
         commit = index
         if history.commit(through: index) {
-            refreshStanding()
+            refreshOwnStatus()
         }
     }
 
@@ -264,24 +264,24 @@ public struct RaftCore: Sendable {
         applyStalledTicks = 0
         history.prune(through: index)
         log.evict(through: min(applied, durableIndex), bytesMax: options.tailBytesMax)
-        askForRefusedEntries()
+        requestRejectedEntries()
     }
 
     private mutating func storageChanged(isLow: Bool) {
         if isLow != storageIsLow { graceEntries = isLow ? options.graceEntriesMax : 0 }
         storageIsLow = isLow
-        askForRefusedEntries()
+        requestRejectedEntries()
     }
 
     /// Picks a random election timeout from [T, 2T). Lower priority and low disk space each add T, so that a more
     /// suitable voter campaigns first.
-    mutating func drawElectionDeadline() {
+    mutating func randomizeElectionDeadline() {
         electionDeadlineTicks = options.electionTimeoutTicks + random.next(below: options.electionTimeoutTicks)
-        if standing.hasLowerPriority { electionDeadlineTicks += options.electionTimeoutTicks }
+        if ownStatus.hasLowerPriority { electionDeadlineTicks += options.electionTimeoutTicks }
         if storageIsLow { electionDeadlineTicks += options.electionTimeoutTicks }
     }
 
-    func placeOfPeer(_ node: NodeID) -> Int? {
+    func indexOfPeer(_ node: NodeID) -> Int? {
         for peerIndex in peers.indices where peers[peerIndex].peer == node { return peerIndex }
         return nil
     }

@@ -7,7 +7,7 @@ public enum DirectoryRebuild {
     /// The location of the old directory and the old and new identities.
     public struct Outcome: Hashable, Sendable {
         /// The new path of the old directory, or nil if there was none to move.
-        public var setAside: String?
+        public var quarantinedPath: String?
         /// The identity of the old directory, or nil if its `meta` file is missing or damaged.
         public var old: LogIdentity?
         public var new: LogIdentity
@@ -44,17 +44,17 @@ public enum DirectoryRebuild {
                     )
                 }
                 // An earlier call already created the new directory.
-                return Outcome(setAside: nil, old: nil, new: old)
+                return Outcome(quarantinedPath: nil, old: nil, new: old)
             }
         }
         let setAside: String?
-        do throws(DiskError) { setAside = try DirectorySetAside.run(dataDirectory) } catch { throw .disk(error) }
+        do throws(DiskError) { setAside = try DirectoryQuarantine.run(dataDirectory) } catch { throw .disk(error) }
         let disk: PosixDisk
         do throws(DiskError) { disk = try PosixDisk(path: logPath) } catch { throw .disk(error) }
-        let identity = try LogIdentity.readOrFound(disk: disk, clusterID: clusterID, nodeID: nodeID, random: random)
+        let identity = try LogIdentity.readOrCreate(disk: disk, clusterID: clusterID, nodeID: nodeID, random: random)
         let (log, _) = try WriteAheadLog.open(disk: disk, identity: identity, options: logOptions)
         log.close()
-        return Outcome(setAside: setAside, old: old, new: identity)
+        return Outcome(quarantinedPath: setAside, old: old, new: identity)
     }
 
     /// Reads the identity of a directory that may be damaged, or returns nil if that fails.

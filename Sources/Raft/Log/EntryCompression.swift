@@ -91,7 +91,7 @@ public enum EntryCompression {
         // Verify the round trip. A failure here stops one node once, but an unreadable committed entry would stop every
         // node permanently.
         precondition(
-            unpacked(bytes, rawBytes: raw.count, behind: EntryDictionary.bytes) == raw,
+            unpacked(bytes, rawBytes: raw.count, dictionary: EntryDictionary.bytes) == raw,
             "a compressed block does not decompress to its input")
         return bytes
     }
@@ -116,14 +116,15 @@ public enum EntryCompression {
             return Array(stored[headerBytes...])
         case .lz4, .dictionary:
             guard rawBytes <= dataBytes * expansionMax else { throw .lengthMismatch(statedBytes: rawBytes) }
-            let raw = unpacked(stored, rawBytes: rawBytes, behind: codec == .dictionary ? EntryDictionary.bytes : [])
+            let raw = unpacked(
+                stored, rawBytes: rawBytes, dictionary: codec == .dictionary ? EntryDictionary.bytes : [])
             guard raw.count == rawBytes, rawBytes > 0 else { throw .lengthMismatch(statedBytes: rawBytes) }
             return raw
         }
     }
 
     /// Decompresses an LZ4 block. Returns an empty array unless the result has exactly `rawBytes` bytes.
-    private static func unpacked(_ stored: [UInt8], rawBytes: Int, behind dictionary: [UInt8]) -> [UInt8] {
+    private static func unpacked(_ stored: [UInt8], rawBytes: Int, dictionary: [UInt8]) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: rawBytes) { buffer, count in
             stored.withUnsafeBytes { source in
                 guard let from = source.baseAddress, let to = buffer.baseAddress else { return }

@@ -36,7 +36,7 @@ public struct LogIdentity: Hashable, Sendable, CustomStringConvertible {
     ///     zero.
     /// - Throws: `.identityMismatch` if the directory belongs to another cluster or node, or `.corrupt` if its identity
     ///   is unreadable.
-    public static func readOrFound(
+    public static func readOrCreate(
         disk: any Disk, clusterID: [UInt8], nodeID: NodeID, random: () -> UInt64
     ) throws(LogError) -> LogIdentity {
         var found = try read(disk: disk)

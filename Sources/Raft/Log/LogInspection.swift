@@ -80,7 +80,7 @@ public struct LogInspection: Codable, Hashable, Sendable {
     }
 
     /// The result of checking the log, and the location of any damage.
-    public struct Verdict: Codable, Hashable, Sendable {
+    public struct CheckResult: Codable, Hashable, Sendable {
         public enum Kind: String, Codable, Sendable {
             /// The log is intact.
             case clean
@@ -101,7 +101,7 @@ public struct LogInspection: Codable, Hashable, Sendable {
     public var directory: String
     public var identity: Identity?
     public var segments: [SegmentReport]
-    public var verdict: Verdict
+    public var verdict: CheckResult
     public var base: Position
     public var last: Position
     public var hardState: HardStateReport

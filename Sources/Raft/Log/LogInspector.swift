@@ -48,11 +48,11 @@ public enum LogInspector {
             return inspection
         }
         guard !inspection.segments.isEmpty else { return inspection }
-        judge(disk, &inspection)
+        check(disk, &inspection)
         return inspection
     }
 
-    private static func judge(_ disk: any Disk, _ inspection: inout LogInspection) {
+    private static func check(_ disk: any Disk, _ inspection: inout LogInspection) {
         do throws(LogError) {
             var replay = try LogReplay(disk: disk, readIndexSpacingBytes: 1 << 20)
             do throws(LogError) {
@@ -72,7 +72,7 @@ public enum LogInspector {
         }
     }
 
-    private static func verdict(_ replay: LogReplay) -> LogInspection.Verdict {
+    private static func verdict(_ replay: LogReplay) -> LogInspection.CheckResult {
         guard replay.lastDecision == .torn, let scan = replay.lastScan else {
             return .init(kind: .clean, message: "all \(replay.segments.count) segments are intact")
         }
@@ -84,7 +84,7 @@ public enum LogInspector {
             file: file, offset: scan.endOffset, index: replay.state.lastIndex.next.rawValue)
     }
 
-    private static func verdict(_ error: LogError) -> LogInspection.Verdict {
+    private static func verdict(_ error: LogError) -> LogInspection.CheckResult {
         guard case .corrupt(let file, let offset, let index, _) = error else {
             return .init(kind: .unreadable, message: "\(error)")
         }

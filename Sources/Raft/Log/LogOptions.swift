@@ -20,7 +20,7 @@ public struct LogOptions: Sendable {
     public var storageLowBytes: UInt64?
     /// The resume watermark: the node accepts entries again when this much is free and all spare segments are
     /// allocated. nil means 1.5 times the low watermark. The gap between the two prevents flapping.
-    public var storageRoomBytes: UInt64?
+    public var storageResumeBytes: UInt64?
     /// Free space is checked whenever this many bytes have been written, and also once a second.
     public var storageCheckBytes: Int
     /// The approximate maximum size of the entries that a compaction retains for lagging followers.
@@ -31,7 +31,7 @@ public struct LogOptions: Sendable {
     public init(
         segmentBytes: Int = 64 << 20, recordBytesMax: Int = 8 << 20, recordBytesTarget: Int = 256 << 10,
         batchBytesMax: Int = 16 << 20, readIndexSpacingBytes: Int = 16 << 10, reserveSegments: Int = 1,
-        storageLowBytes: UInt64? = nil, storageRoomBytes: UInt64? = nil, storageCheckBytes: Int = 4 << 20,
+        storageLowBytes: UInt64? = nil, storageResumeBytes: UInt64? = nil, storageCheckBytes: Int = 4 << 20,
         makeSalt: @escaping @Sendable () -> UInt64 = {
             var generator = SystemRandomNumberGenerator()
             return generator.next()
@@ -44,7 +44,7 @@ public struct LogOptions: Sendable {
         self.readIndexSpacingBytes = readIndexSpacingBytes
         self.reserveSegments = reserveSegments
         self.storageLowBytes = storageLowBytes
-        self.storageRoomBytes = storageRoomBytes
+        self.storageResumeBytes = storageResumeBytes
         self.storageCheckBytes = storageCheckBytes
         self.makeSalt = makeSalt
     }
@@ -52,7 +52,7 @@ public struct LogOptions: Sendable {
     /// The effective low watermark.
     public var lowMarkBytes: UInt64 { storageLowBytes ?? 4 * UInt64(max(0, segmentBytes)) }
     /// The effective resume watermark.
-    public var roomMarkBytes: UInt64 { storageRoomBytes ?? max(lowMarkBytes, min(lowMarkBytes, 1 << 50) / 2 * 3) }
+    public var resumeMarkBytes: UInt64 { storageResumeBytes ?? max(lowMarkBytes, min(lowMarkBytes, 1 << 50) / 2 * 3) }
 
     /// - Throws: `LogError.invalidOptions` naming the option and its limit.
     func validate() throws(LogError) {
@@ -80,9 +80,9 @@ public struct LogOptions: Sendable {
         try require(
             (0...8).contains(reserveSegments), "reserveSegments (\(reserveSegments)) must be 0 to 8")
         try require(
-            lowMarkBytes <= 1 << 50 && roomMarkBytes <= 1 << 50 && roomMarkBytes >= lowMarkBytes,
+            lowMarkBytes <= 1 << 50 && resumeMarkBytes <= 1 << 50 && resumeMarkBytes >= lowMarkBytes,
             """
-            storageResumeBytes (\(roomMarkBytes)) must not be less than storageLowBytes (\(lowMarkBytes)), and neither \
+            storageResumeBytes (\(resumeMarkBytes)) must not be less than storageLowBytes (\(lowMarkBytes)), and neither \
             may exceed \(UInt64(1) << 50)
             """
         )

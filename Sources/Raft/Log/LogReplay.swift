@@ -75,11 +75,11 @@ struct LogReplay {
         for record in scan.records { try apply(record, in: segment) }
         chain = scan.chain
         let exceeds = scan.dirtyEndOffset > scan.endOffset + segment.header.batchBytesMax
-        let observed = RecoveryFacts(
+        let observed = RecoveryObservations(
             isLastSegment: number == segments.count - 1, isZeroToEnd: scan.isZeroToEnd, hasOpenBatch: scan.hasOpenBatch,
             hasLaterBatch: scan.hasLaterBatch, isBelowKnownDurable: state.lastIndex < knownDurable,
-            exceedsBatch: exceeds, isSectorShaped: scan.isSectorShaped, isCutShort: scan.isCutShort,
-            isNonsense: scan.violation != nil)
+            exceedsBatch: exceeds, hasUnwrittenSector: scan.hasUnwrittenSector, isCutShort: scan.isCutShort,
+            hasInvalidContent: scan.violation != nil)
         lastDecision = RecoveryTable.decide(observed)
         if case .corrupt(let why) = lastDecision {
             let first = indexAtStop(scan)

@@ -6,7 +6,7 @@
 // while a wrong "corrupt" only requires manual recovery.
 
 /// What the scan observed where a segment's valid records end.
-struct RecoveryFacts: Hashable, Sendable {
+struct RecoveryObservations: Hashable, Sendable {
     /// No segment follows this one.
     var isLastSegment: Bool
     /// Everything from the first invalid record to the end of the file is zero.
@@ -20,11 +20,11 @@ struct RecoveryFacts: Hashable, Sendable {
     /// Nonzero bytes extend further than the maximum batch size.
     var exceedsBatch: Bool
     /// A whole sector overlapping the first invalid record is still zero, as it was before the batch.
-    var isSectorShaped: Bool
+    var hasUnwrittenSector: Bool
     /// The first invalid record has no end mark, and only zeros follow.
     var isCutShort: Bool
     /// The record's checksums are valid but its content is not.
-    var isNonsense: Bool
+    var hasInvalidContent: Bool
 }
 
 enum RecoveryDecision: Hashable, Sendable {
@@ -48,25 +48,25 @@ struct RecoveryRow: Sendable {
     var hasLaterBatch: Bool?
     var isBelowKnownDurable: Bool?
     var exceedsBatch: Bool?
-    var isSectorShaped: Bool?
+    var hasUnwrittenSector: Bool?
     var isCutShort: Bool?
-    var isNonsense: Bool?
+    var hasInvalidContent: Bool?
     var decision: RecoveryDecision
 
-    func matches(_ observed: RecoveryFacts) -> Bool {
+    func matches(_ observed: RecoveryObservations) -> Bool {
         func agrees(_ wanted: Bool?, _ seen: Bool) -> Bool { wanted == nil || wanted == seen }
         return agrees(isLastSegment, observed.isLastSegment) && agrees(isZeroToEnd, observed.isZeroToEnd)
             && agrees(hasOpenBatch, observed.hasOpenBatch) && agrees(hasLaterBatch, observed.hasLaterBatch)
             && agrees(isBelowKnownDurable, observed.isBelowKnownDurable) && agrees(exceedsBatch, observed.exceedsBatch)
-            && agrees(isSectorShaped, observed.isSectorShaped) && agrees(isCutShort, observed.isCutShort)
-            && agrees(isNonsense, observed.isNonsense)
+            && agrees(hasUnwrittenSector, observed.hasUnwrittenSector) && agrees(isCutShort, observed.isCutShort)
+            && agrees(hasInvalidContent, observed.hasInvalidContent)
     }
 }
 
 enum RecoveryTable {
     static let rows: [RecoveryRow] = [
         // 1. Valid checksums mean that the invalid content was written that way, so it is not an interrupted write.
-        RecoveryRow(isNonsense: true, decision: .corrupt("a record has valid checksums but invalid content")),
+        RecoveryRow(hasInvalidContent: true, decision: .corrupt("a record has valid checksums but invalid content")),
         // 2. The writer moves to a new segment when the next batch does not fit, leaving records followed by zeros.
         RecoveryRow(isLastSegment: false, isZeroToEnd: true, hasOpenBatch: false, decision: .nextSegment),
         // 3. A segment is started only after the previous one is fully synced, so only the last segment can be torn.
@@ -88,7 +88,7 @@ enum RecoveryTable {
         RecoveryRow(
             exceedsBatch: true, decision: .corrupt("the damage is too large to be caused by one interrupted write")),
         // 9. Sectors are written whole or not at all, and unwritten ones are zero (catalogue bug 62).
-        RecoveryRow(isSectorShaped: true, decision: .torn),
+        RecoveryRow(hasUnwrittenSector: true, decision: .torn),
         // 10. Only a prefix of the write reached the file (a quota, a full disk, or a kill between two calls). A
         //     flipped bit cannot look like this, because the record's end mark would still be present.
         RecoveryRow(isCutShort: true, decision: .torn),
@@ -96,7 +96,7 @@ enum RecoveryTable {
         RecoveryRow(decision: .corrupt("the damage does not look like an interrupted write")),
     ]
 
-    static func decide(_ observed: RecoveryFacts) -> RecoveryDecision {
+    static func decide(_ observed: RecoveryObservations) -> RecoveryDecision {
         for row in rows where row.matches(observed) { return row.decision }
         // Unreachable, because the last row matches everything. Refusing is the safe default.
         return .corrupt("no recovery rule applies")

@@ -34,7 +34,7 @@ struct SegmentScan: Sendable {
     /// Whether a valid record of a later batch follows `stopOffset`.
     var hasLaterBatch = false
     /// Whether a whole 512-byte sector overlapping the first invalid record is still zero, as it was before the batch.
-    var isSectorShaped = false
+    var hasUnwrittenSector = false
     /// The end mark of the first invalid record is missing, and nothing but zeros follows it.
     var isCutShort = false
 
@@ -123,7 +123,7 @@ struct SegmentScanner {
         let batch = Int(scan.endOffset)
         // A completely written record still has a nonzero end mark after any single bit flip.
         if let cutBytes { scan.isCutShort = scan.dirtyEndOffset < scan.stopOffset + UInt64(cutBytes) }
-        scan.isSectorShaped = isSectorShaped(stop..<min(bytes.count, stop + extent), batchStart: batch)
+        scan.hasUnwrittenSector = hasUnwrittenSector(stop..<min(bytes.count, stop + extent), batchStart: batch)
         scan.hasLaterBatch = hasLaterBatch(from: stop + 8, to: Int(scan.dirtyEndOffset), batchStart: batch)
     }
 
@@ -145,7 +145,7 @@ struct SegmentScanner {
     /// Returns true if a sector overlapping `range` is zero from the start of the batch on. The file is zero-filled in
     /// advance, so such a sector was never written. An intact record looks like this only if its payload contains 512
     /// zeros.
-    private func isSectorShaped(_ range: Range<Int>, batchStart: Int) -> Bool {
+    private func hasUnwrittenSector(_ range: Range<Int>, batchStart: Int) -> Bool {
         var sector = range.lowerBound / Self.sectorBytes * Self.sectorBytes
         while sector < range.upperBound {
             let share = max(sector, batchStart)..<min(sector + Self.sectorBytes, bytes.count)

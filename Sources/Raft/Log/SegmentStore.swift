@@ -80,7 +80,7 @@ final class SegmentStore: Sendable {
     }
 
     /// Preallocates files until `count` are ready. Call it only on the log queue.
-    func haveReady(_ count: Int) throws(LogError) {
+    func ensureReady(_ count: Int) throws(LogError) {
         while readyCount < count {
             let number = state.withLock { state in
                 state.nextNumber += 1

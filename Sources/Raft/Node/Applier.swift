@@ -13,7 +13,7 @@ final class Applier: @unchecked Sendable {
         /// The state machine's transaction has been open for long enough.
         case endTransaction
         /// The housekeeping interval (`housekeepingIntervalNanoseconds`) has elapsed.
-        case tidy
+        case housekeeping
         case prepareSnapshot(peer: NodeID)
         /// Make the applied state durable, so that the log can be compacted.
         case checkpoint
@@ -22,13 +22,13 @@ final class Applier: @unchecked Sendable {
     }
 
     private let machine: any ReplicatedStateMachine
-    private let lane: any Lane
+    private let serialQueue: any SerialQueue
     private let clock: any Clock
-    private let queue: LaneQueue<Work>
+    private let queue: BatchQueue<Work>
     private let options: NodeOptions
     private let waiters: Waiters
     private let gauges: NodeGauges
-    private let port: Port
+    private let callbacks: Callbacks
     private var applied: LogPosition
     private var bytesSinceCheckpoint = 0
     /// Entries held back to form a larger batch. The next property is the time at which the first arrived.
@@ -38,10 +38,10 @@ final class Applier: @unchecked Sendable {
     private var isEndScheduled = false
     private var isEndDue = false
     /// The last backoff after a disk-full error, or zero once all pending entries have been applied.
-    private var roomPauseNanoseconds: UInt64 = 0
-    private var isPausedForRoom = false
+    private var diskFullBackoffNanoseconds: UInt64 = 0
+    private var isPausedForDiskSpace = false
     private var isFinished = false
-    private var quiet: QuietWatch
+    private var idleDetector: IdleDetector
     /// The maximum entries in the next transaction. After a disk-full error it restarts at one, because a single entry
     /// may still fit.
     private var batchCountMax: Int
@@ -49,30 +49,31 @@ final class Applier: @unchecked Sendable {
     private var failed = false
 
     /// Callbacks that report the applier's results.
-    struct Port: Sendable {
+    struct Callbacks: Sendable {
         var applied: @Sendable (LogIndex) -> Void
         var snapshot: @Sendable (SnapshotEvent) -> Void
         /// The state machine is durable through this position, so the log may be compacted up to it.
         var checkpointed: @Sendable (LogPosition) -> Void
         var fail: @Sendable (String) -> Void
         /// Apply has run out of disk space or has recovered from that.
-        var roomChanged: @Sendable () -> Void = {}
+        var diskSpaceChanged: @Sendable () -> Void = {}
     }
 
     init(
-        machine: any ReplicatedStateMachine, lane: any Lane, clock: any Clock, options: NodeOptions, waiters: Waiters,
-        gauges: NodeGauges, port: Port
+        machine: any ReplicatedStateMachine, serialQueue: any SerialQueue, clock: any Clock, options: NodeOptions,
+        waiters: Waiters,
+        gauges: NodeGauges, callbacks: Callbacks
     ) {
         self.machine = machine
-        self.lane = lane
+        self.serialQueue = serialQueue
         self.clock = clock
-        self.queue = LaneQueue(lane: lane)
+        self.queue = BatchQueue(serialQueue: serialQueue)
         self.options = options
         self.waiters = waiters
         self.gauges = gauges
-        self.port = port
+        self.callbacks = callbacks
         self.batchCountMax = options.applyBatchCountMax
-        self.quiet = QuietWatch(options)
+        self.idleDetector = IdleDetector(options)
         self.applied = machine.appliedPosition().position
     }
 
@@ -81,7 +82,7 @@ final class Applier: @unchecked Sendable {
     }
 
     private func drain() {
-        lane.assertCurrent()
+        serialQueue.assertCurrent()
         let taken = queue.take()
         if !failed {
             do throws(StateMachineError) {
@@ -89,7 +90,7 @@ final class Applier: @unchecked Sendable {
             } catch {
                 failed = true
                 gathered = []
-                port.fail("the state machine failed after index \(applied.index): \(error)")
+                callbacks.fail("the state machine failed after index \(applied.index): \(error)")
             }
         }
         // Complete stop requests even after a failure.
@@ -109,11 +110,11 @@ final class Applier: @unchecked Sendable {
                 isEndScheduled = false
                 // A node that has stopped is closing its state machine.
                 if !isFinished { isEndDue = true }
-            case .tidy:
-                try tidyIfQuiet()
+            case .housekeeping:
+                try runHousekeepingIfIdle()
             case .prepareSnapshot(let peer):
                 try apply(&gathered)
-                port.snapshot(.pinned(peer: peer, work: try machine.prepareSnapshot()))
+                callbacks.snapshot(.pinned(peer: peer, work: try machine.prepareSnapshot()))
             case .checkpoint:
                 try apply(&gathered)
                 try checkpoint()
@@ -133,30 +134,31 @@ final class Applier: @unchecked Sendable {
     /// Ends an open transaction after a time limit. Leaving it open is safe, but a restart would have to apply its
     /// entries again.
     private func endTransactionInTime() throws(StateMachineError) {
-        guard !isPausedForRoom else { return }
+        guard !isPausedForDiskSpace else { return }
         if exchange(&isEndDue, with: false), machine.hasOpenTransaction {
             do throws(StateMachineError) { try machine.endTransaction() } catch {
-                guard error.isWantOfRoom else { throw error }
+                guard error.isDiskFull else { throw error }
                 isEndDue = true
-                return pauseForRoom(error)
+                return pauseForDiskSpace(error)
             }
         }
-        if gathered.isEmpty { noteRoomFound() }
+        if gathered.isEmpty { clearDiskFull() }
         guard !isEndScheduled, !isFinished, machine.hasOpenTransaction else { return }
         isEndScheduled = true
-        clock.after(nanoseconds: options.openTransactionNanosecondsMax, on: lane) { [self] in submit([.endTransaction])
+        clock.after(nanoseconds: options.openTransactionNanosecondsMax, on: serialQueue) { [self] in
+            submit([.endTransaction])
         }
     }
 
-    private func tidyIfQuiet() throws(StateMachineError) {
-        let isQuiet = quiet.look(nowNanoseconds: clock.monotonicNanoseconds())
-        guard isQuiet, gathered.isEmpty, !isFinished, roomPauseNanoseconds == 0 else { return }
+    private func runHousekeepingIfIdle() throws(StateMachineError) {
+        let isQuiet = idleDetector.check(nowNanoseconds: clock.monotonicNanoseconds())
+        guard isQuiet, gathered.isEmpty, !isFinished, diskFullBackoffNanoseconds == 0 else { return }
         do throws(StateMachineError) {
-            guard try machine.tidy() else { return }
+            guard try machine.runHousekeeping() else { return }
         } catch {
             // Housekeeping is optional, so after a disk-full error it is retried later.
-            guard error.isWantOfRoom else { throw error }
-            return quiet.restart()
+            guard error.isDiskFull else { throw error }
+            return idleDetector.restart()
         }
         try checkpoint()
     }
@@ -178,7 +180,7 @@ final class Applier: @unchecked Sendable {
         guard now < end else { return false }
         if !wakeScheduled {
             wakeScheduled = true
-            clock.after(nanoseconds: end - now, on: lane) { [self] in
+            clock.after(nanoseconds: end - now, on: serialQueue) { [self] in
                 wakeScheduled = false
                 drain()
             }
@@ -189,7 +191,7 @@ final class Applier: @unchecked Sendable {
     /// Applies entries in transactions of bounded size, skipping those covered by a snapshot. If the disk is full, the
     /// remaining entries stay in `pending`.
     private func apply(_ pending: inout [Entry]) throws(StateMachineError) {
-        guard !isPausedForRoom else { return }
+        guard !isPausedForDiskSpace else { return }
         var start = pending.firstIndex { $0.index > applied.index } ?? pending.endIndex
         while start < pending.endIndex {
             var end = start
@@ -201,9 +203,9 @@ final class Applier: @unchecked Sendable {
             do throws(StateMachineError) {
                 start += try applyBatch(pending[start..<end])
             } catch {
-                guard error.isWantOfRoom else { throw error }
+                guard error.isDiskFull else { throw error }
                 pending.removeFirst(start)
-                return pauseForRoom(error)
+                return pauseForDiskSpace(error)
             }
             if batchCountMax < options.applyBatchCountMax {
                 batchCountMax = min(2 * batchCountMax, options.applyBatchCountMax)
@@ -212,26 +214,26 @@ final class Applier: @unchecked Sendable {
         pending.removeAll(keepingCapacity: true)
     }
 
-    private func noteRoomFound() {
-        guard roomPauseNanoseconds > 0 else { return }
-        roomPauseNanoseconds = 0
+    private func clearDiskFull() {
+        guard diskFullBackoffNanoseconds > 0 else { return }
+        diskFullBackoffNanoseconds = 0
         gauges.problems.set(.apply, nil)
-        port.roomChanged()
+        callbacks.diskSpaceChanged()
     }
 
     /// Pauses after a disk-full error, with exponential backoff. The first pause is short, because the log releases its
     /// reserve immediately and another writer might take that space.
-    private func pauseForRoom(_ error: StateMachineError) {
+    private func pauseForDiskSpace(_ error: StateMachineError) {
         gauges.problems.set(
             .apply, "entries after index \(applied.index.rawValue) are waiting for disk space: \(error)")
-        port.roomChanged()
+        callbacks.diskSpaceChanged()
         batchCountMax = 1
-        isPausedForRoom = true
-        roomPauseNanoseconds = min(max(2 * roomPauseNanoseconds, 5_000_000), 1_000_000_000)
-        clock.after(nanoseconds: roomPauseNanoseconds, on: lane) { [self] in
+        isPausedForDiskSpace = true
+        diskFullBackoffNanoseconds = min(max(2 * diskFullBackoffNanoseconds, 5_000_000), 1_000_000_000)
+        clock.after(nanoseconds: diskFullBackoffNanoseconds, on: serialQueue) { [self] in
             // A node that has stopped is closing its state machine.
             guard !isFinished else { return }
-            isPausedForRoom = false
+            isPausedForDiskSpace = false
             drain()
         }
     }
@@ -258,7 +260,7 @@ final class Applier: @unchecked Sendable {
         let begunNanoseconds = clock.monotonicNanoseconds()
         let outcomes = try machine.applyFirst(of: commands)
         let endedNanoseconds = max(begunNanoseconds, clock.monotonicNanoseconds())
-        quiet.noteApplied(entries: outcomes.count, nanoseconds: endedNanoseconds - begunNanoseconds)
+        idleDetector.recordApplied(entries: outcomes.count, nanoseconds: endedNanoseconds - begunNanoseconds)
         let taken = entries.prefix(outcomes.count)
         guard outcomes.count == taken.count, let last = taken.last else {
             throw StateMachineError("\(outcomes.count) outcomes for \(commands.count) commands")
@@ -266,7 +268,7 @@ final class Applier: @unchecked Sendable {
         applied = last.position
         waiters.applied(entries: taken, outcomes: outcomes)
         gauges.recordApplyBatch(entries: taken.count)
-        port.applied(applied.index)
+        callbacks.applied(applied.index)
         for entry in taken { bytesSinceCheckpoint += entry.costBytes }
         if bytesSinceCheckpoint >= options.checkpointBytes { try checkpoint() }
         return taken.count
@@ -276,7 +278,7 @@ final class Applier: @unchecked Sendable {
         bytesSinceCheckpoint = 0
         let durable = try machine.checkpoint()
         Failpoint.reach(.checkpointDone)
-        port.checkpointed(durable)
+        callbacks.checkpointed(durable)
     }
 
     /// A snapshot that is not newer than what is applied is refused, never installed (catalogue bugs 55, 56).
@@ -284,7 +286,7 @@ final class Applier: @unchecked Sendable {
         identifier: UInt64, totalBytes: UInt64, digest: [UInt8], position: LogPosition
     ) throws(StateMachineError) {
         guard position.index > applied.index else {
-            port.snapshot(.installFinished(identifier: identifier, position: nil, problem: nil))
+            callbacks.snapshot(.installFinished(identifier: identifier, position: nil, problem: nil))
             return
         }
         do throws(StateMachineError) {
@@ -294,12 +296,12 @@ final class Applier: @unchecked Sendable {
             bytesSinceCheckpoint = 0
             let configuration = try installedConfiguration()
             waiters.installed(through: position)
-            port.snapshot(
+            callbacks.snapshot(
                 .installFinished(
                     identifier: identifier, position: position, configuration: configuration, problem: nil))
         } catch {
             if error.leavesStateInDoubt { throw error }
-            port.snapshot(.installFinished(identifier: identifier, position: nil, problem: error.description))
+            callbacks.snapshot(.installFinished(identifier: identifier, position: nil, problem: error.description))
         }
     }
 

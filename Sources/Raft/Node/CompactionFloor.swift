@@ -17,7 +17,7 @@ final class CompactionFloor: Sendable {
 
     /// Returns the range of indexes through which the log may be compacted after a checkpoint. Entries up to the lower
     /// bound are always removed, and those up to the upper bound only if they take too much space.
-    func cut(checkpoint: LogIndex) -> ClosedRange<LogIndex> {
+    func compactionRange(checkpoint: LogIndex) -> ClosedRange<LogIndex> {
         let limit = min(checkpoint, held.withLock { $0 } ?? checkpoint)
         return min(limit, LogIndex(checkpoint.rawValue - min(checkpoint.rawValue, keepEntries)))...limit
     }

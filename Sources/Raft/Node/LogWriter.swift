@@ -19,19 +19,19 @@ final class LogWriter: @unchecked Sendable {
     private static let checkIntervalNanoseconds: UInt64 = 1_000_000_000
 
     private let wal: WriteAheadLog
-    private let lane: any Lane
-    private let background: any Lane
-    private let queue: LaneQueue<Work>
+    private let serialQueue: any SerialQueue
+    private let background: any SerialQueue
+    private let queue: BatchQueue<Work>
     private let report: @Sendable (Input) -> Void
     private let fail: @Sendable (String) -> Void
     private let gauges: NodeGauges
-    private let stateRoom: @Sendable () -> StateRoom
+    private let stateMachineSpace: @Sendable () -> StateMachineDiskSpace
     /// Requests that are not yet written. They stay here between turns only while no segment can be allocated for them,
     /// which looks like a slow disk to the core.
     private var pending: [PersistRequest] = []
-    private var isWaitingForRoom = false
+    private var isWaitingForDiskSpace = false
     private var spareUnderWay = false
-    private var storage: StorageWatch
+    private var storage: DiskSpaceMonitor
     /// Bytes of entries written since the last free space check.
     private var uncheckedBytes = 0
     private var nextCheckNanoseconds: UInt64 = 0
@@ -39,18 +39,18 @@ final class LogWriter: @unchecked Sendable {
     private var failed = false
 
     init(
-        wal: WriteAheadLog, lane: any Lane, background: any Lane, gauges: NodeGauges,
-        stateRoom: @escaping @Sendable () -> StateRoom = { StateRoom() },
+        wal: WriteAheadLog, serialQueue: any SerialQueue, background: any SerialQueue, gauges: NodeGauges,
+        stateMachineSpace: @escaping @Sendable () -> StateMachineDiskSpace = { StateMachineDiskSpace() },
         report: @escaping @Sendable (Input) -> Void,
         fail: @escaping @Sendable (String) -> Void
     ) {
         self.wal = wal
-        self.storage = StorageWatch(options: wal.options)
-        self.lane = lane
+        self.storage = DiskSpaceMonitor(options: wal.options)
+        self.serialQueue = serialQueue
         self.background = background
-        self.queue = LaneQueue(lane: lane)
+        self.queue = BatchQueue(serialQueue: serialQueue)
         self.gauges = gauges
-        self.stateRoom = stateRoom
+        self.stateMachineSpace = stateMachineSpace
         self.report = report
         self.fail = fail
     }
@@ -60,7 +60,7 @@ final class LogWriter: @unchecked Sendable {
     }
 
     private func drain() {
-        lane.assertCurrent()
+        serialQueue.assertCurrent()
         let taken = queue.take()
         if !failed {
             do throws(LogError) {
@@ -100,7 +100,7 @@ final class LogWriter: @unchecked Sendable {
         var count = pending.count
         while count > 0 {
             let requests = count == pending.count ? pending : Array(pending[..<count])
-            if let refusal = try wal.secureRoom(for: requests) {
+            if let refusal = try wal.reserveSpace(for: requests) {
                 if count == 1 { setWaiting("the log is waiting for disk space: \(refusal)") }
                 count /= 2
                 continue
@@ -109,11 +109,11 @@ final class LogWriter: @unchecked Sendable {
             try write(requests)
             count = min(count, pending.count)
         }
-        if isWaitingForRoom, pending.isEmpty { setWaiting(nil) }
+        if isWaitingForDiskSpace, pending.isEmpty { setWaiting(nil) }
     }
 
     private func setWaiting(_ reason: String?) {
-        isWaitingForRoom = reason != nil
+        isWaitingForDiskSpace = reason != nil
         gauges.problems.set(.log, reason)
         checkStorage()
     }
@@ -151,19 +151,19 @@ final class LogWriter: @unchecked Sendable {
     /// Checks the free space. The query does no disk I/O, so it runs here instead of on the background queue. That
     /// queue can be busy copying a snapshot for minutes, which is when space runs out fastest.
     private func checkStorage(spareRefused: Bool = false) {
-        lane.assertCurrent()
+        serialQueue.assertCurrent()
         guard !failed else { return }
         uncheckedBytes = 0
-        let state = stateRoom()
+        let state = stateMachineSpace()
         let free = [freeBytes(), state.freeBytes].compactMap(\.self).min()
         // A quota can reject writes even though the file system reports free space.
-        let isRefused = spareRefused || isWaitingForRoom || gauges.problems.has(.apply)
+        let isRefused = spareRefused || isWaitingForDiskSpace || gauges.problems.has(.apply)
         let change = storage.observe(freeBytes: free, sparesReady: sparesReady, spareRefused: isRefused)
         let segmentBytes = UInt64(wal.options.segmentBytes)
-        gauges.problems.setNearLowMark(storage.isLow || free ?? .max < storage.roomMarkBytes + segmentBytes)
+        gauges.problems.setNearLowMark(storage.isLow || free ?? .max < storage.resumeMarkBytes + segmentBytes)
         gauges.problems.set(.database, state.problem)
-        let wanted = storage.isLow ? storage.roomMarkBytes + wal.missingSpareBytes : storage.lowMarkBytes
-        let space = StorageRoom(freeBytes: free, wantedBytes: wanted, isLow: storage.isLow)
+        let wanted = storage.isLow ? storage.resumeMarkBytes + wal.missingSpareBytes : storage.lowMarkBytes
+        let space = DiskSpace(freeBytes: free, wantedBytes: wanted, isLow: storage.isLow)
         gauges.update { $0.storage = space }
         if let isLow = change { report(.storageLow(isLow)) }
         // Allocate one spare even below the low watermark, so that other programs cannot take the space needed for
@@ -187,7 +187,7 @@ final class LogWriter: @unchecked Sendable {
         background.submit { [self] in
             var problem: LogError?
             do throws(LogError) { try wal.prepareSpare() } catch { problem = error }
-            lane.submit { [self, problem] in spareMade(problem) }
+            serialQueue.submit { [self, problem] in spareMade(problem) }
         }
     }
 
@@ -215,10 +215,12 @@ final class LogWriter: @unchecked Sendable {
         guard wal.term(at: checkpoint.index) == checkpoint.term else { return }
         // Retain a few entries even on a full disk. Otherwise a slightly lagging follower would need a snapshot just
         // when there is no space for one.
-        let shortBytes = gauges.problems.isRoomShort ? UInt64(wal.options.segmentBytes / 2) : .max
+        let shortBytes = gauges.problems.isDiskSpaceShort ? UInt64(wal.options.segmentBytes / 2) : .max
         let beyondBudget = wal.lastIndex(beforeNewestBytes: min(wal.options.keepBytesMax, shortBytes))
         let index = min(max(range.lowerBound, beyondBudget), range.upperBound)
-        guard index > wal.base.index, let term = wal.term(at: index), try wal.secureRoomForCut() else { return }
+        guard index > wal.base.index, let term = wal.term(at: index), try wal.reserveSpaceForCompaction() else {
+            return
+        }
         let position = LogPosition(index: index, term: term)
         try wal.compact(through: position)
         gauges.recordLogBatch(requests: 0, logBytes: wal.bytesOnDisk)

@@ -16,7 +16,7 @@ final class Mailbox: Sendable {
         var events: [NodeEvent] = []
         var proposals: [Proposal] = []
         var reads: [ReadID] = []
-        var leaseReads: [ReadID] = []
+        var leaderLeaseReads: [ReadID] = []
     }
     private struct State {
         var batch = Batch()
@@ -60,15 +60,15 @@ final class Mailbox: Sendable {
 
 /// Batches work items for a consumer on a serial queue, as used by the log writer and the applier. It only coalesces
 /// wakeups; the producer bounds its size through the core's byte limits.
-final class LaneQueue<Item: Sendable>: Sendable {
+final class BatchQueue<Item: Sendable>: Sendable {
     private struct State {
         var items: [Item] = []
         var wakePending = false
     }
     private let state = Mutex(State())
-    private let lane: any Lane
+    private let serialQueue: any SerialQueue
 
-    init(lane: any Lane) { self.lane = lane }
+    init(serialQueue: any SerialQueue) { self.serialQueue = serialQueue }
 
     /// Appends `items` and schedules `drain` on the serial queue, unless it is already scheduled.
     func put(_ items: [Item], drain: @escaping @Sendable () -> Void) {
@@ -78,7 +78,7 @@ final class LaneQueue<Item: Sendable>: Sendable {
             state.wakePending = true
             return true
         }
-        if wake { lane.submit(drain) }
+        if wake { serialQueue.submit(drain) }
     }
 
     func take() -> [Item] {

@@ -8,7 +8,7 @@ public final class NodeGauges: Sendable {
         public var logRequests: UInt64 = 0
         public var logBytes: UInt64 = 0
         /// nil until the first free space check.
-        public var storage: StorageRoom?
+        public var storage: DiskSpace?
         public var applyBatches: UInt64 = 0
         public var appliedEntries: UInt64 = 0
         public var elections: UInt64 = 0

@@ -20,10 +20,10 @@ public struct NodeOptions: Sendable {
     /// A transaction that the state machine leaves open, and that no reader needs, is ended after this long.
     public var openTransactionNanosecondsMax: UInt64 = 100_000_000
     /// How often the node checks whether it is idle enough for state machine housekeeping.
-    public var tidyIntervalNanoseconds: UInt64 = 1_000_000_000
+    public var housekeepingIntervalNanoseconds: UInt64 = 1_000_000_000
     /// The node is idle if at most this many entries were applied in each of three consecutive intervals. The limit
     /// must allow for the nodes' own entries, such as clock comparisons.
-    public var quietEntriesMax: UInt64 = 8
+    public var idleEntriesMax: UInt64 = 8
     /// After this many bytes of entries have been applied, the node makes a checkpoint and compacts the log.
     public var checkpointBytes = 64 << 20
     /// The number of entries retained below a checkpoint, so that a briefly disconnected follower needs no snapshot.

@@ -24,7 +24,7 @@ public enum NodeRecoveryError: Error, Sendable, CustomStringConvertible {
     case configuration(index: LogIndex, problem: String)
 
     /// The recovery advice. It never suggests restoring an older copy, which would lack votes and acknowledged entries.
-    private static let wayOut =
+    private static let recoveryAdvice =
         """
         Rebuild the node from its peers with mneme recover --from-peers URL --data-dir DIR, which keeps the old \
         directory under another name
@@ -38,23 +38,23 @@ public enum NodeRecoveryError: Error, Sendable, CustomStringConvertible {
             """
             the log ends at index \(last.rawValue) but the state machine has applied index \(applied.rawValue): log \
             files are missing, or log/ and store/ are from different points in time, as in a copy made while the node \
-            was running. Only a copy of a stopped node is consistent. \(NodeRecoveryError.wayOut)
+            was running. Only a copy of a stopped node is consistent. \(NodeRecoveryError.recoveryAdvice)
             """
         case .gap(let first, let applied):
             """
             the log begins at index \(first.rawValue) but the state machine has applied only index \
             \(applied.rawValue): it is older than the log, as in a copy made while the node was running. \
-            \(NodeRecoveryError.wayOut)
+            \(NodeRecoveryError.recoveryAdvice)
             """
         case .termMismatch(let applied, let logTerm):
             """
             the state machine applied index \(applied.index.rawValue) of term \(applied.term.rawValue) but the log has \
             term \(logTerm.rawValue) there: the log and the state machine are from different nodes. \
-            \(NodeRecoveryError.wayOut)
+            \(NodeRecoveryError.recoveryAdvice)
             """
         case .configuration(let index, let problem):
             "the state machine holds the cluster configuration of index \(index.rawValue), which cannot be used: "
-                + "\(problem). \(NodeRecoveryError.wayOut)"
+                + "\(problem). \(NodeRecoveryError.recoveryAdvice)"
         }
     }
 }
@@ -83,7 +83,7 @@ public enum NodeRecovery {
             throw .log(error)
         }
         var notes: [String] = []
-        if try resetIsOwed(recovery, applied) {
+        if try needsLogReset(recovery, applied) {
             // The node stopped after installing a snapshot in the state machine but before resetting the log. The log
             // is older than the committed state or conflicts with it, so finish the reset now.
             var hardState = recovery.hardState
@@ -131,7 +131,7 @@ public enum NodeRecovery {
     }
 
     /// Returns true if the log must be reset to an installed snapshot. Throws for any other inconsistency.
-    static func resetIsOwed(
+    static func needsLogReset(
         _ log: LogRecovery, _ applied: AppliedPosition
     ) throws(NodeRecoveryError) -> Bool {
         let position = applied.position

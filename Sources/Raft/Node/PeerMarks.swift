@@ -32,13 +32,13 @@ public struct PeerMarks: Hashable, Sendable {
     public static let runsMax = 256
     /// The maximum number of runs per directory. There is more than one only if some node accepted an older copy.
     public static let runsOfDirectoryMax = 4
-    private static let passedMax = 64
+    private static let supersededMax = 64
     private static let wordsPerItem = 4
 
     /// Ascending by node.
     public private(set) var items: [KnownRun] = []
     /// Verified runs that later ones have superseded, so they need no further checks. They are not persisted.
-    private var passed: [KnownRun] = []
+    private var superseded: [KnownRun] = []
 
     public init() {}
 
@@ -71,7 +71,7 @@ public struct PeerMarks: Hashable, Sendable {
     /// Records a peer's current run after it has confirmed that its history contains `found`. A delayed report of an
     /// earlier run is ignored.
     /// - Returns: whether the marks changed and must be persisted.
-    public mutating func met(_ peer: KnownRun, finding found: [RunMark]) -> Bool {
+    public mutating func recordRun(_ peer: KnownRun, finding found: [RunMark]) -> Bool {
         guard peer.run != .none else { return false }
         let open = items.filter { $0.isSameDirectory(as: peer) && $0.run != peer.run && !found.contains($0.run) }
         guard open.allSatisfy({ $0.run.number < peer.run.number }) else { return false }
@@ -79,16 +79,16 @@ public struct PeerMarks: Hashable, Sendable {
         let over = items.filter { $0.isSameDirectory(as: peer) && $0.run != peer.run && found.contains($0.run) }
         guard !isKnown || !over.isEmpty else { return false }
         items.removeAll { over.contains($0) }
-        passed = (passed + over).suffix(PeerMarks.passedMax)
+        superseded = (superseded + over).suffix(PeerMarks.supersededMax)
         if !isKnown { insert(peer) }
         return true
     }
 
     /// Adds the runs known to another node.
     /// - Returns: the added runs. Peers that are already connected must be checked against them too.
-    public mutating func told(_ runs: [KnownRun]) -> [KnownRun] {
+    public mutating func merge(_ runs: [KnownRun]) -> [KnownRun] {
         var added: [KnownRun] = []
-        for run in runs where run.run != .none && !items.contains(run) && !passed.contains(run) {
+        for run in runs where run.run != .none && !items.contains(run) && !superseded.contains(run) {
             guard items.count(where: { $0.isSameDirectory(as: run) }) < PeerMarks.runsOfDirectoryMax else { continue }
             insert(run)
             added.append(run)
@@ -118,7 +118,7 @@ public struct OutdatedDirectory: Hashable, Sendable, CustomStringConvertible {
         """
         this data directory is an older copy of itself: \(peer) has seen run \(known.number) of this node, which is \
         not in its history (this is run \(current.number)), so votes and acknowledged writes may be missing. Restore \
-        the newest directory if it still exists and no other process is using it. \(Contradiction.waysOut)
+        the newest directory if it still exists and no other process is using it. \(RollbackEvidence.recoveryAdvice)
         """
     }
 }

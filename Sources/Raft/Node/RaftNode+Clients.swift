@@ -30,10 +30,10 @@ extension RaftNode {
 
     /// Like `readBarrier`, but a leader with a valid leader lease skips the quorum round (thesis §6.4.1). It is the
     /// same as `readBarrier` on a follower, after the lease has expired, or if leader lease reads are disabled.
-    public func leaseRead(timeoutNanoseconds: UInt64, _ complete: @escaping @Sendable (ReadResult) -> Void) {
+    public func leaderLeaseRead(timeoutNanoseconds: UInt64, _ complete: @escaping @Sendable (ReadResult) -> Void) {
         let deadline = clock.monotonicNanoseconds() &+ timeoutNanoseconds
         guard let id = waiters.addRead(deadlineNanoseconds: deadline, complete) else { return }
-        gather { $0.leaseReads.append(id) }
+        gather { $0.leaderLeaseReads.append(id) }
     }
 
     /// The highest feature level known to be committed, which every member supports. Thread-safe.
@@ -44,11 +44,11 @@ extension RaftNode {
 
     /// Fetches the core's current status. `complete` runs on the core queue.
     public func currentStatus(_ complete: @escaping @Sendable (CoreStatus) -> Void) {
-        lanes.core.submit { [self] in complete(core.status) }
+        queues.core.submit { [self] in complete(core.status) }
     }
 
     /// The core's current status. Read it only on the core queue, or between events in the single-threaded simulator.
-    public var statusOnCoreLane: CoreStatus { core.status }
+    public var statusOnCoreQueue: CoreStatus { core.status }
 
     /// Nanoseconds since this node last heard from a leader or, as the leader, from a quorum. Writes acknowledged
     /// before that time are missing here only until they arrive and are applied. If there has been no contact, this is

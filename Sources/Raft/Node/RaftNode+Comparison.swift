@@ -6,13 +6,13 @@
 /// copies reuse terms for different entries. Digests are compared only at the same index, and any difference counts.
 extension RaftNode {
     /// Adds this node's digest to a heartbeat or to its reply.
-    func withState(_ message: RaftMessage) -> RaftMessage {
+    func addingStateChecksum(_ message: RaftMessage) -> RaftMessage {
         var message = message
         switch message.body {
         case .heartbeat(var heartbeat):
-            heartbeat.state = appliedMark
+            heartbeat.state = appliedChecksum
             if comparison.enter(message.term) {
-                heartbeat.agreed = comparison.agreedIndex(
+                heartbeat.majorityDigestIndex = comparison.majorityDigestIndex(
                     leader: nodeID, applied: heartbeat.state.index, in: core.configuration)
             }
             message.body = .heartbeat(heartbeat)
@@ -28,7 +28,9 @@ extension RaftNode {
     /// Compares the leader's checksum with this follower's state, and stops the node on a confirmed or lasting
     /// difference.
     func compare(_ heartbeat: Heartbeat, of message: RaftMessage) {
-        guard heartbeat.state.index > .zero, core.listens(to: message), comparison.enter(message.term) else { return }
+        guard heartbeat.state.index > .zero, core.acceptsSender(of: message), comparison.enter(message.term) else {
+            return
+        }
         let applied = machine.appliedPosition()
         // Under load a follower lags behind every heartbeat, so it saves one checksum and compares it after applying
         // that index.
@@ -40,51 +42,51 @@ extension RaftNode {
             compare(heartbeat.state)
         } else {
             comparison.awaited = comparison.awaited ?? heartbeat.state
-            comparison.reported = StateMark(index: applied.position.index, digest: applied.digest)
+            comparison.reported = StateChecksum(index: applied.position.index, digest: applied.digest)
         }
         guard let dispute = comparison.dispute else { return }
         if dispute.index < applied.installed.index {
             // A snapshot has replaced the state that differed.
             comparison.dispute = nil
-        } else if heartbeat.agreed >= dispute.index {
-            end(.majorityDiffers(dispute.index), shownBy: message.from)
+        } else if heartbeat.majorityDigestIndex >= dispute.index {
+            halt(.majorityDiffers(dispute.index), shownBy: message.from)
         } else if clock.monotonicNanoseconds() - dispute.sinceNanoseconds >= options.disputeNanosecondsMax {
-            end(.stateDiffers(dispute.index), shownBy: message.from)
+            halt(.stateDiffers(dispute.index), shownBy: message.from)
         }
     }
 
     /// Records a follower's checksum on the leader, and stops the leader if a majority agrees on a different one.
     func compare(_ reply: HeartbeatReply, of message: RaftMessage) {
-        guard message.term == core.currentTerm, core.listens(to: message), comparison.enter(message.term),
-            let own = mark(at: reply.state.index),
+        guard message.term == core.currentTerm, core.acceptsSender(of: message), comparison.enter(message.term),
+            let own = checksum(at: reply.state.index),
             comparison.record(reply.state, of: message.from, own: own, in: core.configuration)
         else { return }
-        end(.majorityDiffers(own.index), shownBy: message.from)
+        halt(.majorityDiffers(own.index), shownBy: message.from)
     }
 
-    private func compare(_ leaders: StateMark) {
-        guard let own = mark(at: leaders.index) else { return }
+    private func compare(_ leaders: StateChecksum) {
+        guard let own = checksum(at: leaders.index) else { return }
         comparison.reported = own
         guard own != leaders, comparison.dispute == nil else { return }
         comparison.dispute = (own.index, clock.monotonicNanoseconds())
     }
 
-    private var appliedMark: StateMark {
+    private var appliedChecksum: StateChecksum {
         let applied = machine.appliedPosition()
-        return StateMark(index: applied.position.index, digest: applied.digest)
+        return StateChecksum(index: applied.position.index, digest: applied.digest)
     }
 
-    private func mark(at index: LogIndex) -> StateMark? {
+    private func checksum(at index: LogIndex) -> StateChecksum? {
         guard index > .zero, let digest = machine.digest(at: index) else { return nil }
-        return StateMark(index: index, digest: digest)
+        return StateChecksum(index: index, digest: digest)
     }
 
-    private func end(_ finding: Contradiction.Finding, shownBy peer: NodeID) {
-        end(because: core.contradiction(finding, shownBy: peer))
+    private func halt(_ finding: RollbackEvidence.Finding, shownBy peer: NodeID) {
+        halt(because: core.rollbackEvidence(finding, shownBy: peer))
     }
 
-    func end(because evidence: Contradiction) {
-        if let observer = observers.contradicted {
+    func halt(because evidence: RollbackEvidence) {
+        if let observer = observers.rollbackDetected {
             observer(evidence)
         } else {
             fail("\(evidence)")

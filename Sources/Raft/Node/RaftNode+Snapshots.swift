@@ -4,21 +4,23 @@ import Failpoint
 extension RaftNode {
     func received(_ chunk: SnapshotChunk, _ message: RaftMessage) {
         let status = core.status
-        guard message.term == status.term, status.leader == message.from, core.listens(to: message) else { return }
+        guard message.term == status.term, status.leader == message.from, core.acceptsSender(of: message) else {
+            return
+        }
         // Like entries, a snapshot is installed only after the current term is durable. The leader will resend the
         // chunk.
         guard core.isTermDurable else { return }
         perform(
             receiver.chunk(
                 chunk, from: message.from, commit: status.commit, applied: status.applied,
-                formats: machine.snapshotFormatsRead, hasRoom: !status.storageIsLow))
+                formats: machine.snapshotFormatsRead, hasDiskSpace: !status.storageIsLow))
     }
 
     func received(_ reply: SnapshotReply, _ message: RaftMessage) {
         let status = core.status
-        guard message.term == status.term, status.role == .leader, core.listens(to: message) else { return }
+        guard message.term == status.term, status.role == .leader, core.acceptsSender(of: message) else { return }
         if reply.refused {
-            gauges.problems.tell("node \(message.from.rawValue) rejected a snapshot; see its status", true)
+            gauges.problems.log("node \(message.from.rawValue) rejected a snapshot; see its status", true)
         }
         perform(sender.reply(from: message.from, reply, nowNanoseconds: clock.monotonicNanoseconds()))
     }
@@ -27,20 +29,20 @@ extension RaftNode {
         switch event {
         case .tick(let now):
             logWriter.tick(nowNanoseconds: now)
-            tendRoom(nowNanoseconds: now)
+            reclaimSpace(nowNanoseconds: now)
             // Building the status on every tick is too expensive when no snapshot is being sent.
             if !sender.isIdle {
                 for peer in core.status.peers { sender.caughtUp(peer.peer, through: peer.match) }
-                if gauges.problems.isRoomShort { perform(sender.makeRoom(nowNanoseconds: now)) }
-                perform(sender.tick(log: logPlace, nowNanoseconds: now, isSilent: { core.isSilent($0) }))
+                if gauges.problems.isDiskSpaceShort { perform(sender.reclaimSpace(nowNanoseconds: now)) }
+                perform(sender.tick(log: logBounds, nowNanoseconds: now, isSilent: { core.isSilent($0) }))
             }
         case .pinned(let peer, let work):
             perform(sender.pinned(peer: peer, work: work))
         case .copied(let peer, let result):
-            tellOfCopy(result, for: peer)
+            reportSnapshotCopy(result, for: peer)
             perform(sender.copied(peer: peer, result: result, nowNanoseconds: clock.monotonicNanoseconds()))
         case .chunkRead(let peer, let identifier, let offset, let result):
-            if case .failure(let error) = result { tellOfCopy(.failure(error), for: peer) }
+            if case .failure(let error) = result { reportSnapshotCopy(.failure(error), for: peer) }
             perform(
                 sender.chunkRead(
                     peer: peer, identifier: identifier, offsetBytes: offset, result: result,
@@ -52,7 +54,7 @@ extension RaftNode {
             if let position {
                 // The state machine is now durable at `position`, so the core may discard the log before it.
                 gauges.update { $0.snapshotsInstalled += 1 }
-                gauges.problems.tell("installed a snapshot at \(position)", false)
+                gauges.problems.log("installed a snapshot at \(position)", false)
                 step(.snapshotInstalled(position: position, configuration: configuration))
                 if let configuration { committed(configuration.configuration) }
             }
@@ -82,7 +84,7 @@ extension RaftNode {
                 if position != nil { gauges.update { $0.snapshotsSent += 1 } }
                 step(.snapshotSent(peer: peer, position: position))
             case .discard(let file):
-                lanes.background.submit { [machine] in machine.discardSnapshot(file) }
+                queues.background.submit { [machine] in machine.discardSnapshot(file) }
             }
         }
     }
@@ -117,19 +119,19 @@ extension RaftNode {
             case .reply(let peer, let reply):
                 send(.snapshotReply(reply), to: peer)
             case .discard(let identifier):
-                lanes.background.submit { [machine] in machine.discardIncoming(identifier: identifier) }
+                queues.background.submit { [machine] in machine.discardIncoming(identifier: identifier) }
             }
         }
     }
 
-    var logPlace: SnapshotSender.LogPlace {
+    var logBounds: SnapshotSender.LogBounds {
         let status = core.status
-        return SnapshotSender.LogPlace(applied: status.applied, base: status.base.index)
+        return SnapshotSender.LogBounds(applied: status.applied, base: status.base.index)
     }
 
     /// Writes a chunk and returns the offset of the next one.
     private static func write(
-        _ chunk: SnapshotReceiver.Piece, _ identifier: UInt64, to machine: any ReplicatedStateMachine
+        _ chunk: SnapshotReceiver.Chunk, _ identifier: UInt64, to machine: any ReplicatedStateMachine
     ) throws(StateMachineError) -> UInt64 {
         try machine.writeIncoming(identifier: identifier, atBytes: chunk.offsetBytes, bytes: chunk.bytes)
         return chunk.offsetBytes + UInt64(chunk.bytes.count)
@@ -153,7 +155,7 @@ extension RaftNode {
     }
 
     private func background(_ work: @escaping @Sendable () -> SnapshotEvent) {
-        lanes.background.submit { [self] in
+        queues.background.submit { [self] in
             put(.snapshot(work()))
         }
     }

@@ -16,13 +16,13 @@ public final class RaftNode: @unchecked Sendable {
     // `queues.core` (asserted in `turn`). All other properties are immutable and Sendable.
 
     /// The serial queues on which a node runs.
-    public struct Lanes: Sendable {
-        public var core: any Lane
-        public var log: any Lane
-        public var apply: any Lane
+    public struct Queues: Sendable {
+        public var core: any SerialQueue
+        public var log: any SerialQueue
+        public var apply: any SerialQueue
         /// Copies, reads and writes snapshot files.
-        public var background: any Lane
-        public init(core: any Lane, log: any Lane, apply: any Lane, background: any Lane) {
+        public var background: any SerialQueue
+        public init(core: any SerialQueue, log: any SerialQueue, apply: any SerialQueue, background: any SerialQueue) {
             self.core = core
             self.log = log
             self.apply = apply
@@ -39,25 +39,26 @@ public final class RaftNode: @unchecked Sendable {
         /// A committed configuration has removed this node, so it may stop.
         public var removed: @Sendable () -> Void
         /// Some node's disk was rolled back, so this node must stop immediately. If nil, `fail` is called instead.
-        public var contradicted: (@Sendable (Contradiction) -> Void)?
+        public var rollbackDetected: (@Sendable (RollbackEvidence) -> Void)?
         /// The node started or stopped rejecting new entries for lack of disk space.
-        public var storageChanged: @Sendable (StorageRoom) -> Void
+        public var storageChanged: @Sendable (DiskSpace) -> Void
         public init(
             configurationChanged: @escaping @Sendable (Configuration) -> Void = { _ in },
             configurationCommitted: @escaping @Sendable (Configuration) -> Void = { _ in },
-            removed: @escaping @Sendable () -> Void = {}, contradicted: (@Sendable (Contradiction) -> Void)? = nil,
-            storageChanged: @escaping @Sendable (StorageRoom) -> Void = { _ in }
+            removed: @escaping @Sendable () -> Void = {},
+            rollbackDetected: (@Sendable (RollbackEvidence) -> Void)? = nil,
+            storageChanged: @escaping @Sendable (DiskSpace) -> Void = { _ in }
         ) {
             self.configurationChanged = configurationChanged
             self.configurationCommitted = configurationCommitted
             self.removed = removed
-            self.contradicted = contradicted
+            self.rollbackDetected = rollbackDetected
             self.storageChanged = storageChanged
         }
     }
 
     let nodeID: NodeID
-    let lanes: Lanes
+    let queues: Queues
     let clock: any Clock
     let transport: any Transport
     let machine: any ReplicatedStateMachine
@@ -74,14 +75,14 @@ public final class RaftNode: @unchecked Sendable {
     private(set) var logWriter: LogWriter
     private(set) var applier: Applier
     private let compactionFloor: CompactionFloor
-    private let door: CoreDoor
+    private let eventSink: CoreEventSink
 
     var core: RaftCore
     var sender: SnapshotSender
     var receiver = SnapshotReceiver()
     var comparison = StateComparison()
-    var nextRoomNanoseconds: UInt64 = 0
-    private var nextTidyNanoseconds: UInt64 = 0
+    var nextReclaimNanoseconds: UInt64 = 0
+    private var nextHousekeepingNanoseconds: UInt64 = 0
     var commitAtSnapshotRefusal = LogIndex.zero
     private var inputs: [Input] = []
     private var effects: [Effect] = []
@@ -92,7 +93,7 @@ public final class RaftNode: @unchecked Sendable {
     private var lastTerm: Term = .zero
     private var lastLeader: NodeID?
     /// The sender and term of the last append or heartbeat in this turn.
-    private var spokeAsLeader: (node: NodeID, term: Term)?
+    private var claimedLeader: (node: NodeID, term: Term)?
     /// The time of the last contact with a leader or, as the leader, with a quorum.
     var contactNanoseconds: UInt64 = 0
     /// Building the status is expensive, so it is published at most once per turn, after a tick or a state change.
@@ -106,12 +107,12 @@ public final class RaftNode: @unchecked Sendable {
     ///   - fail: called once, on any queue, when the node must stop, such as after a failed write or a corrupt entry.
     public init(
         started: RecoveredNode, nodeID: NodeID, configuration: Configuration, coreOptions: CoreOptions,
-        options: NodeOptions, lanes: Lanes, clock: any Clock, transport: any Transport,
+        options: NodeOptions, queues: Queues, clock: any Clock, transport: any Transport,
         machine: any ReplicatedStateMachine, seed: UInt64, run: UInt32, gauges: NodeGauges,
         observers: Observers = Observers(), fail: @escaping @Sendable (String) -> Void
     ) {
         self.nodeID = nodeID
-        self.lanes = lanes
+        self.queues = queues
         self.clock = clock
         self.transport = transport
         self.machine = machine
@@ -130,28 +131,31 @@ public final class RaftNode: @unchecked Sendable {
         self.sender = SnapshotSender(
             firstIdentifier: UInt64(run) << 32 | 1, limits: SnapshotSender.Limits(options))
         self.statusCell = Mutex(PublishedStatus(core: core.status, contactNanoseconds: 0))
-        let sink = CoreDoor(mailbox: mailbox)
-        self.door = sink
+        let sink = CoreEventSink(mailbox: mailbox)
+        self.eventSink = sink
         self.logWriter = LogWriter(
-            wal: started.wal, lane: lanes.log, background: lanes.background, gauges: gauges,
-            stateRoom: { machine.room() }, report: { sink.put(.input($0)) }, fail: fail)
+            wal: started.wal, serialQueue: queues.log, background: queues.background, gauges: gauges,
+            stateMachineSpace: { machine.diskSpace() }, report: { sink.put(.input($0)) }, fail: fail)
         let writer = logWriter
         let floor = CompactionFloor(keepEntries: options.compactionKeepEntries)
         self.compactionFloor = floor
         self.applier = Applier(
-            machine: machine, lane: lanes.apply, clock: clock, options: options, waiters: waiters, gauges: gauges,
-            port: Applier.Port(
+            machine: machine, serialQueue: queues.apply, clock: clock, options: options, waiters: waiters,
+            gauges: gauges,
+            callbacks: Applier.Callbacks(
                 applied: { sink.put(.input(.applied($0))) },
                 snapshot: { sink.put(.snapshot($0)) },
-                checkpointed: { writer.submit([.compact(floor.cut(checkpoint: $0.index), checkpoint: $0)]) },
-                fail: fail, roomChanged: { writer.submit([.checkStorage]) }))
+                checkpointed: {
+                    writer.submit([.compact(floor.compactionRange(checkpoint: $0.index), checkpoint: $0)])
+                },
+                fail: fail, diskSpaceChanged: { writer.submit([.checkStorage]) }))
         sink.attach(self)
     }
 
     /// Starts the tick timer. Messages may be delivered from now on.
     public func start() {
-        lanes.log.submit { [logWriter] in logWriter.prepareSpare() }
-        lanes.core.submit { [self] in committed(committedAtStart) }
+        queues.log.submit { [logWriter] in logWriter.prepareSpare() }
+        queues.core.submit { [self] in committed(committedAtStart) }
         scheduleTick()
     }
 
@@ -162,7 +166,7 @@ public final class RaftNode: @unchecked Sendable {
 
     /// Stops ticking and completes every waiter. `done` runs once the log and apply queues have finished their work.
     public func stop(_ done: @escaping @Sendable () -> Void) {
-        lanes.core.submit { [self] in
+        queues.core.submit { [self] in
             stopped = true
             waiters.stop()
             logWriter.submit([
@@ -179,30 +183,30 @@ public final class RaftNode: @unchecked Sendable {
     }
 
     /// Breaks the node's reference cycle. The simulator calls it for a node that crashed without `stop`.
-    public func abandon() { door.close() }
+    public func abandon() { eventSink.close() }
 
     func put(_ event: NodeEvent) {
         if mailbox.put({ $0.events.append(event) }) { wake() }
     }
 
     func wake() {
-        lanes.core.submit { [self] in turn() }
+        queues.core.submit { [self] in turn() }
     }
 
     /// Adds a client request with a deferred wakeup. A caller can add many requests before the core queue wakes, so
     /// that they share one sync and one round of messages.
     func gather(_ add: (inout Mailbox.Batch) -> Void) {
-        if mailbox.gather(add) { lanes.core.submitAfterTurn { [self] in turn() } }
+        if mailbox.gather(add) { queues.core.submitAfterTurn { [self] in turn() } }
     }
 
     private func scheduleTick() {
-        clock.after(nanoseconds: options.tickNanoseconds, on: lanes.core) { [self] in
+        clock.after(nanoseconds: options.tickNanoseconds, on: queues.core) { [self] in
             guard !stopped else { return }
             let now = clock.monotonicNanoseconds()
             waiters.expire(nowNanoseconds: now)
-            if now >= nextTidyNanoseconds {
-                nextTidyNanoseconds = now + options.tidyIntervalNanoseconds
-                applyWork.append(.tidy)
+            if now >= nextHousekeepingNanoseconds {
+                nextHousekeepingNanoseconds = now + options.housekeepingIntervalNanoseconds
+                applyWork.append(.housekeeping)
             }
             put(.input(.tick))
             put(.snapshot(.tick(nowNanoseconds: now)))
@@ -212,19 +216,19 @@ public final class RaftNode: @unchecked Sendable {
 
     /// Handles everything in the mailbox in as few core steps as possible, to share one write and one broadcast.
     private func turn() {
-        lanes.core.assertCurrent()
+        queues.core.assertCurrent()
         let batch = mailbox.take()
         guard !stopped else { return }
         // Read the clock after taking the batch, so that every leader lease read was requested before this time.
-        if core.options.leaseReads { inputs.append(.clock(nanoseconds: clock.monotonicNanoseconds())) }
+        if core.options.leaderLeaseReads { inputs.append(.clock(nanoseconds: clock.monotonicNanoseconds())) }
         for event in batch.events { handle(event) }
         if !batch.proposals.isEmpty { inputs.append(.propose(batch.proposals)) }
         for read in batch.reads { inputs.append(.read(read)) }
-        for read in batch.leaseReads { inputs.append(.leaseRead(read)) }
+        for read in batch.leaderLeaseReads { inputs.append(.leaderLeaseRead(read)) }
         stepCore()
-        noteContact()
+        recordLeaderContact()
         // Record the term before flushing, so that no result can arrive first.
-        if !batch.proposals.isEmpty { waiters.handedOn(batch.proposals, term: core.currentTerm) }
+        if !batch.proposals.isEmpty { waiters.markSubmitted(batch.proposals, term: core.currentTerm) }
         flush()
     }
 
@@ -232,7 +236,7 @@ public final class RaftNode: @unchecked Sendable {
         switch event {
         case .input(let input):
             if input == .tick { statusChanged = true }
-            if case .storageLow(let isLow) = input { makeRoom(isLow) }
+            if case .storageLow(let isLow) = input { handleDiskSpaceChange(isLow) }
             inputs.append(input)
         case .messages(let messages):
             for message in messages { receive(message) }
@@ -243,7 +247,7 @@ public final class RaftNode: @unchecked Sendable {
     }
 
     /// Notifies the observers. If space is low, also requests a checkpoint so that the log can be compacted.
-    private func makeRoom(_ isLow: Bool) {
+    private func handleDiskSpaceChange(_ isLow: Bool) {
         if isLow { applyWork.append(.checkpoint) }
         if let space = gauges.current.storage { observers.storageChanged(space) }
     }
@@ -258,12 +262,12 @@ public final class RaftNode: @unchecked Sendable {
             stepCore()
             received(reply, message)
         case .heartbeat(let heartbeat):
-            spokeAsLeader = (message.from, message.term)
+            claimedLeader = (message.from, message.term)
             compare(heartbeat, of: message)
         case .heartbeatReply(let reply):
             compare(reply, of: message)
         case .append:
-            spokeAsLeader = (message.from, message.term)
+            claimedLeader = (message.from, message.term)
         case .preVoteRequest, .preVoteReply, .voteRequest, .voteReply, .appendReply, .forward,
             .forwardRefused, .readRequest, .readReply, .timeoutNow, .transferRequest:
             break
@@ -271,9 +275,9 @@ public final class RaftNode: @unchecked Sendable {
     }
 
     /// Records leader contact if this turn's append or heartbeat came from the leader that the core recognizes.
-    private func noteContact() {
-        guard let (node, term) = spokeAsLeader else { return }
-        spokeAsLeader = nil
+    private func recordLeaderContact() {
+        guard let (node, term) = claimedLeader else { return }
+        claimedLeader = nil
         if node == lastLeader, term == lastTerm { contactNanoseconds = clock.monotonicNanoseconds() }
     }
 
@@ -296,7 +300,7 @@ public final class RaftNode: @unchecked Sendable {
     private func carryOut(_ effect: Effect) {
         switch effect {
         case .send(let message):
-            transport.send(withState(message))
+            transport.send(addingStateChecksum(message))
         case .persist(let request):
             logWork.append(.persist(request))
         case .apply(let entries):
@@ -312,7 +316,7 @@ public final class RaftNode: @unchecked Sendable {
             logWork.append(.load(peer: peer, from: from, through: core.status.lastIndex, bytesMax: bytesMax))
         case .sendSnapshot(let peer):
             perform(
-                sender.start(peer: peer, log: logPlace, nowNanoseconds: clock.monotonicNanoseconds()))
+                sender.start(peer: peer, log: logBounds, nowNanoseconds: clock.monotonicNanoseconds()))
             compactionFloor.hold(sender.heldIndex)
         case .stateChanged(let role, let term, let leader):
             if role == .leader, lastRole != .leader { gauges.update { $0.elections += 1 } }
@@ -330,8 +334,8 @@ public final class RaftNode: @unchecked Sendable {
         case .removedFromCluster:
             statusChanged = true
             observers.removed()
-        case .contradiction(let contradiction):
-            end(because: contradiction)
+        case .rollbackDetected(let contradiction):
+            halt(because: contradiction)
         }
     }
 
@@ -380,7 +384,7 @@ public final class RaftNode: @unchecked Sendable {
 
 /// Posts events from the log writer and the applier to the node that owns them. This is a reference cycle, which the
 /// node breaks when it stops. A weak reference would slow down every other reference to the node.
-private final class CoreDoor: Sendable {
+private final class CoreEventSink: Sendable {
     private let mailbox: Mailbox
     private let node = Mutex<RaftNode?>(nil)
 

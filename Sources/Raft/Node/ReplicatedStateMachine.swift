@@ -114,16 +114,16 @@ public struct StateMachineError: Error, Sendable, CustomStringConvertible {
     /// then stops.
     public var leavesStateInDoubt: Bool
     /// Whether the disk was full. Nothing was changed, and the call may be retried.
-    public var isWantOfRoom: Bool
-    public init(_ description: String, leavesStateInDoubt: Bool = false, isWantOfRoom: Bool = false) {
+    public var isDiskFull: Bool
+    public init(_ description: String, leavesStateInDoubt: Bool = false, isDiskFull: Bool = false) {
         self.description = description
         self.leavesStateInDoubt = leavesStateInDoubt
-        self.isWantOfRoom = isWantOfRoom
+        self.isDiskFull = isDiskFull
     }
 }
 
 /// The free space on the state machine's disk, which may differ from the log's disk.
-public struct StateRoom: Hashable, Sendable {
+public struct StateMachineDiskSpace: Hashable, Sendable {
     /// nil if the file system does not report it.
     public var freeBytes: UInt64?
     /// A message for operators if the state machine is currently running in a degraded mode.
@@ -142,7 +142,7 @@ public protocol ReplicatedStateMachine: AnyObject, Sendable {
     /// Returns the digest after the entry at `index`, or nil if it is not available. Thread-safe.
     func digest(at index: LogIndex) -> [UInt8]?
     /// Returns the free space on the state machine's disk. Thread-safe.
-    func room() -> StateRoom
+    func diskSpace() -> StateMachineDiskSpace
 
     // Called only on the apply queue.
 
@@ -159,7 +159,7 @@ public protocol ReplicatedStateMachine: AnyObject, Sendable {
     func endTransaction() throws(StateMachineError)
     /// Does one bounded step of housekeeping that does not change the replicated state. Called while the node is idle.
     /// - Returns: whether disk space was freed, in which case the log should be compacted too.
-    func tidy() throws(StateMachineError) -> Bool
+    func runHousekeeping() throws(StateMachineError) -> Bool
     /// Makes the applied state durable and returns the position up to which the log may be compacted. That may be less
     /// than the applied position if the disk is full.
     func checkpoint() throws(StateMachineError) -> LogPosition
@@ -196,8 +196,8 @@ extension ReplicatedStateMachine {
     }
     public var hasOpenTransaction: Bool { false }
     public func endTransaction() {}
-    public func tidy() -> Bool { false }
-    public func room() -> StateRoom { StateRoom() }
+    public func runHousekeeping() -> Bool { false }
+    public func diskSpace() -> StateMachineDiskSpace { StateMachineDiskSpace() }
     public func discardAllIncoming() {}
 
     public func digest(at index: LogIndex) -> [UInt8]? {

@@ -12,15 +12,15 @@ struct SnapshotReceiver {
         var storing: Bool
         var installing: Bool
     }
-    struct Piece: Equatable {
+    struct Chunk: Equatable {
         var offsetBytes: UInt64
         var bytes: [UInt8]
     }
     enum Action {
         /// Check how much of this content is already stored, store the chunk if it comes next, and report the next
         /// offset.
-        case begin(identifier: UInt64, content: IncomingSnapshot, piece: Piece?)
-        case store(identifier: UInt64, piece: Piece)
+        case begin(identifier: UInt64, content: IncomingSnapshot, chunk: Chunk?)
+        case store(identifier: UInt64, chunk: Chunk)
         case install(identifier: UInt64, content: IncomingSnapshot)
         case reply(to: NodeID, SnapshotReply)
         case discard(identifier: UInt64)
@@ -50,29 +50,30 @@ struct SnapshotReceiver {
     ///     progress, because votes and configurations need the space.
     mutating func chunk(
         _ chunk: SnapshotChunk, from: NodeID, commit: LogIndex, applied: LogIndex, formats: ClosedRange<UInt16>,
-        hasRoom: Bool
+        hasDiskSpace: Bool
     ) -> [Action] {
         idleCount = 0
         if incoming?.identifier != chunk.identifier || incoming?.from != from {
-            return begin(chunk, from: from, commit: commit, applied: applied, formats: formats, hasRoom: hasRoom)
+            return begin(
+                chunk, from: from, commit: commit, applied: applied, formats: formats, hasDiskSpace: hasDiskSpace)
         }
         guard var current = incoming, !current.storing, !current.installing else { return [] }
-        guard hasRoom else {
+        guard hasDiskSpace else {
             incoming = nil
-            return [noRoom(chunk, from), refuse(current.identifier, to: from)]
+            return [diskFullProblem(chunk, from), refuse(current.identifier, to: from)]
         }
         guard chunk.offsetBytes == current.nextOffsetBytes, chunk.content == current.content,
-            let verified = whole(chunk)
-        else { return [ask(current.identifier, from, offset: current.nextOffsetBytes)] }
+            let verified = validated(chunk)
+        else { return [requestChunk(current.identifier, from, offset: current.nextOffsetBytes)] }
         current.storing = true
         incoming = current
-        return [.store(identifier: current.identifier, piece: verified)]
+        return [.store(identifier: current.identifier, chunk: verified)]
     }
 
     /// Handles the first chunk received for an unknown transfer, which need not be the start of the file.
     private mutating func begin(
         _ chunk: SnapshotChunk, from: NodeID, commit: LogIndex, applied: LogIndex, formats: ClosedRange<UInt16>,
-        hasRoom: Bool
+        hasDiskSpace: Bool
     ) -> [Action] {
         // Wait for a pending write or installation to finish. Its completion carries only the identifier, which another
         // sender may also use. The new sender will resend its chunk.
@@ -84,7 +85,7 @@ struct SnapshotReceiver {
         if chunk.position.index <= applied { return [done(chunk.identifier, chunk.content.totalBytes, to: from)] }
         // The snapshot is not needed any more (catalogue bug 55).
         guard chunk.position.index > commit else { return [refuse(chunk.identifier, to: from)] }
-        guard hasRoom else { return [noRoom(chunk, from), refuse(chunk.identifier, to: from)] }
+        guard hasDiskSpace else { return [diskFullProblem(chunk, from), refuse(chunk.identifier, to: from)] }
         guard formats.contains(chunk.format) else {
             let problem =
                 """
@@ -99,10 +100,10 @@ struct SnapshotReceiver {
         incoming = Incoming(
             from: from, identifier: chunk.identifier, content: chunk.content, nextOffsetBytes: 0, storing: true,
             installing: false)
-        return actions + [.begin(identifier: chunk.identifier, content: chunk.content, piece: whole(chunk))]
+        return actions + [.begin(identifier: chunk.identifier, content: chunk.content, chunk: validated(chunk))]
     }
 
-    private func noRoom(_ chunk: SnapshotChunk, _ from: NodeID) -> Action {
+    private func diskFullProblem(_ chunk: SnapshotChunk, _ from: NodeID) -> Action {
         .problem(
             """
             cannot receive a snapshot of \(chunk.totalBytes) bytes from \(from) yet: the disk of this node is nearly \
@@ -112,11 +113,11 @@ struct SnapshotReceiver {
     }
 
     /// Returns the chunk's data if it is not empty, matches its checksum and lies within the file.
-    private func whole(_ chunk: SnapshotChunk) -> Piece? {
+    private func validated(_ chunk: SnapshotChunk) -> Chunk? {
         let (end, isBeyond) = chunk.offsetBytes.addingReportingOverflow(UInt64(chunk.bytes.count))
         guard !isBeyond, end <= chunk.totalBytes, !chunk.bytes.isEmpty, Checksum.crc32c(chunk.bytes) == chunk.checksum
         else { return nil }
-        return Piece(offsetBytes: chunk.offsetBytes, bytes: chunk.bytes)
+        return Chunk(offsetBytes: chunk.offsetBytes, bytes: chunk.bytes)
     }
 
     /// Handles the completion of a `begin` or `store` action. `nextOffsetBytes` is the offset of the next chunk.
@@ -131,7 +132,7 @@ struct SnapshotReceiver {
         let isComplete = nextOffsetBytes == current.content.totalBytes
         current.installing = isComplete
         incoming = current
-        let request = ask(identifier, current.from, offset: nextOffsetBytes)
+        let request = requestChunk(identifier, current.from, offset: nextOffsetBytes)
         return isComplete ? [request, .install(identifier: identifier, content: current.content)] : [request]
     }
 
@@ -151,7 +152,7 @@ struct SnapshotReceiver {
         return .reply(to: node, reply)
     }
 
-    private func ask(_ identifier: UInt64, _ to: NodeID, offset: UInt64) -> Action {
+    private func requestChunk(_ identifier: UInt64, _ to: NodeID, offset: UInt64) -> Action {
         .reply(
             to: to,
             SnapshotReply(identifier: identifier, nextOffsetBytes: offset, installed: false, refused: false))

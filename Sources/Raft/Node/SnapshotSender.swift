@@ -27,7 +27,7 @@ struct SnapshotSender {
         var wantedBytes: UInt64 = 0
         var reading = false
         /// Whether the rate limit delayed the requested chunk.
-        var held = false
+        var isThrottled = false
     }
     /// An action for the node to perform.
     enum Action {
@@ -61,7 +61,7 @@ struct SnapshotSender {
     }
     /// The bounds of the local log. A new snapshot covers at least `applied`. A snapshot older than `base` is useless,
     /// because the entries after it have been compacted.
-    struct LogPlace {
+    struct LogBounds {
         var applied: LogIndex
         var base: LogIndex
     }
@@ -85,7 +85,7 @@ struct SnapshotSender {
         self.rate = SnapshotRate(bytesPerSecondMax: limits.bytesPerSecondMax, chunkBytes: limits.chunkBytes)
     }
 
-    private func place(of peer: NodeID) -> Int? { transfers.firstIndex { $0.peer == peer } }
+    private func transferIndex(of peer: NodeID) -> Int? { transfers.firstIndex { $0.peer == peer } }
 
     /// The index after which the log must be retained for snapshot receivers, or nil if there are none.
     var heldIndex: LogIndex? { (transfers.compactMap(\.heldIndex) + delivered.map(\.index)).min() }
@@ -103,15 +103,15 @@ struct SnapshotSender {
 
     /// Frees disk space by discarding the retained snapshot and releasing the log held for peers that have had time to
     /// fetch it.
-    mutating func makeRoom(nowNanoseconds now: UInt64) -> [Action] {
+    mutating func reclaimSpace(nowNanoseconds now: UInt64) -> [Action] {
         delivered.removeAll { $0.atNanoseconds &+ 3 * limits.resendNanoseconds <= now }
-        return dropKept()
+        return dropRetained()
     }
 
     // MARK: Starting
 
-    mutating func start(peer: NodeID, log: LogPlace, nowNanoseconds now: UInt64) -> [Action] {
-        guard place(of: peer) == nil else { return [] }
+    mutating func start(peer: NodeID, log: LogBounds, nowNanoseconds now: UInt64) -> [Action] {
+        guard transferIndex(of: peer) == nil else { return [] }
         var transfer = Transfer(
             peer: peer, identifier: nextIdentifier, stage: .copying, file: nil, heldIndex: nil, heardNanoseconds: now)
         nextIdentifier += 1
@@ -125,7 +125,7 @@ struct SnapshotSender {
     }
 
     /// Reuses an existing snapshot file, waits for one that is being created, or requests a new one.
-    private mutating func begin(_ slot: Int, log: LogPlace, _ now: UInt64) -> [Action] {
+    private mutating func begin(_ slot: Int, log: LogBounds, _ now: UInt64) -> [Action] {
         let usable = (transfers.compactMap(\.file) + (retained.map { [$0.file] } ?? []))
             .filter { $0.position.index >= log.base }
             .max { $0.position.index < $1.position.index }
@@ -134,7 +134,7 @@ struct SnapshotSender {
             if let retained, retained.file.path == usable.path {
                 self.retained = nil
             } else {
-                actions = dropKept()
+                actions = dropRetained()
             }
             return actions + assign(usable, to: slot, now)
         }
@@ -142,7 +142,7 @@ struct SnapshotSender {
         transfers[slot].stage = .copying
         transfers[slot].heldIndex = log.applied
         // Discard the obsolete snapshot first to free space for the new one.
-        return dropKept() + (isBeingMade ? [] : [.pin(peer: transfers[slot].peer)])
+        return dropRetained() + (isBeingMade ? [] : [.pin(peer: transfers[slot].peer)])
     }
 
     private mutating func assign(_ file: SnapshotFile, to slot: Int, _ now: UInt64) -> [Action] {
@@ -170,7 +170,7 @@ struct SnapshotSender {
         case .failure(let error):
             for slot in transfers.indices.reversed() where transfers[slot].stage == .copying {
                 // Checking for disk space is cheap, so keep the backoff short.
-                if error.isWantOfRoom, let known = failures.firstIndex(where: { $0.peer == transfers[slot].peer }) {
+                if error.isDiskFull, let known = failures.firstIndex(where: { $0.peer == transfers[slot].peer }) {
                     failures[known].count = min(failures[known].count, 2)
                 }
                 actions += finish(slot, position: nil, .failed, now)
@@ -193,10 +193,10 @@ struct SnapshotSender {
         transfers[slot].wantedBytes = offsetBytes
         rate.refill(nowNanoseconds: now)
         guard rate.spend(count) else {
-            transfers[slot].held = true
+            transfers[slot].isThrottled = true
             return []
         }
-        transfers[slot].held = false
+        transfers[slot].isThrottled = false
         transfers[slot].reading = true
         transfers[slot].sentNanoseconds = now
         return [
@@ -210,7 +210,8 @@ struct SnapshotSender {
         peer: NodeID, identifier: UInt64, offsetBytes: UInt64, result: Result<[UInt8], StateMachineError>,
         nowNanoseconds now: UInt64
     ) -> [Action] {
-        guard let slot = place(of: peer), transfers[slot].identifier == identifier, let file = transfers[slot].file
+        guard let slot = transferIndex(of: peer), transfers[slot].identifier == identifier,
+            let file = transfers[slot].file
         else { return [] }
         transfers[slot].reading = false
         guard case .success(let bytes) = result else { return finish(slot, position: nil, .failed, now) }
@@ -222,7 +223,7 @@ struct SnapshotSender {
     }
 
     mutating func reply(from peer: NodeID, _ reply: SnapshotReply, nowNanoseconds now: UInt64) -> [Action] {
-        guard let slot = place(of: peer), transfers[slot].identifier == reply.identifier,
+        guard let slot = transferIndex(of: peer), transfers[slot].identifier == reply.identifier,
             let file = transfers[slot].file
         else { return [] }
         if reply.installed {
@@ -243,11 +244,11 @@ struct SnapshotSender {
     /// Resends chunks that were throttled or have had no reply, and aborts transfers that have stalled. It also aborts
     /// a transfer whose peer does not respond to heartbeats, because the snapshot would be stale when the peer returns.
     /// The core then probes the peer and may request another snapshot.
-    mutating func tick(log: LogPlace, nowNanoseconds now: UInt64, isSilent: (NodeID) -> Bool) -> [Action] {
+    mutating func tick(log: LogBounds, nowNanoseconds now: UInt64, isSilent: (NodeID) -> Bool) -> [Action] {
         delivered.removeAll { $0.atNanoseconds &+ limits.timeoutNanoseconds <= now }
         var actions: [Action] = []
         if let retained, retained.untilNanoseconds <= now || retained.file.position.index < log.base {
-            actions += dropKept()
+            actions += dropRetained()
         }
         for slot in transfers.indices.reversed() { actions += tick(slot, log: log, now, isSilent) }
         rotation &+= 1
@@ -256,7 +257,7 @@ struct SnapshotSender {
             let slot = (rotation + step) % count
             let transfer = transfers[slot]
             guard transfer.stage == .sending, !transfer.reading else { continue }
-            if transfer.held || transfer.sentNanoseconds &+ limits.resendNanoseconds <= now {
+            if transfer.isThrottled || transfer.sentNanoseconds &+ limits.resendNanoseconds <= now {
                 actions += read(slot, offsetBytes: transfer.wantedBytes, now)
             }
         }
@@ -264,20 +265,20 @@ struct SnapshotSender {
     }
 
     private mutating func tick(
-        _ slot: Int, log: LogPlace, _ now: UInt64, _ isSilent: (NodeID) -> Bool
+        _ slot: Int, log: LogBounds, _ now: UInt64, _ isSilent: (NodeID) -> Bool
     ) -> [Action] {
         let transfer = transfers[slot]
         switch transfer.stage {
         case .waiting(let until):
-            if isSilent(transfer.peer) { return finish(slot, position: nil, .brokenOff, now) }
+            if isSilent(transfer.peer) { return finish(slot, position: nil, .interrupted, now) }
             return until <= now ? begin(slot, log: log, now) : []
         case .copying:
             return []
         case .sending:
             guard !transfer.reading else { return [] }
-            if isSilent(transfer.peer) { return finish(slot, position: nil, .brokenOff, now) }
+            if isSilent(transfer.peer) { return finish(slot, position: nil, .interrupted, now) }
             // Time spent throttled does not count toward the timeout.
-            if transfer.held { transfers[slot].heardNanoseconds = now }
+            if transfer.isThrottled { transfers[slot].heardNanoseconds = now }
             guard transfers[slot].heardNanoseconds &+ limits.timeoutNanoseconds <= now else { return [] }
             return finish(slot, position: nil, .stuck, now)
         }
@@ -292,7 +293,7 @@ struct SnapshotSender {
         /// The transfer made no progress. Keep the file and back off.
         case stuck
         /// The peer is unreachable. Keep the file so that it can resume.
-        case brokenOff
+        case interrupted
     }
 
     private mutating func finish(_ slot: Int, position: LogPosition?, _ ending: Ending, _ now: UInt64) -> [Action] {
@@ -301,10 +302,10 @@ struct SnapshotSender {
         switch ending {
         case .delivered: failures.removeAll { $0.peer == transfer.peer }
         case .failed, .stuck: backOff(transfer.peer, now)
-        case .brokenOff: break
+        case .interrupted: break
         }
         guard let file = transfer.file, !isInUse(file) else { return actions }
-        let isKept = ending == .stuck || ending == .brokenOff
+        let isKept = ending == .stuck || ending == .interrupted
         actions += isKept ? keep(file, now) : [.discard(file)]
         return actions
     }
@@ -324,12 +325,12 @@ struct SnapshotSender {
     /// Retains `file` for resuming, unless a newer snapshot is already retained.
     private mutating func keep(_ file: SnapshotFile, _ now: UInt64) -> [Action] {
         if let retained, retained.file.position.index > file.position.index { return [.discard(file)] }
-        let actions = dropKept()
+        let actions = dropRetained()
         retained = (file, now &+ limits.keepNanoseconds)
         return actions
     }
 
-    private mutating func dropKept() -> [Action] {
+    private mutating func dropRetained() -> [Action] {
         guard let file = retained?.file else { return [] }
         retained = nil
         return isInUse(file) ? [] : [.discard(file)]

@@ -4,19 +4,19 @@
 /// until one of them installs a snapshot.
 struct StateComparison {
     /// Followers under load report different indexes, so several checksums are kept to find one that they share.
-    private static let differingMarksMax = 16
+    private static let differingChecksumsMax = 16
 
     private struct Follower {
-        var agreed = LogIndex.zero
-        var differing: [StateMark] = []
+        var matchingIndex = LogIndex.zero
+        var differing: [StateChecksum] = []
     }
 
     private var term = Term.zero
     private var followers: [NodeID: Follower] = [:]
     /// On a follower: the checksum to send in heartbeat replies.
-    var reported = StateMark.none
+    var reported = StateChecksum.none
     /// On a follower: a checksum from the leader for an index that has not been applied here yet.
-    var awaited: StateMark?
+    var awaited: StateChecksum?
     /// On a follower: the index and time at which it first differed from the leader.
     var dispute: (index: LogIndex, sinceNanoseconds: UInt64)?
 
@@ -34,20 +34,20 @@ struct StateComparison {
     /// - Parameter own: the leader's checksum at the same index.
     /// - Returns: whether a majority of the voters has reported this checksum and it differs from the leader's.
     mutating func record(
-        _ checksum: StateMark, of node: NodeID, own: StateMark, in configuration: Configuration
+        _ checksum: StateChecksum, of node: NodeID, own: StateChecksum, in configuration: Configuration
     ) -> Bool {
         var follower = followers[node] ?? Follower()
         if checksum == own {
-            follower.agreed = max(follower.agreed, checksum.index)
+            follower.matchingIndex = max(follower.matchingIndex, checksum.index)
         } else if follower.differing.last != checksum {
-            follower.differing = follower.differing.suffix(Self.differingMarksMax - 1) + [checksum]
+            follower.differing = follower.differing.suffix(Self.differingChecksumsMax - 1) + [checksum]
         }
         followers[node] = follower
         return checksum != own && configuration.hasQuorum { followers[$0]?.differing.contains(checksum) == true }
     }
 
     /// The highest index at which a majority of the voters is known to have the leader's digest.
-    func agreedIndex(leader: NodeID, applied: LogIndex, in configuration: Configuration) -> LogIndex {
-        configuration.quorumIndex { $0 == leader ? applied : followers[$0]?.agreed ?? .zero }
+    func majorityDigestIndex(leader: NodeID, applied: LogIndex, in configuration: Configuration) -> LogIndex {
+        configuration.quorumIndex { $0 == leader ? applied : followers[$0]?.matchingIndex ?? .zero }
     }
 }

@@ -4,19 +4,19 @@
 /// fifth, so a disk 2.5 times the size of the data holds them, the data and one snapshot.
 public struct StorageBudget: Hashable, Sendable {
     /// The size of the node's files plus the free space on their disk.
-    public let roomBytes: UInt64
+    public let capacityBytes: UInt64
     /// The unit of the shares: 1/64 of the capacity, but at least enough for the largest entry.
     public let unitBytes: Int
     private let segmentBytesMax: Int
     private let entryBytesMax: Int
 
     public init(
-        roomBytes: UInt64, segmentBytesMax: Int = LogOptions().segmentBytes,
+        capacityBytes: UInt64, segmentBytesMax: Int = LogOptions().segmentBytes,
         entryBytesMax: Int = CoreOptions().entryBytesMax
     ) {
         let page = SegmentHeader.pageBytes
-        self.roomBytes = roomBytes
-        self.unitBytes = max(Int(min(roomBytes / 64, 1 << 40)), entryBytesMax + 4 * page) / page * page
+        self.capacityBytes = capacityBytes
+        self.unitBytes = max(Int(min(capacityBytes / 64, 1 << 40)), entryBytesMax + 4 * page) / page * page
         self.segmentBytesMax = segmentBytesMax
         self.entryBytesMax = entryBytesMax
     }

@@ -22,16 +22,16 @@ public final class StorageProblems: Sendable {
     }
     private let state = Mutex(State())
     /// Writes a line to the process log. It may be called on any queue.
-    let tell: Listener
+    let log: Listener
 
-    public init(tell: @escaping Listener = { _, _ in }) { self.tell = tell }
+    public init(log: @escaping Listener = { _, _ in }) { self.log = log }
 
     public var current: [Problem] { state.withLock { $0.problems } }
 
     func has(_ kind: Kind) -> Bool { state.withLock { $0.problems.contains { $0.kind == kind } } }
 
     /// Whether disk space is short, so that data retained only as an optimization should be released.
-    var isRoomShort: Bool {
+    var isDiskSpaceShort: Bool {
         state.withLock { state in state.isNearLowMark || state.problems.contains { $0.kind != .database } }
     }
 
@@ -46,7 +46,7 @@ public final class StorageProblems: Sendable {
             if let text { state.problems.append(Problem(kind: kind, text: text)) }
             return before
         }
-        if before == nil, let text { tell(text, true) }
-        if let before, text == nil { tell("resolved: \(before.text)", false) }
+        if before == nil, let text { log(text, true) }
+        if let before, text == nil { log("resolved: \(before.text)", false) }
     }
 }

@@ -40,7 +40,7 @@ final class Waiters: Sendable {
         private(set) var proposalBytes = 0
         var reads: [UInt64: ReadWaiter] = [:]
         /// Confirmed reads that wait for apply, in the order of their indexes.
-        var parked: [(index: LogIndex, read: ReadID)] = []
+        var awaitingApply: [(index: LogIndex, read: ReadID)] = []
         var applied: LogIndex
         /// Term of the last applied entry.
         var appliedTerm: Term = .zero
@@ -121,7 +121,7 @@ final class Waiters: Sendable {
     }
 
     /// Records that these proposals were appended or forwarded in `term`. Called on the core queue.
-    func handedOn(_ proposals: [Proposal], term: Term) {
+    func markSubmitted(_ proposals: [Proposal], term: Term) {
         state.withLock { state in
             for proposal in proposals { state.setTerm(term, nonce: proposal.id.nonce) }
         }
@@ -144,7 +144,7 @@ final class Waiters: Sendable {
             }
             if last.term > state.appliedTerm {
                 state.appliedTerm = last.term
-                for waiter in Self.remove(&state, handedOnBefore: last.term) {
+                for waiter in Self.remove(&state, submittedBefore: last.term) {
                     done.append((waiter, .refused(.notLeader)))
                 }
             }
@@ -160,7 +160,7 @@ final class Waiters: Sendable {
         let (proposals, reads) = state.withLock { state in
             state.appliedTerm = max(state.appliedTerm, position.term)
             return (
-                Self.remove(&state, handedOnBefore: position.term.next), Self.release(&state, through: position.index)
+                Self.remove(&state, submittedBefore: position.term.next), Self.release(&state, through: position.index)
             )
         }
         for waiter in proposals { waiter.complete(.unknown) }
@@ -169,27 +169,27 @@ final class Waiters: Sendable {
 
     /// Waiters are removed in the order of their nonces, so that a simulated run completes them in the same order every
     /// time.
-    private static func remove(_ state: inout State, handedOnBefore term: Term) -> [ProposalWaiter] {
+    private static func remove(_ state: inout State, submittedBefore term: Term) -> [ProposalWaiter] {
         let late = state.proposals.filter { $0.value.term.map { $0 < term } ?? false }
         return late.keys.sorted().compactMap { state.remove(nonce: $0) }
     }
 
     private static func release(_ state: inout State, through index: LogIndex) -> [(ReadWaiter, ReadResult)] {
         state.applied = max(state.applied, index)
-        let count = state.parked.firstIndex { $0.index > state.applied } ?? state.parked.count
+        let count = state.awaitingApply.firstIndex { $0.index > state.applied } ?? state.awaitingApply.count
         guard count > 0 else { return [] }
         var done: [(ReadWaiter, ReadResult)] = []
-        for pending in state.parked[..<count] {
+        for pending in state.awaitingApply[..<count] {
             guard let waiter = state.reads.removeValue(forKey: pending.read.rawValue) else { continue }
             done.append((waiter, .ready(applied: state.applied)))
         }
-        state.parked.removeFirst(count)
+        state.awaitingApply.removeFirst(count)
         return done
     }
 
     /// The number of waiting local proposals, and whether a confirmed read is waiting for apply.
     var urgency: (proposals: Int, hasParkedRead: Bool) {
-        state.withLock { ($0.proposals.count, !$0.parked.isEmpty) }
+        state.withLock { ($0.proposals.count, !$0.awaitingApply.isEmpty) }
     }
 
     /// Releases `reads` once `index` is applied, now that leadership is confirmed (invariant 10). Returns whether they
@@ -201,10 +201,10 @@ final class Waiters: Sendable {
                     state.reads.removeValue(forKey: read.rawValue).map { ($0, .ready(applied: state.applied)) }
                 }
             }
-            let insertionIndex = state.parked.lastIndex { $0.index <= index }.map { $0 + 1 } ?? 0
+            let insertionIndex = state.awaitingApply.lastIndex { $0.index <= index }.map { $0 + 1 } ?? 0
             // Skip reads that expired while they were being confirmed.
             let waiting = reads.filter { state.reads[$0.rawValue] != nil }
-            state.parked.insert(contentsOf: waiting.map { (index: index, read: $0) }, at: insertionIndex)
+            state.awaitingApply.insert(contentsOf: waiting.map { (index: index, read: $0) }, at: insertionIndex)
             return nil
         }
         for (waiter, result) in done ?? [] { waiter.complete(result) }
@@ -229,7 +229,7 @@ final class Waiters: Sendable {
             let lateProposals = state.proposals.filter { $0.value.deadlineNanoseconds <= now }
             let lateReads = state.reads.filter { $0.value.deadlineNanoseconds <= now }
             for id in lateReads.keys { state.reads.removeValue(forKey: id) }
-            if !lateReads.isEmpty { state.parked.removeAll { lateReads[$0.read.rawValue] != nil } }
+            if !lateReads.isEmpty { state.awaitingApply.removeAll { lateReads[$0.read.rawValue] != nil } }
             // Ascending ids, so that a simulated run completes waiters in the same order every time.
             return (
                 lateProposals.keys.sorted().compactMap { state.remove(nonce: $0) },

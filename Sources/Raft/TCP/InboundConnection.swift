@@ -82,8 +82,8 @@ final class InboundConnection: ChannelInboundHandler {
                     guard case .present(let runs) = try ControlFrame.decode(body) else { throw .notAHandshake }
                     // Only messages are counted.
                     batchBytes -= Frame.headerBytes + body.count
-                    isPresent()
-                    core.told(runs)
+                    confirmKnownRuns()
+                    core.mergeKnownRuns(runs)
                     return
                 }
                 let message = try MessageCodec.decode(body)
@@ -102,15 +102,15 @@ final class InboundConnection: ChannelInboundHandler {
         let bytes = batchBytes
         batch = []
         batchBytes = 0
-        if !messages.isEmpty { isPresent() }
+        if !messages.isEmpty { confirmKnownRuns() }
         core.deliver(messages, from: peer, bytes: bytes)
     }
 
     /// Records that the peer has confirmed that its history contains the runs known to this node.
-    private func isPresent() {
+    private func confirmKnownRuns() {
         guard let (hello, known) = greeting else { return }
         greeting = nil
-        core.met(hello, finding: known)
+        core.recordRun(hello, finding: known)
     }
 
     private func readHello(_ buffer: ByteBuffer, context: ChannelHandlerContext) throws {
@@ -132,7 +132,7 @@ final class InboundConnection: ChannelInboundHandler {
         handshakeTimeout?.cancel()
         switch hello {
         case .success(let hello):
-            answer(hello, context: context)
+            respond(hello, context: context)
         case .failure(.protocolVersion(let theirs, let ours)):
             refuse(.otherVersion, context: context, because: "\(WireError.protocolVersion(theirs: theirs, ours: ours))")
         case .failure(let error):
@@ -140,7 +140,7 @@ final class InboundConnection: ChannelInboundHandler {
         }
     }
 
-    private func answer(_ hello: Hello, context: ChannelHandlerContext) {
+    private func respond(_ hello: Hello, context: ChannelHandlerContext) {
         // Check the certificate first, because even a refusal reveals information about the cluster.
         if let tls, let reason = core.security?.refusal(of: tls, as: hello.from) {
             return close(context, because: reason)
@@ -173,7 +173,7 @@ final class InboundConnection: ChannelInboundHandler {
         because detail: String
     ) {
         phase = .closing
-        core.complain("refused a connection", of: context.channel, reason: detail)
+        core.logConnectionProblem("refused a connection", of: context.channel, reason: detail)
         let version = core.options.protocolVersions.upperBound
         let refusal = HandshakeRefusal(reason: reason, from: core.nodeID, protocolVersion: version)
         let promise = context.eventLoop.makePromise(of: Void.self)
@@ -187,7 +187,7 @@ final class InboundConnection: ChannelInboundHandler {
 
     private func close(_ context: ChannelHandlerContext, because reason: String) {
         phase = .closing
-        core.complain("closed a connection", of: context.channel, reason: reason)
+        core.logConnectionProblem("closed a connection", of: context.channel, reason: reason)
         context.close(promise: nil)
     }
 }

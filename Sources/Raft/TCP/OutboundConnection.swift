@@ -21,7 +21,7 @@ final class OutboundConnection: ChannelInboundHandler {
         do {
             try buffer.withUnsafeReadableBytes { bytes in
                 try decoder.feed(bytes) { body throws(WireError) in
-                    try link.answered(try ControlFrame.decode(body), generation: generation)
+                    try link.handleResponse(try ControlFrame.decode(body), generation: generation)
                 }
             }
         } catch {

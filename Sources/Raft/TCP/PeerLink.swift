@@ -129,7 +129,7 @@ final class PeerLink {
         problem = nil
         refusal = nil
         rejection = nil
-        let address = core.options.detours[statistics.address] ?? statistics.address
+        let address = core.options.addressOverrides[statistics.address] ?? statistics.address
         SocketOptions.dialling(ClientBootstrap(group: core.eventLoop), options: core.options)
             .connect(host: address.host, port: address.port).assumeIsolated().whenComplete { result in
                 switch result {
@@ -148,7 +148,7 @@ final class PeerLink {
     }
 
     /// Records the address that the peer advertised when it connected. nil means to use the configured address.
-    func heard(of address: PeerAddress?) {
+    func setAdvertised(to address: PeerAddress?) {
         guard address != advertised else { return }
         advertised = address
         // Leave an established connection alone. If its machine is gone, it times out within seconds.
@@ -157,7 +157,7 @@ final class PeerLink {
 
     /// Adopts `address` as the configured address if this link already uses it. Returns false if the link must be
     /// replaced.
-    func goes(to address: PeerAddress) -> Bool {
+    func adopt(address: PeerAddress) -> Bool {
         guard address == known || (address == statistics.address && statistics.isConnected) else { return false }
         known = address
         if advertised == address { advertised = nil }
@@ -173,7 +173,7 @@ final class PeerLink {
 
     /// Closes a plaintext link if the peer's inbound connection uses TLS. That happens when the peer restarts with
     /// certificates between the TLS attempt and the plaintext fallback.
-    func leavePlain() {
+    func closeIfPeerUsesTLS() {
         guard case .ready(let channel) = phase, tls == .unused, core.inbound[peer]?.isEncrypted == true else { return }
         problem = "the peer now uses TLS"
         channel.close(promise: nil)
@@ -239,7 +239,7 @@ final class PeerLink {
     /// Handles the peer's response to the hello.
     ///
     /// - Throws: if the frame is not a valid handshake response.
-    func answered(_ control: ControlFrame, generation answering: UInt64) throws(WireError) {
+    func handleResponse(_ control: ControlFrame, generation answering: UInt64) throws(WireError) {
         guard answering == generation, case .greeting(let channel, let timeout) = phase else {
             throw .notAHandshake
         }
@@ -261,7 +261,7 @@ final class PeerLink {
                 reject(reason, channel)
                 return
             }
-            guard core.isCurrent(welcome.knownRuns, toldBy: peer) else {
+            guard core.isCurrent(welcome.knownRuns, reportedBy: peer) else {
                 problem = "this node's data directory is an older copy of itself"
                 channel.close(promise: nil)
                 return
@@ -270,7 +270,7 @@ final class PeerLink {
             statistics.protocolVersion = welcome.protocolVersion
             layout = MessageCodec.layout(protocolVersion: welcome.protocolVersion)
             if welcome.protocolVersion >= Hello.runsVersion {
-                let present = ControlFrame.present(core.runs?.met.items ?? [])
+                let present = ControlFrame.present(core.runs?.peerMarks.items ?? [])
                 channel.writeAndFlush(present.frame(allocator: channel.allocator), promise: nil)
             }
             phase = .ready(channel)
@@ -280,9 +280,9 @@ final class PeerLink {
             statistics.isConnected = true
             statistics.dialProblem = nil
             core.logger.info("connected to peer", metadata: metadata)
-            core.asked(peer)
+            core.firstDialFinished(peer)
             core.report(.connected(peer))
-            leavePlain()
+            closeIfPeerUsesTLS()
         }
     }
 
@@ -310,7 +310,7 @@ final class PeerLink {
     }
 
     /// Closes the connection if the newly committed configuration records a different data directory for the peer.
-    func reconsider() {
+    func recheckAdmission() {
         guard case .ready(let channel) = phase, let incarnation = statistics.incarnation,
             let reason = core.admission.refusal(of: peer, incarnation: incarnation), reason == .otherDirectory
         else { return }
@@ -365,7 +365,7 @@ final class PeerLink {
             statistics.address = known
         }
         waitAndDial()
-        core.asked(peer)
+        core.firstDialFinished(peer)
         if let refusal { core.report(.refused(peer, refusal)) }
         if let rejection { core.report(.rejected(peer, rejection)) }
     }

@@ -17,7 +17,7 @@ public struct PeerSecurity: Sendable {
 
     /// Returns the reason why the certificate does not identify `node`, or nil if it does.
     func refusal(of tls: TLSEstablished, as node: NodeID) -> String? {
-        guard let certificate = tls.vouched else { return "it presented no certificate" }
+        guard let certificate = tls.verifiedCertificate else { return "it presented no certificate" }
         return certificate.mismatch(node: node.rawValue, cluster: clusterName).map { "its certificate \($0)" }
     }
 }

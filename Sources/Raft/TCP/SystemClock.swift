@@ -30,9 +30,9 @@ public final class SystemClock: Raft.Clock {
     }
 
     /// Schedules `work` directly if `queue` is an event loop. Otherwise the timer loop submits it after the delay.
-    public func after(nanoseconds: UInt64, on queue: any Lane, _ work: @escaping @Sendable () -> Void) {
+    public func after(nanoseconds: UInt64, on queue: any SerialQueue, _ work: @escaping @Sendable () -> Void) {
         let delay = TimeAmount.nanoseconds(Int64(clamping: nanoseconds))
-        if let queue = queue as? EventLoopLane {
+        if let queue = queue as? EventLoopQueue {
             queue.eventLoop.scheduleTask(in: delay, work)
         } else {
             timerLoop.scheduleTask(in: delay) { queue.submit(work) }

@@ -27,12 +27,12 @@ public struct TCPOptions: Hashable, Sendable {
     public var protocolVersions: ClosedRange<UInt16> = Hello.protocolVersions
     /// Addresses to dial in place of peers' addresses. The fault harness uses it to give each pair of nodes its own
     /// port.
-    public var detours: [PeerAddress: PeerAddress] = [:]
+    public var addressOverrides: [PeerAddress: PeerAddress] = [:]
 
     public init() {}
 
     /// A description of the first invalid option, or nil if all are valid.
-    var complaint: String? {
+    var problem: String? {
         if frameBytesMax < Frame.smallestUsefulBodyBytesMax || frameBytesMax > Frame.largestBodyBytesMax {
             return "frameBytesMax is \(frameBytesMax); it must be between \(Frame.smallestUsefulBodyBytesMax) and "
                 + "\(Frame.largestBodyBytesMax)"

@@ -12,7 +12,7 @@ import Synchronization
 /// transport never blocks or buffers without limit, and delivers a message only if its sender matches the connection.
 public final class TCPTransport: Transport {
     /// Messages sent from other threads that are waiting to be passed to the event loop.
-    private struct Crossing {
+    private struct CrossThreadBatch {
         var messages: [RaftMessage] = []
         var bytes = 0
         var dropped: [NodeID: UInt64] = [:]
@@ -23,7 +23,7 @@ public final class TCPTransport: Transport {
     private let eventLoop: any EventLoop
     private let options: TCPOptions
     private let core: NIOLoopBoundBox<TransportCore>
-    private let crossing = Mutex(Crossing())
+    private let crossing = Mutex(CrossThreadBatch())
 
     /// Creates a transport. Call `start` to listen and connect.
     ///
@@ -96,13 +96,13 @@ public final class TCPTransport: Transport {
             crossing.isScheduled = true
             return true
         }
-        if mustSchedule { eventLoop.execute { self.takeCrossing() } }
+        if mustSchedule { eventLoop.execute { self.drainCrossThreadBatch() } }
     }
 
-    private func takeCrossing() {
+    private func drainCrossThreadBatch() {
         let taken = crossing.withLock { crossing in
             let taken = crossing
-            crossing = Crossing()
+            crossing = CrossThreadBatch()
             return taken
         }
         let core = core.value
@@ -139,8 +139,8 @@ public final class TCPTransport: Transport {
     }
 
     /// The members that are reachable at their advertised address, whether or not it is the configured one.
-    public var reached: [NodeID: PeerAddress] {
-        get async throws { try await eventLoop.submit { [core] in core.value.reached }.get() }
+    public var reachableAddresses: [NodeID: PeerAddress] {
+        get async throws { try await eventLoop.submit { [core] in core.value.reachableAddresses }.get() }
     }
 
     /// Closes every connection and the listening socket; returns when all are closed. Later sends are dropped.

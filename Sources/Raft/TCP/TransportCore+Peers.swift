@@ -8,7 +8,7 @@ import Raft
 extension TransportCore {
     func updatePeers(_ next: [NodeID: PeerAddress]) {
         peers = next
-        reconsider()
+        reconcileLinks()
     }
 
     func updatePeers(following configuration: Configuration, seeds: [NodeID: PeerAddress]) {
@@ -32,8 +32,8 @@ extension TransportCore {
         where admission.refusal(of: node, incarnation: current.incarnation) == .otherDirectory {
             current.channel.close(promise: nil)
         }
-        for link in links.values { link.reconsider() }
-        reconsider()
+        for link in links.values { link.recheckAdmission() }
+        reconcileLinks()
     }
 
     /// Records the address that a node advertises in its hello.
@@ -43,8 +43,9 @@ extension TransportCore {
             do throws(PeerAddressError) {
                 let address = try PeerAddress(parsing: hello.address)
                 if let known = peers[node] {
-                    told[node] = address.mayReplace(known) && admission.believesAddress(in: hello) ? address : nil
-                    links[node]?.heard(of: told[node])
+                    advertisedByPeers[node] =
+                        address.mayReplace(known) && admission.trustsAddress(in: hello) ? address : nil
+                    links[node]?.setAdvertised(to: advertisedByPeers[node])
                 } else if learned[node] != nil || learned.count < options.learnedPeersMax {
                     learned[node] = address
                 }
@@ -53,27 +54,28 @@ extension TransportCore {
                     "a node advertised an invalid address", metadata: ["peer": "\(node)", "reason": "\(error)"])
             }
         }
-        reconsider()
+        reconcileLinks()
     }
 
     /// The peers that are reachable at their advertised address.
-    var reached: [NodeID: PeerAddress] {
+    var reachableAddresses: [NodeID: PeerAddress] {
         var found: [NodeID: PeerAddress] = [:]
-        for (node, link) in links where link.statistics.isConnected && link.statistics.address == told[node] {
-            found[node] = told[node]
+        for (node, link) in links
+        where link.statistics.isConnected && link.statistics.address == advertisedByPeers[node] {
+            found[node] = advertisedByPeers[node]
         }
         return found
     }
 
     /// Reconciles the links with the peer list: dials new peers, redials moved ones, and schedules the closing of
     /// obsolete links.
-    func reconsider() {
+    func reconcileLinks() {
         // Do not dial before the socket is listening. `start` calls this again with the latest peers.
         guard isListening else { return }
         for node in peers.keys { learned[node] = nil }
-        told = told.filter { peers[$0.key] != nil }
+        advertisedByPeers = advertisedByPeers.filter { peers[$0.key] != nil }
         for (node, link) in links {
-            guard let address = address(of: node), !link.goes(to: address) else { continue }
+            guard let address = address(of: node), !link.adopt(address: address) else { continue }
             link.stop()?.close(promise: nil)
             links[node] = nil
         }
@@ -85,11 +87,11 @@ extension TransportCore {
             link.dial()
         }
         for node in Set(links.keys).union(inbound.keys).union(leaving.keys) {
-            if belongs(node) {
+            if shouldStayConnected(node) {
                 leaving.removeValue(forKey: node)?.cancel()
             } else if leaving[node] == nil {
                 let limit = TimeAmount.milliseconds(Int64(options.leavingMilliseconds))
-                leaving[node] = eventLoop.assumeIsolated().scheduleTask(in: limit) { self.left(node) }
+                leaving[node] = eventLoop.assumeIsolated().scheduleTask(in: limit) { self.disconnect(node) }
             }
         }
     }
@@ -97,12 +99,12 @@ extension TransportCore {
     private func address(of node: NodeID) -> PeerAddress? { peers[node] ?? learned[node] }
 
     /// Returns true for a configured peer, or for a node that has an inbound connection and has not been removed.
-    private func belongs(_ node: NodeID) -> Bool {
+    private func shouldStayConnected(_ node: NodeID) -> Bool {
         if peers[node] != nil { return true }
         return inbound[node] != nil && !admission.configuration.wasRemoved(node)
     }
 
-    private func left(_ node: NodeID) {
+    private func disconnect(_ node: NodeID) {
         leaving[node] = nil
         learned[node] = nil
         links.removeValue(forKey: node)?.stop()?.close(promise: nil)

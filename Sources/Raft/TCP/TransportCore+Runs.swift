@@ -16,37 +16,37 @@ public struct PeerRuns: Sendable {
     /// The runs of this node's directory, including the current one.
     public var own: RunHistory
     /// The known runs of other nodes.
-    public var met: PeerMarks
+    public var peerMarks: PeerMarks
     /// Persists an updated `peerMarks` asynchronously and in order. It is called on the event loop and must not block.
-    public var keep: @Sendable (PeerMarks) -> Void
-    public init(own: RunHistory, met: PeerMarks, keep: @escaping @Sendable (PeerMarks) -> Void) {
+    public var persist: @Sendable (PeerMarks) -> Void
+    public init(own: RunHistory, peerMarks: PeerMarks, persist: @escaping @Sendable (PeerMarks) -> Void) {
         self.own = own
-        self.met = met
-        self.keep = keep
+        self.peerMarks = peerMarks
+        self.persist = persist
     }
 }
 
 /// Whether this node may exchange messages, and the peers whose startup check is still pending.
 struct Participation {
-    enum Phase { case asking, open, outdated }
+    enum Phase { case checking, open, outdated }
     var phase: Phase
     /// The peers whose first dial has neither succeeded nor failed yet.
-    var unasked: Set<NodeID> = []
+    var pendingPeers: Set<NodeID> = []
     var timeout: Scheduled<Void>?
 }
 
 extension TransportCore {
     /// The longest time that an unresponsive peer can delay startup.
-    private static let askingMillisecondsMax: Int64 = 1_000
+    private static let startupCheckMillisecondsMax: Int64 = 1_000
 
     /// Returns the dialer's known runs, to be sent in the welcome.
     func knownRuns(of hello: Hello) -> [RunMark] {
-        runs?.met.runs(of: hello.from, incarnation: hello.incarnation) ?? []
+        runs?.peerMarks.runs(of: hello.from, incarnation: hello.incarnation) ?? []
     }
 
     /// Returns true if this directory's history contains all runs in `known`. Otherwise the node stops communicating
     /// permanently.
-    func isCurrent(_ known: [RunMark], toldBy peer: NodeID) -> Bool {
+    func isCurrent(_ known: [RunMark], reportedBy peer: NodeID) -> Bool {
         guard participation.phase != .outdated else { return false }
         guard let runs, let known = known.first(where: { !runs.own.descends(from: $0) }) else { return true }
         participation.timeout?.cancel()
@@ -56,20 +56,20 @@ extension TransportCore {
     }
 
     /// Records the dialer's current run, after it has confirmed that its history contains `found`.
-    func met(_ hello: Hello, finding found: [RunMark]) {
+    func recordRun(_ hello: Hello, finding found: [RunMark]) {
         let peer = KnownRun(node: hello.from, incarnation: hello.incarnation, run: hello.run)
-        guard var runs, runs.met.met(peer, finding: found) else { return }
+        guard var runs, runs.peerMarks.recordRun(peer, finding: found) else { return }
         self.runs = runs
-        runs.keep(runs.met)
+        runs.persist(runs.peerMarks)
     }
 
     /// Merges the runs that a peer knows of other nodes.
-    func told(_ known: [KnownRun]) {
+    func mergeKnownRuns(_ known: [KnownRun]) {
         guard var runs else { return }
-        let news = runs.met.told(known.filter { $0.node != nodeID })
+        let news = runs.peerMarks.merge(known.filter { $0.node != nodeID })
         guard !news.isEmpty else { return }
         self.runs = runs
-        runs.keep(runs.met)
+        runs.persist(runs.peerMarks)
         // Connected peers have not been checked against the new runs, so disconnect them to force a new handshake. A
         // peer's own current run needs no check, because no copy can have its mark.
         for news in news {
@@ -84,25 +84,25 @@ extension TransportCore {
 
     /// Holds back all messages until every reachable peer has checked this node's history. Otherwise an older copy and
     /// one other node could elect a leader just before a third node, which would detect the copy, connects.
-    func beginAsking() {
-        guard participation.phase == .asking else { return }
-        participation.unasked = Set(links.keys)
-        let limit = TimeAmount.milliseconds(Self.askingMillisecondsMax)
-        participation.timeout = eventLoop.assumeIsolated().scheduleTask(in: limit) { self.endAsking() }
-        if participation.unasked.isEmpty { endAsking() }
+    func beginStartupCheck() {
+        guard participation.phase == .checking else { return }
+        participation.pendingPeers = Set(links.keys)
+        let limit = TimeAmount.milliseconds(Self.startupCheckMillisecondsMax)
+        participation.timeout = eventLoop.assumeIsolated().scheduleTask(in: limit) { self.endStartupCheck() }
+        if participation.pendingPeers.isEmpty { endStartupCheck() }
     }
 
     /// Records that the first dial of `peer` has succeeded or failed.
-    func asked(_ peer: NodeID) {
-        guard participation.phase == .asking, participation.timeout != nil else { return }
-        participation.unasked.remove(peer)
-        if participation.unasked.isEmpty { endAsking() }
+    func firstDialFinished(_ peer: NodeID) {
+        guard participation.phase == .checking, participation.timeout != nil else { return }
+        participation.pendingPeers.remove(peer)
+        if participation.pendingPeers.isEmpty { endStartupCheck() }
     }
 
-    private func endAsking() {
+    private func endStartupCheck() {
         participation.timeout?.cancel()
         participation.timeout = nil
-        participation.unasked = []
-        if participation.phase == .asking { participation.phase = .open }
+        participation.pendingPeers = []
+        if participation.phase == .checking { participation.phase = .open }
     }
 }

@@ -13,7 +13,7 @@ final class TransportCore {
         case idle, running, stopped
     }
     /// The minimum interval between warnings about bad inbound connections.
-    private static let complaintIntervalSeconds: Int64 = 1
+    private static let warningIntervalSeconds: Int64 = 1
 
     /// An inbound connection that has completed the handshake.
     struct Inbound {
@@ -37,7 +37,7 @@ final class TransportCore {
     var learned: [NodeID: PeerAddress] = [:]
     /// The addresses that `peers` advertise. One differs from the configured address if the peer's machine has a new
     /// address.
-    var told: [NodeID: PeerAddress] = [:]
+    var advertisedByPeers: [NodeID: PeerAddress] = [:]
     /// Disconnect timers for nodes that are no longer peers.
     var leaving: [NodeID: Scheduled<Void>] = [:]
     var links: [NodeID: PeerLink] = [:]
@@ -50,7 +50,7 @@ final class TransportCore {
     private var observe: (ConnectionEvent) -> Void = { _ in }
     /// Links with unwritten messages.
     private var unflushed: [PeerLink] = []
-    private var lastComplaint: NIODeadline?
+    private var lastWarning: NIODeadline?
     /// nil disables the detection of older copies.
     var runs: PeerRuns?
     var participation: Participation
@@ -61,7 +61,7 @@ final class TransportCore {
     ) {
         self.runs = runs
         self.security = security
-        participation = Participation(phase: runs == nil ? .open : .asking)
+        participation = Participation(phase: runs == nil ? .open : .checking)
         self.admission = admission
         self.advertised = advertised
         self.peers = peers
@@ -106,8 +106,8 @@ final class TransportCore {
             core.server = channel
             if let port = channel.localAddress?.port, core.advertised?.port == 0 { core.advertised?.port = port }
             channel.closeFuture.assumeIsolated().whenComplete { _ in core.listeningEnded() }
-            core.reconsider()
-            core.beginAsking()
+            core.reconcileLinks()
+            core.beginStartupCheck()
             return channel.eventLoop.makeSucceededFuture(channel.localAddress?.port ?? address.port)
         }
     }
@@ -126,7 +126,7 @@ final class TransportCore {
         }
         let bytes = admission.clusterID.count
         if bytes != Hello.clusterIDBytes { return .clusterIDLength(bytes: bytes) }
-        return options.complaint.map(TransportError.invalidOption)
+        return options.problem.map(TransportError.invalidOption)
     }
 
     /// Succeeds when every channel is closed.
@@ -188,7 +188,8 @@ final class TransportCore {
 
     private func accept(_ channel: any Channel) -> EventLoopFuture<Void> {
         guard phase == .running, unidentified.count < options.unidentifiedConnectionsMax else {
-            complain("too many connections without a handshake; closing the newest", of: channel, reason: nil)
+            logConnectionProblem(
+                "too many connections without a handshake; closing the newest", of: channel, reason: nil)
             return channel.close()
         }
         let identifier = ObjectIdentifier(channel)
@@ -226,7 +227,7 @@ final class TransportCore {
         links[node]?.statistics.isInboundConnected = true
         logger.info("peer connected", metadata: ["peer": "\(node)", "from": "\(describe(channel))"])
         report(.inboundConnected(node))
-        links[node]?.leavePlain()
+        links[node]?.closeIfPeerUsesTLS()
         links[node]?.peerIsUp()
         return nil
     }
@@ -236,7 +237,7 @@ final class TransportCore {
         inbound[node] = nil
         links[node]?.statistics.isInboundConnected = false
         report(.inboundDisconnected(node))
-        if phase == .running { reconsider() }
+        if phase == .running { reconcileLinks() }
     }
 
     func deliver(_ messages: [Message], from node: NodeID, bytes: Int) {
@@ -247,11 +248,11 @@ final class TransportCore {
     }
 
     /// Logs a problem with an inbound connection. Warnings are rate limited, and the excess is logged at debug level.
-    func complain(_ text: Logger.Message, of channel: any Channel, reason: String?) {
+    func logConnectionProblem(_ text: Logger.Message, of channel: any Channel, reason: String?) {
         let now = NIODeadline.now()
-        let interval = TimeAmount.seconds(TransportCore.complaintIntervalSeconds)
-        let isRecent = lastComplaint.map { now - $0 < interval } ?? false
-        if !isRecent { lastComplaint = now }
+        let interval = TimeAmount.seconds(TransportCore.warningIntervalSeconds)
+        let isRecent = lastWarning.map { now - $0 < interval } ?? false
+        if !isRecent { lastWarning = now }
         var metadata: Logger.Metadata = ["from": "\(describe(channel))"]
         if let reason { metadata["reason"] = "\(reason)" }
         logger.log(level: isRecent ? .debug : .warning, text, metadata: metadata)

@@ -40,7 +40,7 @@ public enum TransportError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Whether the host name may be the cause, because it is not an address of this machine or cannot be resolved.
-    public var isOfHost: Bool {
+    public var isHostProblem: Bool {
         switch self {
         case .addressNotAvailable, .cannotListen: true
         default: false

@@ -5,7 +5,7 @@
 /// the frame boundaries can no longer be trusted.
 public struct FrameDecoder {
     /// The largest buffer retained between frames, so that one large frame does not hold memory indefinitely.
-    private static let keptCapacityBytes = 1 << 18
+    private static let retainedCapacityBytes = 1 << 18
 
     private let bodyBytesMax: Int
     private var unfinished: [UInt8] = []
@@ -67,7 +67,7 @@ public struct FrameDecoder {
         take(total - unfinished.count, from: &input)
         guard unfinished.count == total else { return false }
         try withUnfinished { bytes throws(WireError) in try deliver(try Frame.verifiedBody(bytes)) }
-        unfinished.removeAll(keepingCapacity: unfinished.capacity <= FrameDecoder.keptCapacityBytes)
+        unfinished.removeAll(keepingCapacity: unfinished.capacity <= FrameDecoder.retainedCapacityBytes)
         return true
     }
 

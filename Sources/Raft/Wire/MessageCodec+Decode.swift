@@ -42,8 +42,8 @@ extension MessageCodec {
             let round = try reader.uint64("heartbeat.round")
             let sent = LogIndex(try reader.uint64("heartbeat.sent"))
             var heartbeat = Heartbeat(commit: commit, round: round, sent: sent)
-            if layout >= 4 { heartbeat.state = try stateMark(&reader, "heartbeat.state") }
-            if layout >= 5 { heartbeat.agreed = LogIndex(try reader.uint64("heartbeat.agreed")) }
+            if layout >= 4 { heartbeat.state = try stateChecksum(&reader, "heartbeat.state") }
+            if layout >= 5 { heartbeat.majorityDigestIndex = LogIndex(try reader.uint64("heartbeat.agreed")) }
             return .heartbeat(heartbeat)
         case .heartbeatReply: return .heartbeatReply(try heartbeatReply(&reader, layout: layout))
         case .forward: return .forward(ForwardRequest(proposals: try proposals(&reader)))
@@ -73,9 +73,11 @@ extension MessageCodec {
         return VoteReply(granted: flags & 1 != 0, isRemoved: flags & 2 != 0)
     }
 
-    private static func stateMark(_ reader: inout WireReader, _ field: StaticString) throws(WireError) -> StateMark {
+    private static func stateChecksum(
+        _ reader: inout WireReader, _ field: StaticString
+    ) throws(WireError) -> StateChecksum {
         let index = LogIndex(try reader.uint64(field))
-        return StateMark(index: index, word: try reader.uint64(field))
+        return StateChecksum(index: index, digestPrefix: try reader.uint64(field))
     }
 
     private static func heartbeatReply(_ reader: inout WireReader, layout: UInt8) throws(WireError) -> HeartbeatReply {
@@ -83,10 +85,10 @@ extension MessageCodec {
         reply.featureLevelMax = try reader.uint16("heartbeatReply.featureLevelMax")
         reply.matched = LogIndex(try reader.uint64("heartbeatReply.matched"))
         let flags = try flags(&reader, "heartbeatReply.flags", known: 3)
-        reply.hasNoRoom = flags & 1 != 0
+        reply.isRejectingEntries = flags & 1 != 0
         reply.storageIsLow = flags & 2 != 0
         reply.promiseNanoseconds = try reader.uint64("heartbeatReply.promise")
-        if layout >= 5 { reply.state = try stateMark(&reader, "heartbeatReply.state") }
+        if layout >= 5 { reply.state = try stateChecksum(&reader, "heartbeatReply.state") }
         return reply
     }
 

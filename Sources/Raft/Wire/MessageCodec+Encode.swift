@@ -51,7 +51,7 @@ extension MessageCodec {
             writer.uint64(heartbeat.round)
             writer.uint64(heartbeat.sent.rawValue)
             if layout >= 4 { encode(heartbeat.state, to: &writer) }
-            if layout >= 5 { writer.uint64(heartbeat.agreed.rawValue) }
+            if layout >= 5 { writer.uint64(heartbeat.majorityDigestIndex.rawValue) }
         case .heartbeatReply(let reply):
             encode(reply, to: &writer)
             if layout >= 5 { encode(reply.state, to: &writer) }
@@ -96,13 +96,13 @@ extension MessageCodec {
         writer.uint64(reply.round)
         writer.uint16(reply.featureLevelMax)
         writer.uint64(reply.matched.rawValue)
-        writer.uint8((reply.hasNoRoom ? 1 : 0) | (reply.storageIsLow ? 2 : 0))
+        writer.uint8((reply.isRejectingEntries ? 1 : 0) | (reply.storageIsLow ? 2 : 0))
         writer.uint64(reply.promiseNanoseconds)
     }
 
-    private static func encode(_ state: StateMark, to writer: inout WireWriter) {
+    private static func encode(_ state: StateChecksum, to writer: inout WireWriter) {
         writer.uint64(state.index.rawValue)
-        writer.uint64(state.word)
+        writer.uint64(state.digestPrefix)
     }
 
     private static func encode(_ position: LogPosition, to writer: inout WireWriter) {

@@ -7,7 +7,7 @@
 /// A permanent refusal must be based on a committed configuration. An uncommitted one may be truncated, and a node that
 /// is told it was removed stops for good.
 public struct PeerAdmission: Hashable, Sendable {
-    private enum Kinship { case proven, unproven, foreign }
+    private enum ClusterMatch { case proven, unproven, foreign }
 
     /// This node.
     public var nodeID: NodeID
@@ -36,7 +36,7 @@ public struct PeerAdmission: Hashable, Sendable {
 
     private var identity: UInt64 { configuration.identity != 0 ? configuration.identity : joinedIdentity }
     /// Whether this directory is known to belong to a cluster.
-    private var isSettled: Bool { identity != 0 || knownIncarnation(of: nodeID) != 0 }
+    private var belongsToCluster: Bool { identity != 0 || knownIncarnation(of: nodeID) != 0 }
 
     /// Returns the evidence of cluster membership to send to `peer`.
     public func claim(to peer: NodeID) -> ClusterClaim {
@@ -52,17 +52,17 @@ public struct PeerAdmission: Hashable, Sendable {
     /// proof, so it trusts any refusal. That is how an initial member learns that its directory was wiped.
     public func isDismissed(by refusal: HandshakeRefusal, proof: RefusalProof?) -> Bool {
         guard refusal.reason.isFinal else { return false }
-        guard isSettled else { return true }
+        guard belongsToCluster else { return true }
         guard let proof else { return false }
-        return kinship(of: refusal.from, incarnation: proof.incarnation, claim: proof.claim) == .proven
+        return clusterMatch(of: refusal.from, incarnation: proof.incarnation, claim: proof.claim) == .proven
     }
 
     /// Returns whether to use the address that a peer advertises. An initial member without proof may belong to another
     /// cluster and have a mistyped peer address. It is contacted only at its configured address, so bootstrap succeeds
     /// only if the nodes list each other.
-    public func believesAddress(in hello: Hello) -> Bool {
+    public func trustsAddress(in hello: Hello) -> Bool {
         !configuration.isVoter(hello.from)
-            || kinship(of: hello.from, incarnation: hello.incarnation, claim: hello.claim) == .proven
+            || clusterMatch(of: hello.from, incarnation: hello.incarnation, claim: hello.claim) == .proven
     }
 
     /// Returns the reason to refuse an inbound connection, or nil to accept it.
@@ -84,7 +84,7 @@ public struct PeerAdmission: Hashable, Sendable {
         of peer: NodeID, _ incarnation: UInt64, _ claim: ClusterClaim, version: UInt16
     ) -> HandshakeRefusal.Reason? {
         let byMembership = refusal(of: peer, incarnation: incarnation)
-        switch kinship(of: peer, incarnation: incarnation, claim: claim) {
+        switch clusterMatch(of: peer, incarnation: incarnation, claim: claim) {
         case .foreign: return .otherCluster
         case .proven: return byMembership
         case .unproven: break
@@ -96,10 +96,10 @@ public struct PeerAdmission: Hashable, Sendable {
         if claim.identity != 0, configuration.isVoter(nodeID) { return .otherCluster }
         if let byMembership { return byMembership }
         // A leader that joined while this node was disconnected would have this node's incarnation in its log.
-        return isSettled && !configuration.isMember(peer) && !newest.isMember(peer) ? .unknownNode : nil
+        return belongsToCluster && !configuration.isMember(peer) && !newest.isMember(peer) ? .unknownNode : nil
     }
 
-    private func kinship(of peer: NodeID, incarnation theirs: UInt64, claim: ClusterClaim) -> Kinship {
+    private func clusterMatch(of peer: NodeID, incarnation theirs: UInt64, claim: ClusterClaim) -> ClusterMatch {
         if identity != 0, claim.identity != 0 { return claim.identity == identity ? .proven : .foreign }
         if theirs != 0, knownIncarnation(of: peer) == theirs { return .proven }
         guard claim.knownIncarnation != 0 else { return .unproven }

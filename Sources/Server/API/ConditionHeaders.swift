@@ -11,7 +11,7 @@ extension APIHeaders {
     /// - Throws: A 400 failure that names the header.
     func single(_ name: String) throws(APIFailure) -> String? {
         let value = self[name.lowercased()]
-        if value != nil, count(name) > 1 { throw .bad("\(name) was sent more than once") }
+        if value != nil, count(name) > 1 { throw .badRequest("\(name) was sent more than once") }
         return value
     }
 }
@@ -48,7 +48,7 @@ enum VersionCondition: Hashable {
         guard let value = try headers.single("If-Match") else { return .none }
         if value == "*" { return .exists }
         guard let version = EntityTag.parse(value), version > 0 else {
-            throw .bad("If-Match must be * or one quoted version such as \"42\"")
+            throw .badRequest("If-Match must be * or one quoted version such as \"42\"")
         }
         return .exactly(version)
     }
@@ -61,7 +61,7 @@ enum IdempotencyHeader {
     static func read(_ request: APIRequest) throws(APIFailure) -> Idempotency? {
         guard let key = try request.headers.single("Idempotency-Key") else { return nil }
         guard (1...keyBytesMax).contains(key.utf8.count), key.utf8.allSatisfy(ASCII.isVisible) else {
-            throw .bad("Idempotency-Key must be 1 to \(keyBytesMax) visible ASCII characters")
+            throw .badRequest("Idempotency-Key must be 1 to \(keyBytesMax) visible ASCII characters")
         }
         return Idempotency(key: key, requestDigest: SHA256Digest.of(identityBytes(request)))
     }
@@ -90,14 +90,14 @@ enum ConsistencyHeader {
         let bound = try staleness(request.headers)
         let value = try request.headers.single("X-Consistency") ?? "linearizable"
         guard bound == nil || value == "stale" else {
-            throw .bad("X-Max-Staleness-Ms requires X-Consistency: stale; the other levels are never stale")
+            throw .badRequest("X-Max-Staleness-Ms requires X-Consistency: stale; the other levels are never stale")
         }
         switch value {
         case "linearizable": return .linearizable
         case "lease": return .lease
         case "stale": return .stale(ageMillisecondsMax: bound)
         default:
-            throw .bad(
+            throw .badRequest(
                 "X-Consistency must be linearizable, lease or stale (got '\(Validation.shortened(value))')")
         }
     }
@@ -106,7 +106,7 @@ enum ConsistencyHeader {
         guard let value = try headers.single("X-Max-Staleness-Ms") else { return nil }
         let isNumber = value.utf8.allSatisfy { $0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }
         guard isNumber, let bound = UInt64(value), bound <= stalenessMillisecondsMax else {
-            throw .bad(
+            throw .badRequest(
                 "X-Max-Staleness-Ms must be a number of milliseconds from 0 to \(stalenessMillisecondsMax) "
                     + "(got '\(Validation.shortened(value))')")
         }

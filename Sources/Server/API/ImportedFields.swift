@@ -8,7 +8,7 @@ import Operations
 enum ImportedFields {
     /// Returns the row with its values in export format. Values that cannot be converted are left for the decoder to
     /// report.
-    static func plain(_ row: JSONValue) -> JSONValue {
+    static func normalized(_ row: JSONValue) -> JSONValue {
         guard var object = row.objectValue else { return row }
         for key in ["priority", "access_count"] {
             if let value = object[key], let number = number(value), let whole = Int64(exactly: number) {

@@ -8,10 +8,10 @@ import WebConsole
 /// handler, and converts errors into responses.
 public struct MemoryAPI: Sendable {
     private let operations: MemoryOperations
-    private let rights: Access
+    private let permissions: Access
     private let router: Router
     private let counters: RequestCounters
-    private let browsers: BrowserRule
+    private let browsers: BrowserPolicy
     private let traces: TraceLog?
 
     /// - Parameters:
@@ -19,14 +19,14 @@ public struct MemoryAPI: Sendable {
     ///   - browsers: Decides which requests from web pages are rejected.
     ///   - traces: The log for traced requests. If nil, `traceparent` is ignored.
     public init(
-        _ operations: MemoryOperations, rights: Access = .all, browsers: BrowserRule = BrowserRule(),
+        _ operations: MemoryOperations, permissions: Access = .all, browsers: BrowserPolicy = BrowserPolicy(),
         traces: TraceLog? = nil
     ) {
         self.browsers = browsers
         self.operations = operations
-        self.rights = rights
+        self.permissions = permissions
         self.traces = traces
-        let mcpHandler = MCPDoor(operations)
+        let mcpHandler = MCPHandler(operations)
         let mcp = Route.mcp { await mcpHandler.respond(to: $0.request, $0.caller) }
         router = Router(Route.all + [mcp])
         counters = RequestCounters(labels: (Route.all + [mcp]).map(\.label))
@@ -34,7 +34,7 @@ public struct MemoryAPI: Sendable {
 
     public func respond(to request: APIRequest) async -> APIResponse {
         let trace = TracedRequest(request.headers)
-        var response = await answer(request, noting: trace?.entries)
+        var response = await authenticateAndDispatch(request, tracedIndexes: trace?.tracedIndexes)
         if let trace { traces?.write(trace, router.match(method: request.method, path: request.path), response.status) }
         response.add("vary", "origin, access-control-request-method, access-control-request-headers")
         if request.method == "HEAD", response.stream == nil {
@@ -44,41 +44,43 @@ public struct MemoryAPI: Sendable {
         return response
     }
 
-    private func answer(_ request: APIRequest, noting entries: EntryNotes?) async -> APIResponse {
+    private func authenticateAndDispatch(
+        _ request: APIRequest, tracedIndexes entries: TracedIndexes?
+    ) async -> APIResponse {
         // As in v0.6.3, every OPTIONS request is handled before routing.
         if request.method == "OPTIONS" { return APIResponse(status: 200) }
         let match = router.match(method: request.method, path: request.path)
-        var caller = stranger(request)
-        caller.entries = entries
-        let credentials = Proofs(request)
+        var caller = unauthenticatedCaller(request)
+        caller.tracedIndexes = entries
+        let credentials = Credentials(request)
         // A cross-site page can use the browser's address and client certificate, but not an API key, so only a key
         // exempts it.
         let pageRefusal = browsers.refusal(of: request).map { APIFailure.error(403, $0).response }
         if let pageRefusal, credentials.secrets.isEmpty { return unrouted(pageRefusal) }
         if pageRefusal == nil, let page = ConsolePage.respond(to: request) { return page }
-        if pageRefusal == nil, operations.isOpen(to: credentials) || request.path == "/api/v1/health" {
-            return await answer(request, match, caller)
+        if pageRefusal == nil, operations.canSkipAuthentication(for: credentials) || request.path == "/api/v1/health" {
+            return await dispatch(request, match, caller)
         }
         // As in v0.6.3, authentication comes first, so an unknown path also returns 401 without a valid key.
         var access = Access.open
         if case .route(let route, _, _) = match {
             access = route.access
-            if route.terms == .consistency, request.headers["x-consistency"] == "stale" {
+            if route.optionHeaders == .consistency, request.headers["x-consistency"] == "stale" {
                 caller.consistency = .stale(ageMillisecondsMax: nil)
             }
         }
-        do { caller = try await operations.admit(caller, by: credentials, for: access) } catch {
+        do { caller = try await operations.authenticate(caller, with: credentials, for: access) } catch {
             return unrouted(APIResponse(error))
         }
-        if let pageRefusal, !caller.hasShownSecret { return unrouted(pageRefusal) }
+        if let pageRefusal, !caller.hasPresentedSecret { return unrouted(pageRefusal) }
         caller.ticket?.spend(bytes: request.body.count)
-        let response = await answer(request, match, caller)
+        let response = await dispatch(request, match, caller)
         caller.ticket?.spend(bytes: response.body.count)
         if response.stream == nil { caller.ticket?.finish() }
         return response
     }
 
-    private func answer(_ request: APIRequest, _ match: Router.Match, _ authenticated: Caller) async -> APIResponse {
+    private func dispatch(_ request: APIRequest, _ match: Router.Match, _ authenticated: Caller) async -> APIResponse {
         switch match {
         case .unknownPath:
             counters.countUnrouted()
@@ -95,7 +97,7 @@ public struct MemoryAPI: Sendable {
             do {
                 response = try await route.handler(
                     RouteCall(
-                        request, parameter: parameter, try caller(authenticated, of: request, route), operations,
+                        request, parameter: parameter, try authorize(authenticated, for: request, route), operations,
                         counters))
             } catch {
                 response = APIResponse(error)
@@ -111,21 +113,21 @@ public struct MemoryAPI: Sendable {
     }
 
     /// Builds the caller from the request's unverified name and address.
-    private func stranger(_ request: APIRequest) -> Caller {
+    private func unauthenticatedCaller(_ request: APIRequest) -> Caller {
         // As in v0.6.3, a name that is not printable ASCII counts as absent.
         let name = request.headers["x-agent-id"].flatMap { name in
             name.utf8.allSatisfy { ASCII.isVisible($0) || $0 == 0x20 || $0 == 0x09 } ? name : nil
         }
-        var caller = Caller(rights: rights, name: name, client: request.client)
+        var caller = Caller(permissions: permissions, name: name, client: request.client)
         caller.address = request.source.address
         return caller
     }
 
     /// Checks the caller's permissions for the route, then applies the route's option headers to the caller.
-    private func caller(_ authenticated: Caller, of request: APIRequest, _ route: Route) throws -> Caller {
+    private func authorize(_ authenticated: Caller, for request: APIRequest, _ route: Route) throws -> Caller {
         var caller = authenticated
-        try caller.require(route.access)
-        switch route.terms {
+        try caller.authorize(route.access)
+        switch route.optionHeaders {
         case .consistency: caller.consistency = try ConsistencyHeader.read(request)
         case .idempotency: caller.idempotency = try IdempotencyHeader.read(request)
         case .ignored: break

@@ -14,13 +14,15 @@ struct PageCursor: Hashable {
     static func read(_ parameters: QueryParameters) throws(APIFailure) -> PageCursor?? {
         guard let text = try parameters.text("cursor") else { return nil }
         if text.isEmpty { return .some(nil) }
-        if try parameters.text("offset") != nil { throw .bad("cursor and offset cannot be combined") }
-        guard let bytes = decoded(text) else { throw .bad("cursor was not issued by this server") }
+        if try parameters.text("offset") != nil { throw .badRequest("cursor and offset cannot be combined") }
+        guard let bytes = decoded(text) else { throw .badRequest("cursor was not issued by this server") }
         do {
-            guard let keys = try JSONValue.parse(bytes).arrayValue, keys.count <= 4 else { throw APIFailure.bad("") }
+            guard let keys = try JSONValue.parse(bytes).arrayValue, keys.count <= 4 else {
+                throw APIFailure.badRequest("")
+            }
             return .some(PageCursor(keys: keys))
         } catch {
-            throw .bad("cursor was not issued by this server")
+            throw .badRequest("cursor was not issued by this server")
         }
     }
 
@@ -51,18 +53,18 @@ struct PageCursor: Hashable {
     func memoryPosition() throws(APIFailure) -> ListPosition {
         guard keys.count == 3, let priority = keys[0].integerValue, let updatedAt = keys[1].stringValue,
             let id = keys[2].stringValue
-        else { throw .bad("cursor belongs to a different list") }
+        else { throw .badRequest("cursor belongs to a different list") }
         return ListPosition(priority: priority, updatedAt: updatedAt, id: id)
     }
     func archivePosition() throws(APIFailure) -> (archivedAt: String, id: String) {
         guard keys.count == 2, let at = keys[0].stringValue, let id = keys[1].stringValue else {
-            throw .bad("cursor belongs to a different list")
+            throw .badRequest("cursor belongs to a different list")
         }
         return (at, id)
     }
     func pendingPosition() throws(APIFailure) -> Int64 {
         guard keys.count == 1, let number = keys[0].integerValue else {
-            throw .bad("cursor belongs to a different list")
+            throw .badRequest("cursor belongs to a different list")
         }
         return Int64(number)
     }

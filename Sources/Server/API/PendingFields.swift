@@ -15,7 +15,7 @@ enum PendingFields {
         guard fields.value("payload") != nil else { throw fields.missing("payload") }
         for field in ["memory_id", "decided_by", "decided_at"] { _ = try fields.optionalText(field) }
         for (index, vote) in try fields.elements("approvals", isRequired: false).enumerated() {
-            let vote = try BodyFields(vote, place: "approvals[\(index)]")
+            let vote = try BodyFields(vote, location: "approvals[\(index)]")
             _ = try vote.requiredText("agent_id")
             _ = try vote.requiredText("approved_at")
         }
@@ -69,7 +69,7 @@ enum PendingFields {
         do throws(APIFailure) { memory = try MemoryFields.memory(BodyFields(payload)) } catch {
             return nil
         }
-        guard Validation.whole(memory) == nil else { return nil }
+        guard Validation.importedMemory(memory) == nil else { return nil }
         return StoreCommand(
             id: memory.id, tier: memory.tier, namespace: memory.namespace, title: memory.title,
             content: memory.content, tags: memory.tags, priority: memory.priority, confidence: memory.confidence,

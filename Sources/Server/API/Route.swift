@@ -19,30 +19,33 @@ struct Route: Sendable {
 
     /// Which optional headers a route reads: `X-Consistency` and `X-Max-Staleness-Ms`, `Idempotency-Key`, or none. The
     /// others are ignored even if invalid.
-    enum Terms { case consistency, idempotency, ignored }
+    enum OptionHeaders { case consistency, idempotency, ignored }
 
     var method: String
     /// The path. One segment may be a parameter in braces, as in `/memories/{id}`.
     var pattern: String
     var access: Access
-    var terms: Terms
+    var optionHeaders: OptionHeaders
     var handler: Handler
 
     /// - Parameter optionHeaders: Defaults to `.consistency` for reads, `.idempotency` for writes and approvals, and
     ///   `.ignored` otherwise.
-    init(_ method: String, _ pattern: String, _ access: Access, _ handler: @escaping Handler, terms: Terms? = nil) {
+    init(
+        _ method: String, _ pattern: String, _ access: Access, _ handler: @escaping Handler,
+        optionHeaders: OptionHeaders? = nil
+    ) {
         self.method = method
         self.pattern = pattern
         self.access = access
         // Apply the `as_agent` query parameter here for all routes, so that no handler can forget it.
         self.handler = { call in
             guard let namespace = try call.query.text("as_agent") else { return try await handler(call) }
-            let caller = call.caller.looking(from: namespace)
+            let caller = call.caller.viewing(from: namespace)
             return try await handler(
                 RouteCall(call.request, parameter: call.parameter, caller, call.operations, call.counters))
         }
-        self.terms =
-            terms
+        self.optionHeaders =
+            optionHeaders
             ?? (access == .read ? .consistency : access.isDisjoint(with: [.write, .approve]) ? .ignored : .idempotency)
     }
 
@@ -50,7 +53,7 @@ struct Route: Sendable {
 
     /// Creates the MCP route. The required permission depends on the tool, so only the operations check it.
     static func mcp(_ handler: @escaping Handler) -> Route {
-        Route("POST", MCPDoor.path, .open, handler, terms: .idempotency)
+        Route("POST", MCPHandler.path, .open, handler, optionHeaders: .idempotency)
     }
 
     /// The 55 routes of v0.6.3.
@@ -64,7 +67,7 @@ struct Route: Sendable {
     /// All routes except the MCP route, which `MemoryAPI` adds.
     static let all = Array(
         [
-            compatible, MessageRoutes.ofSDKs, TransferRoutes.ofDatabases, NodeRoutes.all, ModelRoutes.all,
+            compatible, MessageRoutes.sdkOnly, TransferRoutes.databaseImport, NodeRoutes.all, ModelRoutes.all,
             MembershipRoutes.all,
             BackupRoutes.all, RegisterRoutes.all, KeyRoutes.all, AuditRoutes.all, OpenAPIDocument.routes,
         ].joined())

@@ -20,7 +20,7 @@ public struct APIFailure: Error {
         writer.endObject()
         return APIFailure(response: .json(status, writer.bytes))
     }
-    public static func bad(_ text: String) -> APIFailure { error(400, text) }
+    public static func badRequest(_ text: String) -> APIFailure { error(400, text) }
     public static var storage: APIFailure { error(500, "internal server error") }
 
     /// Creates a query parsing failure. Like all parsing failures, it is plain text with a prefix that v0.6.3 clients
@@ -47,21 +47,21 @@ public struct APIFailure: Error {
         if case .duplicateKey = error.kind { return shape(error.description) }
         return APIFailure(response: .text(400, "Failed to parse the request body as JSON: \(error.description)"))
     }
-    private static let shapeBeginning = "Failed to deserialize the JSON body into the target type: "
+    private static let shapePrefix = "Failed to deserialize the JSON body into the target type: "
 
     /// Creates the 422 failure for valid JSON that has a missing field or a value of the wrong type.
     public static func shape(_ reason: String) -> APIFailure {
-        APIFailure(response: .text(422, shapeBeginning + reason))
+        APIFailure(response: .text(422, shapePrefix + reason))
     }
     /// The error message without its v0.6.3 prefix.
     public var shapeReason: String {
         let text = String(decoding: response.body, as: UTF8.self)
-        return text.hasPrefix(Self.shapeBeginning) ? String(text.dropFirst(Self.shapeBeginning.count)) : text
+        return text.hasPrefix(Self.shapePrefix) ? String(text.dropFirst(Self.shapePrefix.count)) : text
     }
 
     /// Creates the 503 failure for a missed federation quorum. Unlike after any other 503, the write is known to be
     /// committed here, and it will be pushed to the remaining peers.
-    public static func quorumNotMet(_ quorum: QuorumStanding, reason: String) -> APIFailure {
+    public static func quorumNotMet(_ quorum: QuorumStatus, reason: String) -> APIFailure {
         let body: JSONValue = [
             "committed": true,
             "detail": .string(

@@ -37,7 +37,7 @@ public enum JSONBody {
 
 /// The body and query fields that are trimmed. Their values are compared as names, so invisible surrounding whitespace
 /// must not be part of them.
-public enum NameFields {
+public enum TrimmedFields {
     public static let names: Set<String> = [
         "namespace", "parent", "parent_namespace", "to_namespace", "namespace_filter", "namespace_prefix", "as_agent",
         "tags", "title",
@@ -50,15 +50,15 @@ public enum NameFields {
 public struct BodyFields {
     private let object: JSONObject
     /// The object's JSON path for error messages: empty at the root, or for example `[3]` inside an array.
-    private let place: String
+    private let location: String
 
     /// - Throws: A 422 failure if the value is not an object.
-    public init(_ value: JSONValue, place: String = "") throws(APIFailure) {
+    public init(_ value: JSONValue, location: String = "") throws(APIFailure) {
         guard case .object(let object) = value else {
-            throw .shape((place.isEmpty ? "" : "\(place): ") + BodyFields.mismatch(value, expected: "an object"))
+            throw .shape((location.isEmpty ? "" : "\(location): ") + BodyFields.mismatch(value, expected: "an object"))
         }
         self.object = object
-        self.place = place
+        self.location = location
     }
 
     /// Returns the raw value of a field, distinguishing an absent field (nil) from JSON null.
@@ -66,7 +66,7 @@ public struct BodyFields {
 
     public func requiredText(_ key: String) throws(APIFailure) -> String {
         guard let value = object[key] else {
-            throw .shape((place.isEmpty ? "" : "\(place): ") + "missing field `\(key)`")
+            throw .shape((location.isEmpty ? "" : "\(location): ") + "missing field `\(key)`")
         }
         return try text(value, key)
     }
@@ -140,7 +140,7 @@ public struct BodyFields {
     }
 
     public func missing(_ key: String) -> APIFailure {
-        .shape((place.isEmpty ? "" : "\(place): ") + "missing field `\(key)`")
+        .shape((location.isEmpty ? "" : "\(location): ") + "missing field `\(key)`")
     }
 
     /// Returns a required field that has two accepted names. `key` takes precedence.
@@ -180,7 +180,7 @@ public struct BodyFields {
     }
     private func text(_ value: JSONValue, _ key: String) throws(APIFailure) -> String {
         guard case .string(let text) = value else { throw mismatch(value, key, expected: "a string") }
-        return NameFields.names.contains(key) ? WrittenText.trimmed(text) : text
+        return TrimmedFields.names.contains(key) ? WrittenText.trimmed(text) : text
     }
     private func tier(_ value: JSONValue, _ key: String) throws(APIFailure) -> Tier {
         let name = try text(value, key)
@@ -206,7 +206,7 @@ public struct BodyFields {
         guard case .array(let elements) = value else { throw mismatch(value, key, expected: "a sequence") }
         var texts: [String] = []
         texts.reserveCapacity(elements.count)
-        let isName = NameFields.names.contains(key)
+        let isName = TrimmedFields.names.contains(key)
         for (index, element) in elements.enumerated() {
             let text = try text(element, "\(key)[\(index)]")
             texts.append(isName ? WrittenText.trimmed(text) : text)
@@ -214,7 +214,7 @@ public struct BodyFields {
         return texts
     }
 
-    private func path(_ key: String) -> String { place.isEmpty ? key : "\(place).\(key)" }
+    private func path(_ key: String) -> String { location.isEmpty ? key : "\(location).\(key)" }
 
     private func mismatch(_ value: JSONValue, _ key: String, expected: String) -> APIFailure {
         .shape("\(path(key)): \(BodyFields.mismatch(value, expected: expected))")

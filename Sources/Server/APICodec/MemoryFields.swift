@@ -8,9 +8,9 @@ public enum MemoryFields {
     /// - Parameter usesDefaults: Whether other absent fields get defaults, as hand-written import files need. Sync
     ///   pushes pass false, because v0.6.3 rejects such rows.
     /// - Throws: A 422 failure with the path of the field.
-    public static func memory(_ fields: BodyFields, fillsIn: Bool = false) throws(APIFailure) -> Memory {
+    public static func memory(_ fields: BodyFields, usesDefaults: Bool = false) throws(APIFailure) -> Memory {
         func required<Value>(_ value: Value?, _ key: String, or fallback: Value) throws(APIFailure) -> Value {
-            guard let found = value ?? (fillsIn ? fallback : nil) else { throw fields.missing(key) }
+            guard let found = value ?? (usesDefaults ? fallback : nil) else { throw fields.missing(key) }
             return found
         }
         let tier = try required(try fields.optionalTier("tier"), "tier", or: .mid)
@@ -27,7 +27,7 @@ public enum MemoryFields {
             id: try fields.requiredText("id"), tier: tier, namespace: try fields.requiredText("namespace"),
             title: try fields.requiredText("title"), content: try fields.requiredText("content"), tags: tags,
             priority: priority, confidence: confidence,
-            source: fillsIn ? try fields.text("source", default: "import") : try fields.requiredText("source"),
+            source: usesDefaults ? try fields.text("source", default: "import") : try fields.requiredText("source"),
             accessCount: Int(accesses), createdAt: try fields.requiredStoredTime("created_at"),
             updatedAt: try fields.requiredStoredTime("updated_at"), lastAccessedAt: try time("last_accessed_at"),
             expiresAt: try time("expires_at"), metadata: metadata.text, version: 0)

@@ -29,7 +29,7 @@ public struct QueryParameters: Sendable {
         var found: String?
         for pair in pairs where pair.key == key {
             if found != nil { throw .query("\(key): duplicate field `\(key)`") }
-            found = NameFields.names.contains(key) ? WrittenText.trimmed(pair.value) : pair.value
+            found = TrimmedFields.names.contains(key) ? WrittenText.trimmed(pair.value) : pair.value
         }
         return found
     }
@@ -52,8 +52,8 @@ public struct QueryParameters: Sendable {
         _ text: String, _ field: String, isEnd: Bool = false, hasFormBlanks: Bool = false
     ) throws(APIFailure) -> String? {
         if Validation.isBlank(text) { return nil }
-        guard let time = WrittenTime(text, hasFormBlanks: hasFormBlanks) else {
-            throw .bad("invalid \(field): \(Validation.timestamp(text, field) ?? "not a valid time")")
+        guard let time = WrittenTime(text, spaceMayBePlus: hasFormBlanks) else {
+            throw .badRequest("invalid \(field): \(Validation.timestamp(text, field) ?? "not a valid time")")
         }
         return isEnd ? time.endText : time.text
     }

@@ -7,16 +7,16 @@ import StateMachine
 struct FederatedService<Base: MemoryService>: MemoryService {
     let base: Base
     let gate: QuorumGate
-    private let begun = ContinuousClock.now
+    private let startedAt = ContinuousClock.now
     /// How long after startup writes wait for peers regardless of the feature level. A new cluster reaches
     /// `FeatureLevel.changes` as soon as it has a leader.
-    private static var beginning: Duration { .seconds(5) }
+    private static var startupPeriod: Duration { .seconds(5) }
 
     func submit(
         _ envelope: CommandEnvelope, timeoutMilliseconds: Int
     ) async throws(ServiceError) -> Committed {
         var committed = try await base.submit(envelope, timeoutMilliseconds: timeoutMilliseconds)
-        if envelope.command.waitsForPeers, committed.outcome.isToldToPeers, canTellPeers {
+        if envelope.command.waitsForPeers, committed.outcome.isPushedToPeers, canPushToPeers {
             committed.quorum = await gate.wait(forIndex: await firstIndex(of: envelope, committed))
         }
         return committed
@@ -33,14 +33,14 @@ struct FederatedService<Base: MemoryService>: MemoryService {
 
     /// Whether changes can be pushed to peers. Below `FeatureLevel.changes` there is no change stream, so nothing is
     /// pushed and writes do not wait for peers until every member is upgraded.
-    private var canTellPeers: Bool {
-        featureLevel() >= FeatureLevel.changes || ContinuousClock.now - begun < Self.beginning
+    private var canPushToPeers: Bool {
+        featureLevel() >= FeatureLevel.changeStream || ContinuousClock.now - startedAt < Self.startupPeriod
     }
 
     func featureLevel() -> UInt16 { base.featureLevel() }
     func keyRing() -> KeyRing { base.keyRing() }
     func recentDigests() -> [RecentDigests.Entry] { base.recentDigests() }
-    func enqueueTouch(ids: [String], by recaller: Recaller) { base.enqueueTouch(ids: ids, by: recaller) }
+    func enqueueTouch(ids: [String], by recaller: RecallCaller) { base.enqueueTouch(ids: ids, by: recaller) }
     func readBarrier(
         _ consistency: Consistency, timeoutMilliseconds: Int
     ) async throws(ServiceError) -> ReadStamp {
@@ -52,7 +52,8 @@ struct FederatedService<Base: MemoryService>: MemoryService {
         try await base.read(body)
     }
     func read<Result: Sendable>(
-        _ turn: ReadTurn, in pinned: PinnedRead?, _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
+        _ turn: ReadContext, in pinned: PinnedRead?,
+        _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
     ) async throws(ServiceError) -> Result {
         try await base.read(turn, in: pinned, body)
     }

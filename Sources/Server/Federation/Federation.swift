@@ -22,7 +22,7 @@ import TLS
 /// this node is the leader. `SameClusterCheck` ensures that a node of this cluster never counts as a peer.
 public final class Federation: Sendable {
     public let options: FederationOptions
-    let watch: StandingWatch
+    let monitor: PeerProgressMonitor
     public let health = PeerHealth()
     /// Identifies this cluster to other Mneme stores; nil until the cluster has an identity.
     public let storeID: @Sendable () -> String?
@@ -49,13 +49,13 @@ public final class Federation: Sendable {
         self.loops = loops
         self.clock = clock
         self.logger = logger
-        watch = StandingWatch(loops: loops)
-        store.observePeers { [watch] in watch.update($0) }
+        monitor = PeerProgressMonitor(loops: loops)
+        store.observePeers { [monitor] in monitor.update($0) }
     }
 
     /// Wraps `base` so that each write waits for a quorum of peers before it returns.
     public func waitingForPeers(_ base: some MemoryService) -> any MemoryService {
-        FederatedService(base: base, gate: QuorumGate(options: options, watch: watch))
+        FederatedService(base: base, gate: QuorumGate(options: options, monitor: monitor))
     }
 
     /// Replicates with the peers whenever this node is the leader, until the task is cancelled.
@@ -63,8 +63,8 @@ public final class Federation: Sendable {
         var hasLogged = false
         while !Task.isCancelled {
             if let index = leadsSince() {
-                if service.featureLevel() >= FeatureLevel.changes {
-                    await lead(since: index)
+                if service.featureLevel() >= FeatureLevel.changeStream {
+                    await runAsLeader(since: index)
                 } else if !hasLogged {
                     hasLogged = true
                     logger.notice(
@@ -76,12 +76,12 @@ public final class Federation: Sendable {
     }
 
     /// Runs the push and pull tasks of every peer until this node loses leadership.
-    private func lead(since index: UInt64) async {
-        let recorder = PeerNotes(service: service, clock: clock, loops: loops, logger: logger)
+    private func runAsLeader(since index: UInt64) async {
+        let recorder = PeerProgressRecorder(service: service, clock: clock, loops: loops, logger: logger)
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await recorder.run() }
             for peer in options.peers {
-                group.addTask { await self.makeTeller(peer, recorder, since: index).run() }
+                group.addTask { await self.makeReplicator(peer, recorder, since: index).run() }
                 group.addTask { await self.catchUp(with: peer, recorder) }
             }
             while leadsSince() != nil, !Task.isCancelled { await pause() }
@@ -93,25 +93,27 @@ public final class Federation: Sendable {
         do { try await Task.sleep(for: .milliseconds(50)) } catch { return }
     }
 
-    private func makeTeller(_ peer: PeerURL, _ recorder: PeerNotes, since index: UInt64) -> PeerTeller {
+    private func makeReplicator(
+        _ peer: PeerURL, _ recorder: PeerProgressRecorder, since index: UInt64
+    ) -> PeerReplicator {
         let connection = PeerConnection(peer, options: options, tls: tls, loops: loops)
-        let check = SiblingCheck(connection, service)
+        let check = SameClusterCheck(connection, service)
         let context = context(of: peer) { request async throws(ExchangeError) in
             try check.beforePush()
             let response = try await connection.send(request)
             if request.method == "POST" { try await check.afterPush(response) }
             return response
         }
-        return PeerTeller(
-            peer: context, startChange: Change.number(index: index) - 1, options: options, watch: watch,
-            notes: recorder,
+        return PeerReplicator(
+            peer: context, startChange: Change.number(index: index) - 1, options: options, monitor: monitor,
+            recorder: recorder,
             health: health, clock: clock, logger: logger)
     }
 
-    private func catchUp(with peer: PeerURL, _ recorder: PeerNotes) async {
+    private func catchUp(with peer: PeerURL, _ recorder: PeerProgressRecorder) async {
         let connection = PeerConnection(peer, options: options, tls: tls, loops: loops)
         let context = context(of: peer) { request async throws(ExchangeError) in try await connection.send(request) }
-        await PeerCatchUp(context).run(options, notes: recorder, health: health, logger: logger)
+        await PeerCatchUp(context).run(options, recorder: recorder, health: health, logger: logger)
     }
 
     private func context(of peer: PeerURL, transport: @escaping PeerClient.Transport) -> PeerContext {

@@ -23,12 +23,12 @@ public struct FederationOptions: Sendable {
     public init(quorumWrites: Int, peers: [PeerURL], hostName: String) {
         self.peers = peers
         self.quorumWrites = min(max(1, quorumWrites), 1 + peers.count)
-        sender = "host:" + Self.agentCharacters(of: hostName)
+        sender = "host:" + Self.sanitizedAgentID(from: hostName)
     }
 
     /// Replaces the characters that are invalid in an agent id with `-`. v0.6.3 sends the host name unchanged, and its
     /// peers then reject the push.
-    private static func agentCharacters(of name: String) -> String {
+    private static func sanitizedAgentID(from name: String) -> String {
         let allowed = name.utf8.map { byte in
             Validation.agentID(String(decoding: [byte], as: UTF8.self)) == nil ? byte : UInt8(ascii: "-")
         }

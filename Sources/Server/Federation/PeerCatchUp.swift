@@ -12,12 +12,12 @@ package struct PeerCatchUp: Sendable {
     private static let overlapNanoseconds: Int64 = 300 * 1_000_000_000
     /// The interval between full passes, which find rows older than the overlap. Imported rows keep their old
     /// timestamps, for example.
-    private static let wholePause = Duration.seconds(86_400)
+    private static let fullPassInterval = Duration.seconds(86_400)
     /// The row and byte limits of one proposal. A log entry can hold four times as many bytes.
     private static let proposalRowsMax = 500
     private static let proposalBytesMax = 1 << 20
     /// The minimum advance of the pull position that is worth persisting, so that not every pass adds a log entry.
-    private static let noteNanoseconds: Int64 = 60 * 1_000_000_000
+    private static let checkpointNanoseconds: Int64 = 60 * 1_000_000_000
     /// Added to the timeout of each request, since a page can be large.
     private static let pageMilliseconds: Int64 = 30_000
 
@@ -26,19 +26,19 @@ package struct PeerCatchUp: Sendable {
     package init(_ peer: PeerContext) { self.peer = peer }
 
     /// Pulls from the peer at the configured interval until the task is cancelled.
-    func run(_ options: FederationOptions, notes: PeerNotes, health: PeerHealth, logger: Logger) async {
+    func run(_ options: FederationOptions, recorder: PeerProgressRecorder, health: PeerHealth, logger: Logger) async {
         guard options.catchUpSeconds > 0 else { return }
         let address = peer.address
         var lastFullPass = ContinuousClock.now
         var failures = 0
         await pause(seconds: options.firstCatchUpSeconds)
         while !Task.isCancelled {
-            let isFullPass = ContinuousClock.now - lastFullPass > Self.wholePause
+            let isFullPass = ContinuousClock.now - lastFullPass > Self.fullPassInterval
             if isFullPass { lastFullPass = .now }
             do throws(PeerFailure) {
                 let result = try await pass(fromBeginning: isFullPass) { health.pulled(address, rows: $0) }
                 if let warning = result.warning { logger.warning("peer \(address) \(warning)") }
-                if let through = result.through { notes.add(.init(address: address, pulledThrough: through)) }
+                if let through = result.through { recorder.add(.init(address: address, pulledThrough: through)) }
                 failures = 0
             } catch {
                 guard !Task.isCancelled else { return }
@@ -62,16 +62,16 @@ package struct PeerCatchUp: Sendable {
     package func pass(
         fromBeginning: Bool, merged: (Int) -> Void = { _ in }
     ) async throws(PeerFailure) -> (through: String?, warning: String?) {
-        var state = try await persisted()
+        var state = try await persistedState()
         let known = state?.pulledThrough.flatMap { Timestamp.parse($0) }
         var newest = known
-        var pages = PeerPages(
+        var pages = PeerPageReader(
             peer.client, sender: peer.sender, since: fromBeginning ? nil : state?.pulledThrough,
             extraMilliseconds: Self.pageMilliseconds)
         while let page = try await pages.next() {
             merged(try await merge(page, acked: state?.acked ?? 0))
             if let instant = page.latest.flatMap({ Timestamp.parse($0) }) { newest = max(newest ?? instant, instant) }
-            state = try await persisted()
+            state = try await persistedState()
         }
         guard let newest else { return (nil, pages.warning) }
         // Cap the position by the local clock, because a peer's timestamp may lie in the future.
@@ -79,11 +79,12 @@ package struct PeerCatchUp: Sendable {
         // While the peer is busy, persist the position only in large steps. Once it has caught up with the newest row,
         // persist it exactly, or the last rows would be read again forever.
         let step = known.map { Timestamp.difference(through, $0) }
-        let isClose = step.map { $0 == 0 || ((0..<Self.noteNanoseconds).contains($0) && through < newest) } ?? false
+        let isClose =
+            step.map { $0 == 0 || ((0..<Self.checkpointNanoseconds).contains($0) && through < newest) } ?? false
         return (isClose ? nil : Timestamp.text(nanoseconds: through), pages.warning)
     }
 
-    private func persisted() async throws(PeerFailure) -> Peer? {
+    private func persistedState() async throws(PeerFailure) -> Peer? {
         try await peer.read { [address = peer.address] (reader) throws(StoreError) in
             try reader.peers().first { $0.address == address }
         }
@@ -95,11 +96,11 @@ package struct PeerCatchUp: Sendable {
     ///   restored row with its arrival time.
     /// - Returns: how many rows were proposed.
     @discardableResult
-    func merge(_ page: PeerPages.Page, acked: Int64) async throws(PeerFailure) -> Int {
+    func merge(_ page: PeerPageReader.Page, acked: Int64) async throws(PeerFailure) -> Int {
         let now = peer.nowNanoseconds()
         let at = Timestamp.text(nanoseconds: now)
         let rows = try await peer.read { (reader) throws(StoreError) -> [Memory] in
-            let rows = try reader.news(among: page.rows, now: at)
+            let rows = try reader.rowsToMerge(among: page.rows, now: at)
             guard !rows.isEmpty else { return [] }
             let archived = try reader.archivedIDs(afterChange: acked)
             return rows.filter { !archived.contains($0.id) }
@@ -114,7 +115,7 @@ package struct PeerCatchUp: Sendable {
             }
             var command = PushCommand(sender: peer.address, origin: peer.address, at: at)
             command.memories = part.map { ImportedMemory($0) }
-            if peer.service.featureLevel() >= FeatureLevel.integrity, let storeID = page.storeID,
+            if peer.service.featureLevel() >= FeatureLevel.mergeAndAuthFixes, let storeID = page.storeID,
                 Validation.agentID(storeID) == nil
             {
                 let ids = Set(part.map(\.id))

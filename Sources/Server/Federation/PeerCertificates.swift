@@ -8,19 +8,19 @@ public struct PeerCertificates: Sendable {
     public var certificateFile: String?
     public var keyFile: String?
     /// CA certificates (PEM) to trust in addition to the system's.
-    public var authorityFile: String?
+    public var caFile: String?
 
-    public init(certificateFile: String? = nil, keyFile: String? = nil, authorityFile: String? = nil) {
+    public init(certificateFile: String? = nil, keyFile: String? = nil, caFile: String? = nil) {
         self.certificateFile = certificateFile
         self.keyFile = keyFile
-        self.authorityFile = authorityFile
+        self.caFile = caFile
     }
 
     /// Loads the files into a TLS client context.
     public func context() throws(TLSError) -> TLSContext {
         let hasKeyPair = certificateFile != nil && keyFile != nil
         return try TLSContext.client(
-            authorityFile: authorityFile, certificateFile: hasKeyPair ? certificateFile : nil,
+            authorityFile: caFile, certificateFile: hasKeyPair ? certificateFile : nil,
             keyFile: hasKeyPair ? keyFile : nil)
     }
 }

@@ -59,9 +59,9 @@ package struct PushItem: Hashable, Sendable {
     /// When the first of its changes arrived here; nil unless all of them came from other stores.
     var relayedAt: Int64? { changes.allSatisfy { $0.origin != nil } ? changes.first?.atNanoseconds : nil }
 
-    func parked(_ reason: String) -> [ParkedItem] {
+    func deadLetters(_ reason: String) -> [DeadLetter] {
         changes.map {
-            ParkedItem(change: $0.number, kind: $0.kind.name, id: $0.id.isEmpty ? id : $0.id, reason: reason)
+            DeadLetter(change: $0.number, kind: $0.kind.name, id: $0.id.isEmpty ? id : $0.id, reason: reason)
         }
     }
 

@@ -16,15 +16,15 @@ enum PushRejection: Equatable {
         case .missing: "the peer lacks it"
         case .skippedByLegacyNode: "the peer skipped it"
         case .skipped: "the node skipped it"
-        case .error(let text): ParkedItem.rejection + text
+        case .error(let text): DeadLetter.rejectionPrefix + text
         }
     }
 
     /// Decodes the reason of a dead letter.
     /// - Returns: nil if it is not a peer's rejection.
-    init?(_ item: ParkedItem) {
-        if item.reason.hasPrefix(ParkedItem.rejection) {
-            self = .error(String(item.reason.dropFirst(ParkedItem.rejection.count)))
+    init?(_ item: DeadLetter) {
+        if item.reason.hasPrefix(DeadLetter.rejectionPrefix) {
+            self = .error(String(item.reason.dropFirst(DeadLetter.rejectionPrefix.count)))
         } else if let known = [Self.missing, .skippedByLegacyNode, .skipped].first(where: {
             $0.storedText == item.reason
         }) {

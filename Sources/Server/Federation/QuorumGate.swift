@@ -8,38 +8,38 @@ import StateMachine
 /// that it did not happen.
 struct QuorumGate: Sendable {
     let options: FederationOptions
-    let watch: StandingWatch
+    let monitor: PeerProgressMonitor
 
     /// Waits until enough peers have acknowledged the changes of a log entry, all peers have responded or failed, or
     /// the timeout expires.
     /// - Parameter index: The index of an entry that this node has applied.
-    func wait(forIndex index: UInt64) async -> QuorumStanding {
+    func wait(forIndex index: UInt64) async -> QuorumStatus {
         let needed = options.quorumWrites
         // v0.6.3 waits for the first peer even with a quorum of 1, and for the full timeout if that peer hangs. Mneme
         // does not.
-        guard needed > 1 else { return QuorumStanding(got: 1, needed: needed) }
+        guard needed > 1 else { return QuorumStatus(got: 1, needed: needed) }
         let addresses = options.peers.map(\.text)
         // A write just after bootstrap precedes the change stream and reaches a peer through the full copy. A peer that
         // has accepted nothing is at position zero, so zero must not satisfy the wait.
-        let newest = max(1, watch.current.lastChange)
+        let newest = max(1, monitor.current.lastChange)
         // The range of the entry's changes. If it made none, wait for the newest change.
         let end = min(newest, Change.number(index: index + 1) - 1)
         let begin = min(newest, Change.number(index: index))
-        @Sendable func count(_ progress: PeerStanding) -> (acks: Int, decided: Int) {
+        @Sendable func count(_ progress: PeerProgress) -> (acks: Int, decided: Int) {
             let positions = addresses.compactMap { progress.peers[$0] }
             let caughtUp = positions.filter { $0.acked >= end }
             let acks = caughtUp.count { position in !position.rejected.contains(where: { $0 >= begin && $0 <= end }) }
             return (acks, caughtUp.count + positions.count { $0.acked < end && $0.failed >= begin })
         }
-        let found = await watch.wait(milliseconds: options.quorumTimeoutMilliseconds) { progress in
+        let found = await monitor.wait(milliseconds: options.quorumTimeoutMilliseconds) { progress in
             let (acks, decided) = count(progress)
             return 1 + acks >= needed || decided == addresses.count
         }
-        let (acks, _) = count(found ?? watch.current)
-        guard 1 + acks < needed else { return QuorumStanding(got: 1 + acks, needed: needed) }
+        let (acks, _) = count(found ?? monitor.current)
+        guard 1 + acks < needed else { return QuorumStatus(got: 1 + acks, needed: needed) }
         // These are v0.6.3's reasons, which are swapped: peers that refuse immediately are reported as "timeout".
         let reason = found == nil && acks == 0 ? "unreachable" : "timeout"
-        return QuorumStanding(got: 1 + acks, needed: needed, missReason: reason)
+        return QuorumStatus(got: 1 + acks, needed: needed, missReason: reason)
     }
 }
 
@@ -51,8 +51,8 @@ extension Command {
             .registerAgent, .archive, .restore, .consolidate, .subscribe, .signedLink:
             true
         case .touch, .setRegister, .unlink, .invalidate, .registerEntity, .purge, .collect, .forget, .importRows,
-            .unsubscribe, .settle, .setVectors, .push, .notePeers, .askTime, .tellTime, .mergeRows,
-            .migrateRows, .moveIn, .moveSigned, .key, .signer, .setPassages, .useModel, .modelStep:
+            .unsubscribe, .settleDeliveries, .setVectors, .push, .recordProgress, .requestTime, .reportTime, .mergeRows,
+            .migrateRows, .fullImport, .signedImport, .key, .signer, .setPassages, .useModel, .modelStep:
             false
         }
     }
@@ -60,7 +60,7 @@ extension Command {
 
 extension Outcome {
     /// Whether the command changed something that is pushed to peers.
-    var isToldToPeers: Bool {
+    var isPushedToPeers: Bool {
         switch self {
         case .stored, .storedBatch, .updated, .deleted, .queued, .decided, .promoted, .linked, .standardSet, .counted:
             true

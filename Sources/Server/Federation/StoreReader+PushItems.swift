@@ -53,7 +53,7 @@ extension StoreReader {
     }
 
     /// Updates the items to the current rows of their memories, and drops items that later changes have invalidated.
-    func current(_ items: [PushItem]) throws(StoreError) -> [PushItem] {
+    func refreshed(_ items: [PushItem]) throws(StoreError) -> [PushItem] {
         var found: [PushItem] = []
         for old in items {
             guard [.memories, .archives, .restores].contains(old.list), let change = old.changes.last else {
@@ -140,11 +140,11 @@ extension StoreReader {
             // it.
             if change.detail != Change.otherID, try !isArchived(change.id) { return try itemFreeingTitle(change) }
             return [try removalItem(.archives, change)]
-        default: return isLocal ? try pushItemsOfOurs(change) : []
+        default: return isLocal ? try localOnlyPushItems(change) : []
         }
     }
 
-    private func pushItemsOfOurs(_ change: Change) throws(StoreError) -> [PushItem] {
+    private func localOnlyPushItems(_ change: Change) throws(StoreError) -> [PushItem] {
         let key = LinkKey(sourceID: change.id, targetID: change.other ?? "", relation: change.detail ?? "")
         switch change.kind {
         case .linked: return try link(key).map { [.link($0, change)] } ?? []

@@ -52,10 +52,10 @@ public final class NodeServer: Sendable {
     /// - Parameter ready: Called with the HTTP port once the node serves clients.
     public func run(
         until stopSignal: AsyncStream<Void>? = nil, ready: (@Sendable (Int) -> Void)? = nil
-    ) async throws -> NodeEnd {
+    ) async throws -> StopReason {
         var httpOptions = HTTPServerOptions()
         httpOptions.connectionsMax = try DescriptorLimit.connectionsMax(wanted: httpOptions.connectionsMax)
-        let tls = try CertificateKeeper(configuration, logger: logger)
+        let tls = try CertificateReloader(configuration, logger: logger)
         httpOptions.allowsPlain = tls.allowsPlainClients
         var directory = try DataDirectory.open(configuration)
         let (models, reranking) = try openModels()
@@ -68,18 +68,18 @@ public final class NodeServer: Sendable {
         let replicated = try NodeRecovery.configuration(of: machine.appliedPosition())?.configuration
         if let replicated, replicated.wasRemoved(NodeID(configuration.nodeID)) {
             store.close()
-            return .refused(NodeEnd.removedText)
+            return .refused(StopReason.removedText)
         }
-        for note in try directory.settle(configuration, replicated: replicated) { logger.warning("\(note)") }
+        for note in try directory.reconcile(configuration, replicated: replicated) { logger.warning("\(note)") }
         // Open the log only now, so that a crash at any point never leaves a log without a bootstrap record.
         let started = try NodeRecovery.open(
             disk: TimedDisk(directory.logDisk, syncs: directory.logSyncs), identity: directory.identity,
             logOptions: directory.storage.budget.fit(configuration.logOptions), machine: machine)
         logger.info("recovered: \(started.summary)")
-        try configuration.checkDoor(store, started, logger: logger)
+        try configuration.checkAuthentication(store, started, logger: logger)
 
-        let ending = EndSignal(logger: logger)
-        let runtime = try RunningParts(
+        let ending = StopSignal(logger: logger)
+        let runtime = try NodeRuntime(
             configuration: configuration, directory: directory, store: store, models: models, reranking: reranking,
             replicated: replicated, certificates: tls, logger: logger)
         let node = try runtime.makeNode(started, machine: machine, ending: ending, logger: logger)
@@ -87,14 +87,14 @@ public final class NodeServer: Sendable {
         let raftAddress = try await listen(runtime, node, ending)
         let service = runtime.makeService(node, ending)
         let federation = runtime.makeFederation(service, node, logger: logger)
-        let clockSync = runtime.makeClockKeeper(service, node, logger: logger)
+        let clockSync = runtime.makeClockSyncJob(service, node, logger: logger)
         let listeners = makeListeners(
             runtime.makeAPI(service, node, federation, clockSync, logger: logger), options: httpOptions, tls: tls,
             loops: runtime.clientLoops, raftAddress: raftAddress, ready: ready)
         var background = runtime.startBackground(service, node, federation, clockSync, logger: logger)
         if let personal = configuration.personal {
             let vectorCount: @Sendable () -> Int = { store.vectorCount() }
-            background.append(Task { await personal.watch(listeners[0], ending, vectorCount: vectorCount) })
+            background.append(Task { await personal.monitor(listeners[0], ending, vectorCount: vectorCount) })
         }
         defer { for task in background { task.cancel() } }
         let end = try await serve(listeners, node, until: stopSignal ?? TerminationSignal.stream(), ending)
@@ -102,7 +102,7 @@ public final class NodeServer: Sendable {
         for task in background { task.cancel() }
         // Stopping the node fails the proposals that the background tasks wait for. Their event loops stop afterwards.
         if end != .removed { await stop(node) }
-        if await !BackgroundTasks.ended(background, within: Self.stopGrace) {
+        if await !BackgroundTasks.waitUntilFinished(background, within: Self.stopGrace) {
             logger.warning("background tasks did not stop within \(Self.stopGrace)")
         }
         try await runtime.stop()
@@ -119,12 +119,12 @@ public final class NodeServer: Sendable {
     }
 
     /// - Returns: The address of the Raft listener, or nil for a single-node cluster that cannot be joined.
-    private func listen(_ runtime: RunningParts, _ node: RaftNode, _ ending: EndSignal) async throws -> PeerAddress? {
+    private func listen(_ runtime: NodeRuntime, _ node: RaftNode, _ ending: StopSignal) async throws -> PeerAddress? {
         guard let listen = configuration.listen else { return nil }
         do {
             return try await self.listen(on: listen, runtime, node, ending)
         } catch let error as TransportError {
-            guard error.isOfHost, let host = configuration.translatedHost else { throw error }
+            guard error.isHostProblem, let host = configuration.fallbackListenHost else { throw error }
             logger.warning(
                 "\(listen.host) is not an address of this machine: listening for other nodes on \(host) instead")
             return try await self.listen(on: PeerAddress(host: host, port: listen.port), runtime, node, ending)
@@ -132,7 +132,7 @@ public final class NodeServer: Sendable {
     }
 
     private func listen(
-        on listen: PeerAddress, _ runtime: RunningParts, _ node: RaftNode, _ ending: EndSignal
+        on listen: PeerAddress, _ runtime: NodeRuntime, _ node: RaftNode, _ ending: StopSignal
     ) async throws -> PeerAddress {
         let port = try await runtime.transport.start(
             listen: listen.host, port: listen.port,
@@ -145,7 +145,7 @@ public final class NodeServer: Sendable {
             },
             receive: { [leaders = runtime.leaders] messages in
                 node.receive(messages)
-                leaders.hear(messages)
+                leaders.recordHeartbeats(messages)
             })
         return PeerAddress(host: listen.host, port: port)
     }
@@ -156,9 +156,9 @@ public final class NodeServer: Sendable {
 
     private func serve(
         _ listeners: [HTTPServer], _ node: RaftNode, until stopSignal: AsyncStream<Void>,
-        _ ending: EndSignal
-    ) async throws -> NodeEnd {
-        try await withThrowingTaskGroup(of: NodeEnd?.self) { group in
+        _ ending: StopSignal
+    ) async throws -> StopReason {
+        try await withThrowingTaskGroup(of: StopReason?.self) { group in
             for http in listeners {
                 group.addTask {
                     try await http.run()
@@ -200,7 +200,7 @@ public final class NodeServer: Sendable {
 
     /// Creates the HTTP listeners. The Unix socket, if any, is the first.
     private func makeListeners(
-        _ api: MemoryAPI, options: HTTPServerOptions, tls: CertificateKeeper, loops: MultiThreadedEventLoopGroup,
+        _ api: MemoryAPI, options: HTTPServerOptions, tls: CertificateReloader, loops: MultiThreadedEventLoopGroup,
         raftAddress: PeerAddress?, ready: (@Sendable (Int) -> Void)?
     ) -> [HTTPServer] {
         let local = configuration.personal.map { personal in
@@ -224,7 +224,7 @@ public final class NodeServer: Sendable {
                 ready?(port)
             },
             handler: { request in
-                tls.note(request.source)
+                tls.recordPlainClient(request.source)
                 return await api.respond(to: request)
             })
         return (local ?? []) + [http]
@@ -233,7 +233,7 @@ public final class NodeServer: Sendable {
 
 enum BackgroundTasks {
     /// Waits up to `grace` for cancelled tasks to finish, and returns whether they all did.
-    static func ended(_ tasks: [Task<Void, Never>], within grace: Duration) async -> Bool {
+    static func waitUntilFinished(_ tasks: [Task<Void, Never>], within grace: Duration) async -> Bool {
         let (results, continuation) = AsyncStream.makeStream(of: Bool.self)
         Task {
             for task in tasks { await task.value }

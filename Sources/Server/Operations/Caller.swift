@@ -12,10 +12,10 @@ public struct Caller: Sendable {
     /// The client's IP address, or nil for a connection on the local socket.
     public var address: String?
     /// The request's rate limit ticket. Set only if the caller's key has limits.
-    public internal(set) var ticket: KeyTicket?
+    public internal(set) var ticket: RateLimitTicket?
     /// The connection or session that is waiting for the response.
     public var client: (any WaitingClient)?
-    public var rights: Access
+    public var permissions: Access
     /// The agent id of the caller's key. Without a key, this is the unverified name that the client sent.
     public var name: String?
     /// The agent id that this particular request claims to act as. It takes precedence over `name`.
@@ -28,10 +28,10 @@ public struct Caller: Sendable {
     /// The deadline for all waits of this request. The timeouts in `OperationOptions` apply as well.
     public var deadline: ContinuousClock.Instant?
     /// Collects the log indexes that the request writes and reads. Set only if the request is traced.
-    public var entries: EntryNotes?
+    public var tracedIndexes: TracedIndexes?
 
-    public init(rights: Access, name: String? = nil, client: (any WaitingClient)? = nil) {
-        self.rights = rights
+    public init(permissions: Access, name: String? = nil, client: (any WaitingClient)? = nil) {
+        self.permissions = permissions
         self.name = name
         self.client = client
     }
@@ -44,7 +44,7 @@ public struct Caller: Sendable {
     }
 
     /// Returns a copy of the caller with the given viewing namespace. Passing nil leaves `asAgent` unchanged.
-    public func looking(from namespace: String?) -> Caller {
+    public func viewing(from namespace: String?) -> Caller {
         var caller = self
         caller.asAgent = namespace ?? asAgent
         return caller
@@ -52,19 +52,19 @@ public struct Caller: Sendable {
 
     /// The agent id of the caller's key, or else the id that the caller claims. Nil if the claimed id is missing or
     /// invalid.
-    var saidName: String? {
+    var effectiveAgentID: String? {
         permit?.key.agentID ?? (claim?.nonEmpty ?? name).flatMap { Validation.agentID($0) == nil ? $0 : nil }
     }
 
     var permit: Permit? { if case .key(let permit) = identity { permit } else { nil } }
     var isKeyless: Bool { if case .keyless = identity { true } else { false } }
-    public var hasShownSecret: Bool { if case .shared = identity { true } else { permit?.key.proof == .secret } }
+    public var hasPresentedSecret: Bool { if case .shared = identity { true } else { permit?.key.kind == .secret } }
     /// The namespaces that the caller may read, or nil if it may read all of them.
-    var readable: NamespaceSet? { permit?.namespaces(for: .read) }
+    var readableNamespaces: NamespaceSet? { permit?.namespaces(for: .read) }
 
     /// Throws unless the caller's key grants `role` in `namespace`. Callers without a cluster key always pass.
-    func require(_ role: Access, in namespace: String) throws(OperationError) {
-        if let reason = permit?.objection(to: role, in: namespace) { throw OperationError(.denied(by: reason)) }
+    func authorize(_ role: Access, in namespace: String) throws(OperationError) {
+        if let reason = permit?.denialReason(for: role, in: namespace) { throw OperationError(.denied(by: reason)) }
     }
 
     /// Throws if the request claims an agent id other than that of its key.
@@ -75,8 +75,8 @@ public struct Caller: Sendable {
     }
 
     /// Throws unless the caller has all permissions in `access`. Namespace grants are checked separately.
-    public func require(_ access: Access) throws(OperationError) {
-        if rights.isSuperset(of: access) { return }
+    public func authorize(_ access: Access) throws(OperationError) {
+        if permissions.isSuperset(of: access) { return }
         let scope = access.isDisjoint(with: .clusterWide) ? "" : " in **"
         throw OperationError(
             .denied("permission denied: this request needs \(access.names.joined(separator: " and "))\(scope)"))
@@ -92,10 +92,10 @@ public struct Caller: Sendable {
 
     /// A copy without the client and the request options, for work that must finish even if the client disconnects.
     var detached: Caller {
-        var caller = Caller(rights: rights, name: name)
+        var caller = Caller(permissions: permissions, name: name)
         caller.identity = identity
         caller.address = address
-        caller.entries = entries
+        caller.tracedIndexes = tracedIndexes
         return caller
     }
 
@@ -114,11 +114,11 @@ extension MemoryOperations {
             try check(Validation.agentID(claimed), of: "agent_id")
             return claimed
         }
-        guard let idempotency = caller.idempotency else { return FreshID.anonymous(options.random()) }
+        guard let idempotency = caller.idempotency else { return IDGenerator.anonymous(options.random()) }
         // Derive the id from the idempotency key, so that the response to a retry names the same author as the stored
         // row.
         let digest = SHA256Digest.of(Array(idempotency.key.utf8) + idempotency.requestDigest)
-        return FreshID.anonymous(digest.prefix(4).reduce(UInt64(0)) { $0 << 8 | UInt64($1) })
+        return IDGenerator.anonymous(digest.prefix(4).reduce(UInt64(0)) { $0 << 8 | UInt64($1) })
     }
 }
 

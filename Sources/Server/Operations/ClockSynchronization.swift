@@ -7,7 +7,7 @@ public protocol ClockSynchronization: Sendable {
     /// Describes how the system clock differs from the time used for requests. Returns nil if they agree.
     func disagreement() -> String?
     /// Returns the reason why time-based deletion is paused, or nil if it is allowed.
-    func collectionObstacle() -> String?
+    func collectionBlocker() -> String?
 }
 
 extension MemoryOperations {
@@ -32,7 +32,7 @@ extension MemoryOperations {
     /// then silently delete nothing.
     func collectionTime() async throws(OperationError) -> Moment {
         try await synchronizeClock()
-        if let obstacle = options.clockSynchronization?.collectionObstacle() {
+        if let obstacle = options.clockSynchronization?.collectionBlocker() {
             throw OperationError(.conflict("nothing can be removed by age yet: \(obstacle)"))
         }
         return now()

@@ -37,7 +37,7 @@ public final class EmbeddingService: Sendable {
         public init() {}
     }
 
-    private static let usualDimension = 384
+    private static let defaultDimension = 384
 
     private let embedder: any TextEmbedding
     private let options: Options
@@ -48,7 +48,7 @@ public final class EmbeddingService: Sendable {
     private let waitingQueries = Mutex(0)
 
     /// The batch size for embedding memories on demand. Small batches let other queries run in between.
-    private static let latePortion = 4
+    private static let onDemandBatchSize = 4
 
     public init(_ embedder: any TextEmbedding, options: Options = Options()) {
         self.embedder = embedder
@@ -86,9 +86,9 @@ public final class EmbeddingService: Sendable {
 
     /// Embeds the texts of memories that have no vector yet, so that a semantic query can find them. Texts are
     /// processed last to first. Those not started by the deadline are omitted from the result.
-    func late(_ texts: [String], until deadline: ContinuousClock.Instant) async -> [String: [Float]] {
+    func embedOnDemand(_ texts: [String], until deadline: ContinuousClock.Instant) async -> [String: [Float]] {
         // A started batch runs past the deadline, so larger and slower models get smaller batches.
-        let batchSize = model.dimension > Self.usualDimension ? 1 : Self.latePortion
+        let batchSize = model.dimension > Self.defaultDimension ? 1 : Self.onDemandBatchSize
         return await withTaskGroup(of: [(String, [Float])].self) { group in
             var rest = texts[...]
             var found = [String: [Float]]()

@@ -11,14 +11,14 @@ public final class MemoryOperations: Sendable {
     let service: any MemoryService
     let cluster: (any ClusterService)?
     let backups: (any BackupSource)?
-    private let answeringModel: @Sendable () -> EmbeddingService?
+    private let activeModel: @Sendable () -> EmbeddingService?
     /// The active embedding model. It can change at any time, so a query should read this property only once.
-    var embedding: EmbeddingService? { answeringModel() }
+    var embedding: EmbeddingService? { activeModel() }
     let reranking: RerankingService?
     let options: OperationOptions
-    public let peers: PeerFacts?
-    let keyMeters: KeyMeters
-    let doorCounts: DoorCounts
+    public let peers: FederationInfo?
+    let rateLimiter: KeyRateLimiter
+    let authCounters: AuthCounters
 
     /// - Parameters:
     ///   - cluster: Nil if membership cannot be read or changed through this node.
@@ -29,18 +29,18 @@ public final class MemoryOperations: Sendable {
     ///   - backups: Nil if this node does not serve backups.
     public init(
         service: any MemoryService, cluster: (any ClusterService)? = nil, embedding: EmbeddingService? = nil,
-        answeringModel: (@Sendable () -> EmbeddingService?)? = nil, reranking: RerankingService? = nil,
-        options: OperationOptions = OperationOptions(), peers: PeerFacts? = nil, backups: (any BackupSource)? = nil
+        activeModel: (@Sendable () -> EmbeddingService?)? = nil, reranking: RerankingService? = nil,
+        options: OperationOptions = OperationOptions(), peers: FederationInfo? = nil, backups: (any BackupSource)? = nil
     ) {
         self.service = service
         self.cluster = cluster
         self.backups = backups
-        self.answeringModel = answeringModel ?? { embedding }
+        self.activeModel = activeModel ?? { embedding }
         self.reranking = reranking
         self.options = options
         self.peers = peers
-        keyMeters = KeyMeters(clock: options.steadyClock)
-        doorCounts = DoorCounts(clock: options.steadyClock)
+        rateLimiter = KeyRateLimiter(clock: options.monotonicClock)
+        authCounters = AuthCounters(clock: options.monotonicClock)
     }
 
     /// One reading of the cluster clock.
@@ -55,7 +55,7 @@ public final class MemoryOperations: Sendable {
     }
 
     func now() -> Moment { Moment(nanoseconds: options.clockNanoseconds()) }
-    func freshID() -> String { FreshID.uuid((options.random(), options.random())) }
+    func freshID() -> String { IDGenerator.uuid((options.random(), options.random())) }
 
     // MARK: Reads
 
@@ -67,7 +67,7 @@ public final class MemoryOperations: Sendable {
         _ name: String, _ caller: Caller, needs access: Access = .read, isBrief: Bool = false,
         _ body: @escaping @Sendable (StoreReader, Moment) throws(StoreError) -> Value
     ) async throws(OperationError) -> Stamped<Value> {
-        try caller.require(access)
+        try caller.authorize(access)
         let (stamp, now) = (try await barrier(caller.consistency, caller), now())
         return try await read(name, caller, after: stamp, isBrief: isBrief) { (reader) throws(StoreError) in
             try body(reader, now)
@@ -95,13 +95,13 @@ public final class MemoryOperations: Sendable {
         _ body: @escaping Read<Value>
     ) async throws(OperationError) -> Stamped<Value> {
         let viewingNamespace = caller.asAgent
-        let namespaces = caller.readable
+        let namespaces = caller.readableNamespaces
         let agentID = caller.permit?.key.agentID
         try check(viewingNamespace.flatMap(Validation.namespace), of: "as_agent")
         let stamping: Read<Stamped<Value>> = { (reader) throws(StoreError) in
             var stamp = barrier ?? StateStamp(appliedIndex: 0)
             stamp.appliedIndex = reader.appliedIndex
-            let confined = reader.looking(from: viewingNamespace).confined(to: namespaces, agentID: agentID)
+            let confined = reader.viewed(from: viewingNamespace).restricted(to: namespaces, agentID: agentID)
             return Stamped(value: try body(confined), stamp: stamp)
         }
         let result: Stamped<Value>
@@ -114,14 +114,14 @@ public final class MemoryOperations: Sendable {
             } else {
                 let wait = Duration.milliseconds(caller.milliseconds(atMost: options.readTimeoutMilliseconds))
                 result = try await service.read(
-                    ReadTurn(client: caller.client, name: name, deadline: .now + wait), in: nil, stamping)
+                    ReadContext(client: caller.client, name: name, deadline: .now + wait), in: nil, stamping)
             }
         } catch {
             throw failure(error, during: name)
         }
         // The caller may have been authenticated against an older state than the one just read.
-        try readmit(caller)
-        caller.entries?.noteRead(at: result.stamp)
+        try reauthenticate(caller)
+        caller.tracedIndexes?.recordRead(at: result.stamp)
         return result
     }
 
@@ -139,16 +139,17 @@ public final class MemoryOperations: Sendable {
     ///   thrown.
     func submit(
         _ command: Command, _ caller: Caller, needs access: Access = .write, at now: Moment,
-        mayMissQuorum: Bool = false, terms: CommandTerms = CommandTerms()
+        mayMissQuorum: Bool = false, commandOptions: CommandOptions = CommandOptions()
     ) async throws(OperationError) -> Committed {
-        try caller.require(access)
+        try caller.authorize(access)
         try caller.checkClaim()
         // Apply checks the command's timestamp against the agreed cluster time.
         try await synchronizeClock()
         var envelope = CommandEnvelope(
-            timeNanoseconds: now.nanoseconds, idempotency: terms.isDryRun ? nil : caller.idempotency, command: command,
-            caller: caller.saidName)
-        envelope.terms = try await proposable(terms, caller)
+            timeNanoseconds: now.nanoseconds, idempotency: commandOptions.isDryRun ? nil : caller.idempotency,
+            command: command,
+            caller: caller.effectiveAgentID)
+        envelope.options = try await supportedOptions(commandOptions, caller)
         if needsCredential(command, caller) { envelope.credential = try await credential(of: caller) }
         let committed: Committed
         do throws(ServiceError) {
@@ -157,13 +158,13 @@ public final class MemoryOperations: Sendable {
         } catch {
             throw failure(error, during: "write")
         }
-        caller.entries?.noteWrite(at: committed.index)
-        if case .refused(.notAdmitted, _) = committed.outcome { throw notAdmitted() }
+        caller.tracedIndexes?.recordWrite(at: committed.index)
+        if case .refused(.notAdmitted, _) = committed.outcome { throw authenticationFailure() }
         switch committed.outcome {
         case .updated(let memory), .versionConflict(let memory):
             // Idempotent outcomes are stored per agent, so this one may belong to another key of the agent that has
             // wider access.
-            if caller.readable?.contains(memory.namespace) == false { throw .notFound(at: committed.stamp) }
+            if caller.readableNamespaces?.contains(memory.namespace) == false { throw .notFound(at: committed.stamp) }
         default: break
         }
         if !mayMissQuorum, let quorum = committed.quorum, let reason = quorum.missReason {
@@ -174,18 +175,21 @@ public final class MemoryOperations: Sendable {
 
     /// Returns the command options that the cluster's feature level supports. While a member runs an older build,
     /// options that are not binding are dropped.
-    private func proposable(_ requested: CommandTerms, _ caller: Caller) async throws(OperationError) -> CommandTerms? {
+    private func supportedOptions(
+        _ requested: CommandOptions, _ caller: Caller
+    ) async throws(OperationError) -> CommandOptions? {
         try check(caller.asAgent.flatMap(Validation.namespace), of: "as_agent")
         var commandOptions = requested
-        commandOptions.position = caller.asAgent
-        if commandOptions.areBinding { return commandOptions }
-        let hasOwnedKey = caller.idempotency != nil && caller.saidName != nil
-        if hasOwnedKey || commandOptions != CommandTerms() { await waitForFirstLevel(caller) }
-        if commandOptions != CommandTerms() {
-            return try await hasLevel(FeatureLevel.rules, caller) ? commandOptions : nil
+        commandOptions.viewingNamespace = caller.asAgent
+        if commandOptions.areMandatory { return commandOptions }
+        let hasOwnedKey = caller.idempotency != nil && caller.effectiveAgentID != nil
+        if hasOwnedKey || commandOptions != CommandOptions() { await waitForFirstLevel(caller) }
+        if commandOptions != CommandOptions() {
+            return try await hasLevel(FeatureLevel.policyEnforcement, caller) ? commandOptions : nil
         }
         // Even empty options signal to apply that the idempotency key is scoped to its agent.
-        return caller.idempotency != nil && service.featureLevel() >= FeatureLevel.rules ? commandOptions : nil
+        return caller.idempotency != nil && service.featureLevel() >= FeatureLevel.policyEnforcement
+            ? commandOptions : nil
     }
 
     /// Waits briefly for a new cluster's first feature level. The cluster accepts writes a few heartbeats before it has
@@ -206,11 +210,11 @@ public final class MemoryOperations: Sendable {
     }
 
     /// Submits a command whose outcome is a row count.
-    func count(
+    func submitCounting(
         _ command: Command, _ caller: Caller, needs access: Access = .write, at now: Moment,
-        terms: CommandTerms = CommandTerms()
+        commandOptions: CommandOptions = CommandOptions()
     ) async throws(OperationError) -> Stamped<Int> {
-        let committed = try await submit(command, caller, needs: access, at: now, terms: terms)
+        let committed = try await submit(command, caller, needs: access, at: now, commandOptions: commandOptions)
         guard case .counted(let count) = committed.outcome else { throw refusal(committed) }
         return committed.with(count)
     }

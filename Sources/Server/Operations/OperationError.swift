@@ -18,7 +18,7 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
         /// The operation needs the embedding model, which is not loaded or is overloaded.
         case noEmbedder(String)
         /// The write is committed in this cluster, but too few federation peers have it.
-        case quorumNotMet(QuorumStanding, reason: String)
+        case quorumNotMet(QuorumStatus, reason: String)
         case failed(String)
         case service(ServiceError)
         case cluster(ClusterRefusal)
@@ -35,7 +35,7 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
     private enum Denier {
         case key, governance
 
-        init(storedReason: String) { self = storedReason.hasPrefix(Permit.objectionPrefix) ? .key : .governance }
+        init(storedReason: String) { self = storedReason.hasPrefix(Permit.denialPrefix) ? .key : .governance }
     }
 
     /// The exact condition, for an interface that words it differently from `reason`.
@@ -59,7 +59,7 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
         self.stamp = stamp
     }
 
-    public static let notAdmittedText = "missing or invalid API key"
+    public static let unauthenticatedMessage = "missing or invalid API key"
 
     static func limited(_ subject: String, to limit: String, seconds: Int) -> OperationError {
         OperationError(.limited("\(subject) is limited to \(limit); try again in \(seconds) s", retrySeconds: seconds))

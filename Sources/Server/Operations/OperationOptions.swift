@@ -19,9 +19,9 @@ public struct OperationOptions: Sendable {
     /// How long a read may wait for its read barrier, and for a read thread.
     public var readTimeoutMilliseconds: Int
     public var logger: Logger
-    public var door: DoorOptions
+    public var auth: AuthOptions
     /// The monotonic clock used for rate limits.
-    var steadyClock: @Sendable () -> ContinuousClock.Instant = { .now }
+    var monotonicClock: @Sendable () -> ContinuousClock.Instant = { .now }
     /// The approximate number of bytes written by one command of a large removal.
     public var removalStepBytes: Int
 
@@ -30,7 +30,7 @@ public struct OperationOptions: Sendable {
         clockSynchronization: (any ClockSynchronization)? = nil,
         random: @escaping @Sendable () -> UInt64 = OperationOptions.systemRandom,
         timeToLive: TimeToLive = TimeToLive(), archivesOnCollect: Bool = true, writeTimeoutMilliseconds: Int = 10_000,
-        readTimeoutMilliseconds: Int = 5_000, door: DoorOptions = DoorOptions(), removalStepBytes: Int = 64 << 20,
+        readTimeoutMilliseconds: Int = 5_000, auth: AuthOptions = AuthOptions(), removalStepBytes: Int = 64 << 20,
         logger: Logger = Logger(label: "mneme.api")
     ) {
         self.clockNanoseconds = clockNanoseconds
@@ -40,7 +40,7 @@ public struct OperationOptions: Sendable {
         self.archivesOnCollect = archivesOnCollect
         self.writeTimeoutMilliseconds = writeTimeoutMilliseconds
         self.readTimeoutMilliseconds = readTimeoutMilliseconds
-        self.door = door
+        self.auth = auth
         self.logger = logger
         self.removalStepBytes = removalStepBytes
     }

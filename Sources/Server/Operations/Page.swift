@@ -2,20 +2,20 @@
 // the client in chunks.
 
 /// The rows of a result, either loaded into memory or still to be read from a pinned snapshot.
-public enum Rows<Row: WeighedRow>: Sendable {
+public enum Rows<Row: SizedRow>: Sendable {
     case loaded([Row])
     /// Read these rows with `MemoryOperations.chunk`.
     case pinned(PinnedRows<Row>)
 }
 
 /// A cursor over rows, together with the pinned snapshot that it reads from.
-public struct PinnedRows<Row: WeighedRow>: Sendable {
+public struct PinnedRows<Row: SizedRow>: Sendable {
     var cursor: RowCursor<Row>
     var state: PinnedRead
 }
 
 /// One page of a paginated list.
-public struct Page<Row: WeighedRow>: Sendable {
+public struct Page<Row: SizedRow>: Sendable {
     public var count: Int
     public var rows: Rows<Row>
     /// The row after which the next page starts, or nil if this page is not full.
@@ -27,7 +27,7 @@ public enum PageLimits {
     public static let rowsMax = 1_000
     /// Pages larger than this are streamed instead of being held in memory.
     static let loadedBytesMax = 2 << 20
-    static let pieceBytes = 192 << 10
+    static let chunkBytes = 192 << 10
 }
 
 extension StoreReader {
@@ -66,15 +66,15 @@ extension MemoryOperations {
 
     /// Reads the next chunk of rows and encodes it on the same read thread.
     /// - Returns: The encoded rows, and the remaining rows or nil after the last chunk.
-    public func piece<Row>(
+    public func chunk<Row>(
         of rows: PinnedRows<Row>, _ caller: Caller, encode: @escaping @Sendable ([Row]) -> [UInt8]
     ) async throws(OperationError) -> (bytes: [UInt8], rest: PinnedRows<Row>?) {
-        try readmit(caller)
+        try reauthenticate(caller)
         do throws(ServiceError) {
             // There is no deadline, because a response that has started streaming can no longer be rejected.
-            return try await service.read(ReadTurn(client: caller.client, name: "piece"), in: rows.state) {
+            return try await service.read(ReadContext(client: caller.client, name: "piece"), in: rows.state) {
                 (reader) throws(StoreError) in
-                let (found, rest) = try rows.cursor.next(reader, PageLimits.pieceBytes)
+                let (found, rest) = try rows.cursor.next(reader, PageLimits.chunkBytes)
                 let bytes = encode(found)
                 caller.ticket?.spend(bytes: bytes.count)
                 return (bytes, rest.map { PinnedRows(cursor: $0, state: rows.state) })
@@ -85,11 +85,11 @@ extension MemoryOperations {
     }
 
     /// Encodes a large result on a read thread, so that the event loop stays free for other clients.
-    public func encodeAside(
+    public func encodeOnReadThread(
         _ caller: Caller, _ encode: @escaping @Sendable () -> [UInt8]
     ) async throws(OperationError) -> [UInt8] {
-        var context = ReadTurn(client: caller.client)
-        context.isFinishing = true
+        var context = ReadContext(client: caller.client)
+        context.isEncoding = true
         do { return try await service.read(context, in: nil) { _ in encode() } } catch {
             throw failure(error, during: "encoding")
         }

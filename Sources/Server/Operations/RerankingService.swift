@@ -43,7 +43,7 @@ public final class RerankingService: Sendable {
     }
 
     let options: Options
-    private let usual: any TextReranking
+    private let primary: any TextReranking
     /// The reranker for text that may not be English, or nil if no reranker is multilingual.
     private let multilingual: (any TextReranking)?
     private let pool: NIOThreadPool
@@ -51,14 +51,14 @@ public final class RerankingService: Sendable {
 
     /// - Parameter multilingual: A second reranker, for queries and memories that may not be in English.
     public init(_ reranker: any TextReranking, multilingual: (any TextReranking)? = nil, options: Options = Options()) {
-        usual = reranker
+        primary = reranker
         self.multilingual = multilingual ?? (reranker.isMultilingual ? reranker : nil)
         self.options = options
         pool = NIOThreadPool(numberOfThreads: options.threads)
         pool.start()
     }
 
-    public var name: String { usual.name }
+    public var name: String { primary.name }
 
     /// The name of the multilingual reranker, or nil if there is none.
     var multilingualName: String? { multilingual?.name }
@@ -71,7 +71,7 @@ public final class RerankingService: Sendable {
     func logits(
         of texts: [String], for question: String, inOtherLanguage: Bool = false, within budget: Duration
     ) async -> [Float] {
-        let reranker = inOtherLanguage ? multilingual ?? usual : usual
+        let reranker = inOtherLanguage ? multilingual ?? primary : primary
         let mayWait = waitingCount.withLock { count in
             guard count < options.waitingMax else { return false }
             count += 1

@@ -55,12 +55,12 @@ public final class MemoryMachine: ReplicatedStateMachine {
         do throws(StoreError) { try store.endTransaction() } catch { throw failure(error) }
     }
 
-    public func tidy() throws(StateMachineError) -> Bool {
-        do throws(StoreError) { return try store.tidy() == .compacted } catch { throw failure(error) }
+    public func runHousekeeping() throws(StateMachineError) -> Bool {
+        do throws(StoreError) { return try store.compactStep() == .vacuumed } catch { throw failure(error) }
     }
 
     private func failure(_ error: StoreError) -> StateMachineError {
-        StateMachineError("\(error)", isWantOfRoom: error.isWantOfRoom && store.isUsable)
+        StateMachineError("\(error)", isDiskFull: error.isDiskFull && store.isUsable)
     }
 
     private static func kind(_ command: CommittedCommand) throws(StateMachineError) -> LogCommand.Kind {
@@ -95,7 +95,7 @@ public final class MemoryMachine: ReplicatedStateMachine {
                 case .failure(let error):
                     .failure(
                         StateMachineError(
-                            "\(error)", leavesStateInDoubt: error.isDamage, isWantOfRoom: error.isWantOfRoom))
+                            "\(error)", leavesStateInDoubt: error.isCorruption, isDiskFull: error.isDiskFull))
                 }
             }
         } catch {
@@ -153,9 +153,9 @@ public final class MemoryMachine: ReplicatedStateMachine {
         }
     }
 
-    public func room() -> StateRoom {
-        let room = store.room()
-        return StateRoom(freeBytes: room.freeBytes, problem: room.problem)
+    public func diskSpace() -> StateMachineDiskSpace {
+        let room = store.diskStatus()
+        return StateMachineDiskSpace(freeBytes: room.freeBytes, problem: room.problem)
     }
 
     public func discardAllIncoming() { store.discardAllIncoming() }

@@ -6,7 +6,7 @@
 struct FairQueue<Job> {
     struct Entry {
         var job: Job
-        var turn: ReadTurn
+        var context: ReadContext
         /// The expected CPU time of the read.
         var cost: Duration
         var isLong: Bool
@@ -15,7 +15,7 @@ struct FairQueue<Job> {
         /// because many can arrive at once. A read that was short last time gets enough to allow for a cold cache.
         var slice: Duration { (cost == FairQueue.unknownCost ? cost : FairQueue.shortCostMax) * 2 }
     }
-    private struct Line {
+    private struct Subqueue {
         /// The waiting reads, in arrival order.
         var entries: [Entry] = []
         /// The total cost of cheaper reads that may still overtake the oldest entry.
@@ -23,13 +23,13 @@ struct FairQueue<Job> {
 
         mutating func take() -> Entry? {
             guard let cheapest = entries.indices.min(by: { entries[$0].cost < entries[$1].cost }) else { return nil }
-            let overtakes = cheapest > 0 && (credit > .zero || entries[cheapest].turn.isFinishing)
+            let overtakes = cheapest > 0 && (credit > .zero || entries[cheapest].context.isEncoding)
             let entry = entries.remove(at: overtakes ? cheapest : 0)
-            if !entry.turn.isFinishing { credit = overtakes ? credit - entry.cost : min(credit, .zero) + entry.cost }
+            if !entry.context.isEncoding { credit = overtakes ? credit - entry.cost : min(credit, .zero) + entry.cost }
             return entry
         }
     }
-    private struct Habit: Hashable {
+    private struct CostKey: Hashable {
         var client: UInt64
         var name: String
     }
@@ -40,62 +40,62 @@ struct FairQueue<Job> {
     static var unknownCost: Duration { .milliseconds(1) }
     /// The nominal cost of encoding a response. Encoding frees memory, so it runs before all reads except those known
     /// to be tiny, which use little memory.
-    private static var finishingRank: Duration { .microseconds(900) }
+    private static var encodingCost: Duration { .microseconds(900) }
     private static var unknownLongCost: Duration { .milliseconds(100) }
-    private static var habitsMax: Int { 50_000 }
+    private static var costsCountMax: Int { 50_000 }
 
-    private var longPlaces: Int
-    private var short = Line()
-    private var long = Line()
-    private var costs: [Habit: Duration] = [:]
+    private var freeLongSlots: Int
+    private var short = Subqueue()
+    private var long = Subqueue()
+    private var costs: [CostKey: Duration] = [:]
     /// The cost of the most recent long read with each name, across all clients.
     private var longCosts: [String: Duration] = [:]
 
     /// - Parameter longSlots: The maximum number of long reads that may run concurrently.
-    init(longPlaces: Int) { self.longPlaces = longPlaces }
+    init(longSlots: Int) { self.freeLongSlots = longSlots }
 
     var count: Int { short.entries.count + long.entries.count }
     var hasShort: Bool { !short.entries.isEmpty }
 
     /// - Parameter isLong: True if the read was already preempted once. It is then queued as long, so that it is not
     ///   preempted again.
-    mutating func add(_ job: Job, _ context: ReadTurn, isLong: Bool = false) {
-        let known = habit(context).flatMap { costs[$0] }
-        var cost = context.isFinishing ? Self.finishingRank : known ?? Self.unknownCost
+    mutating func add(_ job: Job, _ context: ReadContext, isLong: Bool = false) {
+        let known = costKey(context).flatMap { costs[$0] }
+        var cost = context.isEncoding ? Self.encodingCost : known ?? Self.unknownCost
         if isLong { cost = known ?? longCosts[context.name] ?? Self.unknownLongCost }
-        let entry = Entry(job: job, turn: context, cost: cost, isLong: isLong || cost > Self.shortCostMax)
+        let entry = Entry(job: job, context: context, cost: cost, isLong: isLong || cost > Self.shortCostMax)
         if entry.isLong { long.entries.append(entry) } else { short.entries.append(entry) }
     }
 
     /// Removes and returns the next read to run. A long read occupies a slot until `releaseLongSlot` is called.
     mutating func take() -> Entry? {
-        guard longPlaces > 0, let next = long.take() else { return short.take() }
-        longPlaces -= 1
+        guard freeLongSlots > 0, let next = long.take() else { return short.take() }
+        freeLongSlots -= 1
         return next
     }
 
     /// Tries to acquire a slot for a running read that turned out to be long. Fails if no slot is free or other long
     /// reads are waiting.
-    mutating func takeLongPlace() -> Bool {
-        guard longPlaces > 0, long.entries.isEmpty else { return false }
-        longPlaces -= 1
+    mutating func acquireLongSlot() -> Bool {
+        guard freeLongSlots > 0, long.entries.isEmpty else { return false }
+        freeLongSlots -= 1
         return true
     }
 
-    mutating func leaveLongPlace() { longPlaces += 1 }
+    mutating func releaseLongSlot() { freeLongSlots += 1 }
 
-    mutating func note(cost: Duration, of context: ReadTurn) {
-        guard !context.isFinishing, let key = habit(context) else { return }
+    mutating func record(cost: Duration, of context: ReadContext) {
+        guard !context.isEncoding, let key = costKey(context) else { return }
         // Most entries belong to closed connections, and each of the others is relearned by a single read.
-        if costs.count >= Self.habitsMax { costs.removeAll(keepingCapacity: true) }
+        if costs.count >= Self.costsCountMax { costs.removeAll(keepingCapacity: true) }
         costs[key] = cost
         if cost > Self.unknownCost * 2 { longCosts[context.name] = cost }
     }
 
-    mutating func remove(where shouldRemove: (ReadTurn) -> Bool) -> [Job] {
+    mutating func remove(where shouldRemove: (ReadContext) -> Bool) -> [Job] {
         var removed: [Job] = []
         func takes(_ entry: Entry) -> Bool {
-            guard shouldRemove(entry.turn) else { return false }
+            guard shouldRemove(entry.context) else { return false }
             removed.append(entry.job)
             return true
         }
@@ -104,7 +104,7 @@ struct FairQueue<Job> {
         return removed
     }
 
-    private func habit(_ context: ReadTurn) -> Habit? {
-        context.client.map { Habit(client: $0.number, name: context.name) }
+    private func costKey(_ context: ReadContext) -> CostKey? {
+        context.client.map { CostKey(client: $0.number, name: context.name) }
     }
 }

@@ -26,7 +26,7 @@ public struct ReadStamp: Hashable, Sendable {
 }
 
 /// How many federated stores have a committed write, compared with the number required.
-public struct QuorumStanding: Hashable, Sendable {
+public struct QuorumStatus: Hashable, Sendable {
     /// The number of stores that have the write, including this one.
     public var got: Int
     public var needed: Int
@@ -45,7 +45,7 @@ public struct Committed: Hashable, Sendable {
     public var outcome: Outcome
     public var index: UInt64
     /// The federation quorum status. Nil if this cluster has no peers or does not wait for them.
-    public var quorum: QuorumStanding?
+    public var quorum: QuorumStatus?
     public init(outcome: Outcome, index: UInt64) {
         self.outcome = outcome
         self.index = index
@@ -89,7 +89,7 @@ public struct NodeStatus: Sendable {
     public var uptimeMilliseconds: UInt64
     /// How many memories this node has indexed, and how many have a vector. Nil if the node computes no embeddings.
     public var vectors: VectorReport?
-    public var models = ModelStanding()
+    public var models = ModelState()
     /// The vector counts for the model that the cluster is switching to, if this node has loaded that model.
     public var nextVectors: VectorReport?
     /// This node's clock compared with the agreed cluster time.
@@ -156,7 +156,7 @@ public protocol MemoryService: Sendable {
     func recentDigests() -> [RecentDigests.Entry]
     /// Queues an access count update for recalled memories and returns at once. The update is dropped if there is no
     /// leader or the queue is full.
-    func enqueueTouch(ids: [String], by recaller: Recaller)
+    func enqueueTouch(ids: [String], by recaller: RecallCaller)
     /// Waits until a local read would satisfy `consistency`.
     func readBarrier(_ consistency: Consistency, timeoutMilliseconds: Int) async throws(ServiceError) -> ReadStamp
     /// Runs `body` on a read-only snapshot of the local store, off the event loops. `body` may be restarted, so it must
@@ -167,7 +167,7 @@ public protocol MemoryService: Sendable {
     /// Runs `body` on a read-only snapshot, scheduled fairly among clients according to `context`.
     /// - Parameter pinned: A snapshot pinned by an earlier read, or nil to read the latest state.
     func read<Result: Sendable>(
-        _ context: ReadTurn, in pinned: PinnedRead?,
+        _ context: ReadContext, in pinned: PinnedRead?,
         _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
     ) async throws(ServiceError) -> Result
     /// Runs `body` on the calling thread if that requires no waiting. Intended for lookups that cost less than a thread
@@ -192,7 +192,7 @@ extension MemoryService {
     public func hasBaseline() -> Bool { featureLevel() >= FeatureLevel.baseline }
 
     public func read<Result: Sendable>(
-        _ context: ReadTurn, in pinned: PinnedRead?,
+        _ context: ReadContext, in pinned: PinnedRead?,
         _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
     ) async throws(ServiceError) -> Result {
         guard let pinned else { return try await read(body) }

@@ -25,7 +25,7 @@ public final class ReadScheduler: @unchecked Sendable {
 
     private let condition = NSCondition()
     private let running = DispatchGroup()
-    private var queue = Queue(longPlaces: threads - 1)
+    private var queue = Queue(longSlots: threads - 1)
     private var nextSweep = ContinuousClock.now
     private var isStopping = false
 
@@ -61,7 +61,7 @@ public final class ReadScheduler: @unchecked Sendable {
     /// Runs `read` on a pool thread, and runs it again if it was preempted.
     /// - Throws: `ServiceError` if the read was rejected, or the error that `read` throws.
     public func run<Value: Sendable>(
-        _ context: ReadTurn, _ read: @escaping @Sendable (ReadInterruption) throws -> Value
+        _ context: ReadContext, _ read: @escaping @Sendable (ReadInterruption) throws -> Value
     ) async throws -> Value {
         try await withCheckedThrowingContinuation { continuation in
             let job = Job(
@@ -76,7 +76,7 @@ public final class ReadScheduler: @unchecked Sendable {
         }
     }
 
-    private func add(_ job: Job, _ context: ReadTurn, isLong: Bool) {
+    private func add(_ job: Job, _ context: ReadContext, isLong: Bool) {
         condition.withLock {
             if isStopping { job.refuse(Self.stopping) } else { queue.add(job, context, isLong: isLong) }
         }
@@ -112,7 +112,7 @@ public final class ReadScheduler: @unchecked Sendable {
     private func run(_ entry: Queue.Entry) {
         let start = ContinuousClock.now
         let processorStart = Self.processorTime()
-        let client = entry.turn.client
+        let client = entry.context.client
         let slice = entry.slice
         var isLong = entry.isLong
         var nextCheck = start + Queue.unknownCost
@@ -125,21 +125,21 @@ public final class ReadScheduler: @unchecked Sendable {
                 !isLong && (now - start > Self.shortTimeMax || Self.processorTime() - processorStart > slice)
             return condition.withLock {
                 sweep(now: now)
-                if isOverdue { isLong = queue.takeLongPlace() }
+                if isOverdue { isLong = queue.acquireLongSlot() }
                 return isStopping || (isOverdue && !isLong && queue.hasShort)
             }
         }
         let isDone = client?.hasLeft != true && entry.job.attempt(interruption)
         let cost = Self.processorTime() - processorStart
         condition.withLock {
-            if isLong { queue.leaveLongPlace() }
-            if isDone { queue.note(cost: cost, of: entry.turn) }
+            if isLong { queue.releaseLongSlot() }
+            if isDone { queue.record(cost: cost, of: entry.context) }
         }
         if isDone { return }
         if client?.hasLeft == true {
             entry.job.refuse(Self.abandoned)
         } else {
-            add(entry.job, entry.turn, isLong: true)
+            add(entry.job, entry.context, isLong: true)
         }
     }
 

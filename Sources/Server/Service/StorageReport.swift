@@ -7,11 +7,11 @@ public struct StorageReport: Hashable, Sendable {
     }
 
     /// The capacity that the budget is divided from: the node's disk usage at startup plus the free space at that time.
-    public var roomBytes: UInt64 = 0
+    public var capacityBytes: UInt64 = 0
     /// The free disk space, or nil if the file system does not report it.
     public var freeBytes: UInt64?
     /// The minimum free space. Below it, new writes are rejected.
-    public var wantedBytes: UInt64 = 0
+    public var minimumFreeBytes: UInt64 = 0
     public var isLow = false
     public var bytes: [Part: UInt64] = [:]
     public var budgetBytes: [Part: UInt64] = [:]
@@ -22,6 +22,6 @@ public struct StorageReport: Hashable, Sendable {
 
     /// Returns `bytes` as a percentage of the capacity, rounded to one decimal place.
     public func percent(_ bytes: UInt64) -> Double {
-        (Double(bytes) / Double(max(1, roomBytes)) * 1_000).rounded() / 10
+        (Double(bytes) / Double(max(1, capacityBytes)) * 1_000).rounded() / 10
     }
 }

@@ -1,7 +1,7 @@
 /// The TLS status of a node's connections.
 public struct TransportReport: Hashable, Sendable {
     /// Whether a listener accepts or requires TLS.
-    public enum Demand: String, Sendable { case off, optional, required }
+    public enum TLSMode: String, Sendable { case off, optional, required }
 
     /// A certificate that this node presents.
     public struct Certificate: Hashable, Sendable {
@@ -21,8 +21,8 @@ public struct TransportReport: Hashable, Sendable {
         }
     }
 
-    public var nodes = Demand.off
-    public var clients = Demand.off
+    public var nodes = TLSMode.off
+    public var clients = TLSMode.off
     public var certificates: [Certificate] = []
     /// The ids of nodes with which an unencrypted connection is open.
     public var plainNodes: [UInt64] = []

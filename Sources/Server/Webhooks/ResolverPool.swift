@@ -49,7 +49,7 @@ public final class ResolverPool: Sendable {
 
     /// Resolves `host` into `promise`. Concurrent requests for the same name share one lookup.
     /// - Returns: A closure that cancels the wait and fails the promise.
-    func look(up host: String, _ promise: EventLoopPromise<[[UInt8]]>) -> @Sendable () -> Void {
+    func resolve(host: String, _ promise: EventLoopPromise<[[UInt8]]>) -> @Sendable () -> Void {
         var isNew = false
         var number = 0
         let problem = state.withLock { state in

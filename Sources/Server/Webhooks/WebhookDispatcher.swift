@@ -11,22 +11,22 @@ import StateMachine
 /// because its result cannot be committed. One subscriber must not delay the others.
 public final class WebhookDispatcher: Sendable {
     /// Sends a message to a URL. It must return promptly when its task is cancelled.
-    typealias Send = @Sendable (WebhookMessage, String) async -> WebhookAnswer
+    typealias Send = @Sendable (WebhookMessage, String) async -> WebhookResult
 
-    private static let newsMax = 512
+    private static let updatesMax = 512
 
     private enum Event: Sendable {
-        case pauseOver
-        case ended(WebhookQueue.Due, WebhookAnswer)
-        case told(WebhookQueue.News, failure: ServiceError?)
+        case tick
+        case attemptFinished(WebhookScheduler.Due, WebhookResult)
+        case committed(WebhookScheduler.ProgressUpdate, failure: ServiceError?)
     }
 
     /// The in-memory state of one call of `run`.
     private struct Progress {
-        var queue = WebhookQueue()
-        var isTelling = false
+        var scheduler = WebhookScheduler()
+        var isCommitting = false
         /// False after a failed commit, which is retried only at the next poll.
-        var mayTell = true
+        var mayCommit = true
     }
 
     private let service: any MemoryService
@@ -62,45 +62,45 @@ public final class WebhookDispatcher: Sendable {
     public func run() async {
         await withTaskGroup(of: Event.self) { group in
             var progress = Progress()
-            group.addTask { await self.waitForPause() }
+            group.addTask { await self.waitForTick() }
             while let event = await group.next() {
                 // Child tasks are cancelled with this one. Drain them without starting new work.
                 if Task.isCancelled { continue }
                 switch event {
-                case .pauseOver:
-                    progress.mayTell = true
-                    await look(&progress.queue)
-                    group.addTask { await self.waitForPause() }
-                case .ended(let due, let result): ended(due, result, &progress.queue)
-                case .told(let update, let failure): told(update, failure, &progress)
+                case .tick:
+                    progress.mayCommit = true
+                    await poll(&progress.scheduler)
+                    group.addTask { await self.waitForTick() }
+                case .attemptFinished(let due, let result): recordAttempt(due, result, &progress.scheduler)
+                case .committed(let update, let failure): finishCommit(update, failure, &progress)
                 }
                 guard isLeader() else { continue }
-                for due in progress.queue.next(nowNanoseconds: clock.monotonicNanoseconds()) {
+                for due in progress.scheduler.next(nowNanoseconds: clock.monotonicNanoseconds()) {
                     group.addTask { await self.attempt(due) }
                 }
-                guard !progress.isTelling, progress.mayTell else { continue }
-                let update = progress.queue.news(countMax: Self.newsMax)
+                guard !progress.isCommitting, progress.mayCommit else { continue }
+                let update = progress.scheduler.pendingUpdate(countMax: Self.updatesMax)
                 guard !update.isEmpty else { continue }
-                progress.isTelling = true
-                group.addTask { await self.tell(update) }
+                progress.isCommitting = true
+                group.addTask { await self.commit(update) }
             }
         }
     }
 
-    private func waitForPause() async -> Event {
-        do { try await Task.sleep(for: pause) } catch { return .pauseOver }
-        return .pauseOver
+    private func waitForTick() async -> Event {
+        do { try await Task.sleep(for: pause) } catch { return .tick }
+        return .tick
     }
 
     /// Reads new subscriptions and events. It runs between two events of the run loop, so the state that it reads is
     /// never older than the progress that the scheduler knows to be committed.
-    private func look(_ scheduler: inout WebhookQueue) async {
+    private func poll(_ scheduler: inout WebhookScheduler) async {
         guard isLeader(), service.hasBaseline() else { return scheduler.leadershipEnded() }
         let current = scheduler
         do throws(ServiceError) {
             scheduler = try await service.read { reader throws(StoreError) in
                 var next = current
-                try next.look(at: reader)
+                try next.poll(from: reader)
                 return next
             }
         } catch {
@@ -108,45 +108,51 @@ public final class WebhookDispatcher: Sendable {
         }
     }
 
-    private func attempt(_ due: WebhookQueue.Due) async -> Event {
+    private func attempt(_ due: WebhookScheduler.Due) async -> Event {
         let message = WebhookMessage(
             due.item.delivery, secretHash: due.subscription.secretHash, nowNanoseconds: clock.wallNanoseconds())
-        return .ended(due, await send(message, due.subscription.url))
+        return .attemptFinished(due, await send(message, due.subscription.url))
     }
 
-    private func ended(_ due: WebhookQueue.Due, _ result: WebhookAnswer, _ scheduler: inout WebhookQueue) {
+    private func recordAttempt(
+        _ due: WebhookScheduler.Due, _ result: WebhookResult, _ scheduler: inout WebhookScheduler
+    ) {
         let now = clock.monotonicNanoseconds()
-        guard let count = scheduler.ended(due, result, nowNanoseconds: now), let problem = result.problem,
+        guard let count = scheduler.recordAttempt(due, result, nowNanoseconds: now), let problem = result.problem,
             count.nonzeroBitCount == 1
         else { return }
         // Log only the 1st, 2nd, 4th, 8th, ... consecutive failure.
         logger.notice("webhook \(due.subscription.id), attempt \(count): \(problem)")
     }
 
-    private func tell(_ update: WebhookQueue.News) async -> Event {
+    private func commit(_ update: WebhookScheduler.ProgressUpdate) async -> Event {
         let now = clock.wallNanoseconds()
         let at = Timestamp.text(nanoseconds: now)
         var commands: [Command] = []
-        if !update.settled.isEmpty { commands.append(.settle(SettleCommand(results: update.settled, at: at))) }
+        if !update.settled.isEmpty {
+            commands.append(.settleDeliveries(SettleDeliveriesCommand(results: update.settled, at: at)))
+        }
         // Below `FeatureLevel.changes` there is no change stream, so there are no cursors to commit.
-        if !update.subscribers.isEmpty, service.featureLevel() >= FeatureLevel.changes {
-            commands.append(.notePeers(NotePeersCommand(subscribers: update.subscribers, at: at)))
+        if !update.subscribers.isEmpty, service.featureLevel() >= FeatureLevel.changeStream {
+            commands.append(.recordProgress(RecordProgressCommand(subscribers: update.subscribers, at: at)))
         }
         do throws(ServiceError) {
             for command in commands {
                 _ = try await service.submit(
                     CommandEnvelope(timeNanoseconds: now, command: command), timeoutMilliseconds: 10_000)
             }
-            return .told(update, failure: nil)
+            return .committed(update, failure: nil)
         } catch {
-            return .told(update, failure: error)
+            return .committed(update, failure: error)
         }
     }
 
-    private func told(_ update: WebhookQueue.News, _ failure: ServiceError?, _ progress: inout Progress) {
-        progress.isTelling = false
-        guard let failure else { return progress.queue.wasTold(update) }
-        progress.mayTell = false
+    private func finishCommit(
+        _ update: WebhookScheduler.ProgressUpdate, _ failure: ServiceError?, _ progress: inout Progress
+    ) {
+        progress.isCommitting = false
+        guard let failure else { return progress.scheduler.markCommitted(update) }
+        progress.mayCommit = false
         logger.notice("cannot persist the delivery progress of \(update.count) webhooks yet: \(failure)")
     }
 }

@@ -26,16 +26,16 @@ struct WebhookSender: Sendable {
         self.timeout = timeout
     }
 
-    func send(_ message: WebhookMessage, to url: String) async -> WebhookAnswer {
+    func send(_ message: WebhookMessage, to url: String) async -> WebhookResult {
         do {
             let target = try WebhookTarget(url: url)
             let tls = target.isTLS ? try trust.context() : nil
             let attempt = Attempt(loops.next(), timeout)
             return try await withTaskCancellationHandler {
                 post(message, to: target, tls, attempt)
-                return try await attempt.answer.futureResult.get()
+                return try await attempt.result.futureResult.get()
             } onCancel: {
-                attempt.answer.fail(WebhookTarget.Problem(description: "this node is stopping"))
+                attempt.result.fail(WebhookTarget.Problem(description: "this node is stopping"))
             }
         } catch {
             return .failed(reason: "\(error)")
@@ -45,11 +45,11 @@ struct WebhookSender: Sendable {
     private func post(_ message: WebhookMessage, to target: WebhookTarget, _ tls: TLSContext?, _ attempt: Attempt) {
         addresses(of: target, attempt).flatMapThrowing { try target.addresses(among: $0) }.whenComplete { result in
             switch result {
-            case .failure(let error): attempt.answer.fail(error)
+            case .failure(let error): attempt.result.fail(error)
             case .success(let found):
-                guard attempt.goes(on: .connecting) else { return }
+                guard attempt.advance(to: .connecting) else { return }
                 connect(to: found[...], target, tls, attempt) {
-                    Self.write(message, to: target, on: $0, completing: attempt.answer)
+                    Self.write(message, to: target, on: $0, completing: attempt.result)
                 }
             }
         }
@@ -60,8 +60,8 @@ struct WebhookSender: Sendable {
         if let literal = target.literal {
             promise.succeed([literal])
         } else {
-            let cancel = resolvers.look(up: target.host, promise)
-            attempt.answer.futureResult.whenComplete { _ in cancel() }
+            let cancel = resolvers.resolve(host: target.host, promise)
+            attempt.result.futureResult.whenComplete { _ in cancel() }
         }
         return promise.futureResult
     }
@@ -78,7 +78,7 @@ struct WebhookSender: Sendable {
         limits.connectTimeoutMilliseconds = max(1, attempt.remainingNanoseconds / 1_000_000 / Int64(addresses.count))
         limits.readsBody = false
         // Connect to the validated IP address, so that the name is not resolved again.
-        guard let number = address.ipAddress else { return attempt.answer.fail(SocketAddressError.unsupported) }
+        guard let number = address.ipAddress else { return attempt.result.fail(SocketAddressError.unsupported) }
         HTTPConnection.connect(
             to: Endpoint(host: number, port: target.port), on: attempt.loop, limits: limits,
             security: tls.map { ($0, target.host) }
@@ -86,11 +86,11 @@ struct WebhookSender: Sendable {
             switch result {
             case .failure(let error):
                 let others = addresses.dropFirst()
-                if others.isEmpty { return attempt.answer.fail(error) }
-                if attempt.goes(on: .connecting) { connect(to: others, target, tls, attempt, write: write) }
+                if others.isEmpty { return attempt.result.fail(error) }
+                if attempt.advance(to: .connecting) { connect(to: others, target, tls, attempt, write: write) }
             case .success(let connection):
-                attempt.answer.futureResult.whenComplete { _ in connection.close() }
-                if attempt.goes(on: .answering) { write(connection) }
+                attempt.result.futureResult.whenComplete { _ in connection.close() }
+                if attempt.advance(to: .awaitingResponse) { write(connection) }
             }
         }
     }
@@ -117,11 +117,11 @@ struct WebhookSender: Sendable {
         enum Stage: String {
             case resolving = "the host name was not resolved"
             case connecting = "no connection"
-            case answering = "no response"
+            case awaitingResponse = "no response"
             case over
         }
         let loop: any EventLoop
-        let answer: EventLoopPromise<WebhookAnswer>
+        let result: EventLoopPromise<WebhookResult>
         private let stage = Mutex(Stage.resolving)
         private let end: NIODeadline
 
@@ -131,13 +131,13 @@ struct WebhookSender: Sendable {
         init(_ loop: any EventLoop, _ timeout: TimeAmount) {
             self.loop = loop
             end = .now() + timeout
-            answer = loop.makePromise(of: WebhookAnswer.self)
-            let deadline = loop.scheduleTask(in: timeout) { [answer, self] in
+            result = loop.makePromise(of: WebhookResult.self)
+            let deadline = loop.scheduleTask(in: timeout) { [result, self] in
                 let milliseconds = timeout.nanoseconds / 1_000_000
-                answer.fail(
+                result.fail(
                     WebhookTarget.Problem(description: "\(stage.withLock { $0 }.rawValue) within \(milliseconds) ms"))
             }
-            answer.futureResult.whenComplete { [self] _ in
+            result.futureResult.whenComplete { [self] _ in
                 stage.withLock { $0 = .over }
                 deadline.cancel()
             }
@@ -145,7 +145,7 @@ struct WebhookSender: Sendable {
 
         /// Moves to the next stage.
         /// - Returns: False if the attempt has already finished, in which case the caller must stop.
-        func goes(on next: Stage) -> Bool {
+        func advance(to next: Stage) -> Bool {
             stage.withLock { stage in
                 guard stage != .over else { return false }
                 stage = next
@@ -156,7 +156,7 @@ struct WebhookSender: Sendable {
 
     private static func write(
         _ message: WebhookMessage, to target: WebhookTarget, on connection: HTTPConnection,
-        completing answer: EventLoopPromise<WebhookAnswer>
+        completing answer: EventLoopPromise<WebhookResult>
     ) {
         let request = HTTPRequest(
             method: "POST", target: target.path, host: target.url.hostHeader,
@@ -167,7 +167,7 @@ struct WebhookSender: Sendable {
                 // Only the seconds form of `Retry-After` is parsed. The date form is rare, and the normal backoff
                 // applies to it.
                 let pause = response.header("retry-after").flatMap { Int64($0) }
-                answer.succeed(WebhookAnswer(status: response.status, pauseSeconds: pause))
+                answer.succeed(WebhookResult(status: response.status, pauseSeconds: pause))
             case .failure(ExchangeError.closed):
                 answer.fail(WebhookTarget.Problem(description: "the connection was closed without a response"))
             case .failure(let error): answer.fail(error)

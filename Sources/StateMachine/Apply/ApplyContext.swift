@@ -7,7 +7,7 @@ final class ApplyContext {
     let statements: ApplyStatements
     var digest: StateDigest
     var meta: Meta
-    var keptOutcomes: OutcomeLedger
+    var outcomeLedger: OutcomeLedger
     /// Cached row counts of small tables, so that an unused feature costs no query.
     var standardsCount: Int64 = 0
     var subscriptionsCount: Int64 = 0
@@ -17,9 +17,9 @@ final class ApplyContext {
     var mayHaveClaims = false
     /// nil until the store has the tables of feature level 3.
     var changeCounters: ChangeCounters?
-    var peerStanding = PeerStanding()
+    var peerProgress = PeerProgress()
     var agreedTime = AgreedTime()
-    var models = ModelStanding()
+    var models = ModelState()
     var keys = KeyRing()
     var publishedKeys: PublishedKeys?
     /// No key that owns a subscription expires before this time.
@@ -31,13 +31,13 @@ final class ApplyContext {
     /// The agent that sent the command, if known.
     var caller: String?
     /// The options of the command being applied.
-    var terms = CommandTerms()
-    var admission = Admission()
+    var options = CommandOptions()
+    var auth = AuthContext()
     /// The cost that `countRemoval` has counted for this command, and for all commands of this context.
     var stepBytes = 0
     var removedBytes = 0
     /// Whether the memory being stored triggers a webhook event.
-    var isAnnounced = false
+    var notifiesSubscribers = false
     /// The peer that the change being applied came from, or nil for a local change.
     var origin: String?
     /// The row changes of this transaction, collected for the in-memory indexes.
@@ -50,7 +50,7 @@ final class ApplyContext {
     /// nil unless stored rows are being migrated.
     var nextTextIndex: NextTextIndex?
     /// Whether pages of the replaced full-text index still have to be deleted.
-    var hasFormerTextIndex = false
+    var hasOldTextIndex = false
     private var digests: [RecentDigests.Entry] = []
     /// Index of the entry being applied.
     private(set) var index: UInt64 = 0
@@ -64,7 +64,7 @@ final class ApplyContext {
         self.statements = try ApplyStatements(database)
         self.digest = StateDigest()
         self.meta = try Meta.read(database)
-        self.keptOutcomes = try OutcomeLedger(database, options: options)
+        self.outcomeLedger = try OutcomeLedger(database, options: options)
         self.index = meta.applied.index
         self.logTime = meta.applied.logTimeNanoseconds
         database.schemaVersion = meta.schemaVersion
@@ -73,16 +73,16 @@ final class ApplyContext {
         deliveriesCount = try database.integer("SELECT count(*) FROM deliveries")
         vectorsCount = try database.integer("SELECT count(*) FROM vectors")
         if meta.hasKeys { keys = try KeyRing(database, index: index) }
-        models = try ModelStanding(database)
-        if meta.hasIntegrityRules { mayHaveClaims = try database.integer("SELECT count(*) FROM title_claims") > 0 }
-        try countChanges()
+        models = try ModelState(database)
+        if meta.hasLevel8Rules { mayHaveClaims = try database.integer("SELECT count(*) FROM title_claims") > 0 }
+        try loadChangeStreamState()
     }
 
-    private func countChanges() throws(StoreError) {
-        guard meta.hasChanges else { return }
+    private func loadChangeStreamState() throws(StoreError) {
+        guard meta.hasChangeStream else { return }
         let counters = try ChangeCounters(database)
         changeCounters = counters
-        peerStanding = try PeerStanding(database, lastChange: counters.last)
+        peerProgress = try PeerProgress(database, lastChange: counters.last)
         agreedTime = try Self.readAgreedTime(database)
         nameKeysCount = try database.integer("SELECT count(*) FROM name_keys")
         try findTextIndexes()
@@ -94,11 +94,11 @@ final class ApplyContext {
         let wanted = Migration.schemaVersion(featureLevel: level)
         guard wanted > meta.schemaVersion else { return }
         try Migration.run(to: wanted, from: meta.schemaVersion, in: database)
-        let getsChanges = !meta.hasChanges && wanted >= Schema.changesVersion
+        let getsChanges = !meta.hasChangeStream && wanted >= Schema.changesVersion
         meta.schemaVersion = wanted
-        if getsChanges { try mendRowsBesideMemories() }
+        if getsChanges { try normalizeAuxiliaryTables() }
         digest.migrated(to: wanted)
-        try countChanges()
+        try loadChangeStreamState()
         if getsChanges { try beginRowMigration() }
     }
 
@@ -117,18 +117,18 @@ final class ApplyContext {
                 message: "its term \(entry.term) is below the applied term \(meta.applied.term)")
         }
         index = entry.index
-        changeCounters?.place = 0
+        changeCounters?.sequence = 0
         stepBytes = 0
         let outcome: [UInt8]
         var configuration = meta.applied.configuration
         if case .configuration(let level) = entry.kind {
             digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
-            configuration = try keep(configuration: entry.command)
+            configuration = try save(configuration: entry.command)
             try migrate(toLevel: level)
-            if level >= FeatureLevel.rules, !meta.hasRules { try addRuleTables() }
-            if level >= FeatureLevel.keys, !meta.hasKeys { try addKeyTables() }
-            if level >= FeatureLevel.models, !meta.hasModels { try addModelTables() }
-            if level >= FeatureLevel.integrity, !meta.hasIntegrityRules { try addIntegrityTables() }
+            if level >= FeatureLevel.policyEnforcement, !meta.hasLevel4Rules { try addLevel4Tables() }
+            if level >= FeatureLevel.accessKeys, !meta.hasKeys { try addKeyTables() }
+            if level >= FeatureLevel.embeddingModels, !meta.hasModels { try addModelTables() }
+            if level >= FeatureLevel.mergeAndAuthFixes, !meta.hasLevel8Rules { try addLevel8Tables() }
             outcome = OutcomeCodec.encode(.none)
         } else if entry.command.isEmpty {
             digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
@@ -167,7 +167,7 @@ final class ApplyContext {
 
     /// Stores a cluster configuration. It is written per entry rather than per batch, because it is rare and every
     /// configuration in a batch must go into the digest.
-    private func keep(configuration bytes: [UInt8]) throws(StoreError) -> StoredConfiguration {
+    private func save(configuration bytes: [UInt8]) throws(StoreError) -> StoredConfiguration {
         let statement = statements.updateConfiguration
         try statement.bind(1, Int64(bitPattern: index))
         try statement.bind(2, bytes)
@@ -179,37 +179,37 @@ final class ApplyContext {
     /// Writes the state that is updated once per transaction: the full-text index and the counters.
     func finishBatch() throws(StoreError) {
         publishedKeys?.advance(to: keys)
-        try writeText()
+        try flushTextIndex()
         try meta.write(statements.updateMeta)
     }
 
     private func execute(_ envelope: CommandEnvelope) throws(StoreError) -> [UInt8] {
         try expireOutcomes()
-        try endSubscriptionsOfEndedKeys()
+        try removeSubscriptionsOfInactiveKeys()
         vectors = database.hasStandIn(for: .vectors) ? nil : envelope.vectors
         caller = envelope.caller
-        terms = envelope.terms ?? CommandTerms()
+        options = envelope.options ?? CommandOptions()
         defer {
             vectors = nil
             caller = nil
-            admission = Admission()
+            auth = AuthContext()
         }
-        if envelope.credential != nil { try require(level: FeatureLevel.keys) }
+        if envelope.credential != nil { try require(level: FeatureLevel.accessKeys) }
         // Authenticate before looking up stored outcomes, which a revoked key must not read.
-        guard admit(envelope) else { return OutcomeCodec.encode(.refused(.notAdmitted, detail: "")) }
-        if envelope.terms != nil { try require(level: FeatureLevel.rules) }
+        guard authenticate(envelope) else { return OutcomeCodec.encode(.refused(.notAdmitted, detail: "")) }
+        if envelope.options != nil { try require(level: FeatureLevel.policyEnforcement) }
         guard let idempotency = envelope.idempotency else { return try outcome(of: envelope.command) }
-        let owned = meta.hasRules ? idempotency.owned(by: envelope) : idempotency
-        if let earlier = try earlierOutcome(idempotency, owned: owned, knowsOwner: envelope.terms != nil) {
+        let owned = meta.hasLevel4Rules ? idempotency.owned(by: envelope) : idempotency
+        if let earlier = try earlierOutcome(idempotency, owned: owned, knowsOwner: envelope.options != nil) {
             return earlier
         }
         let outcome = try outcome(of: envelope.command)
-        try keepOutcome(envelope.terms == nil ? idempotency : owned, outcome: outcome)
+        try saveOutcome(envelope.options == nil ? idempotency : owned, outcome: outcome)
         return outcome
     }
 
     private func outcome(of command: Command) throws(StoreError) -> [UInt8] {
-        if let refusal = try refusal(atDoorOf: command) { return OutcomeCodec.encode(refusal) }
+        if let refusal = try authorize(command) { return OutcomeCodec.encode(refusal) }
         var applier = Applier(context: self)
         return OutcomeCodec.encode(try command.accept(&applier))
     }
@@ -228,7 +228,7 @@ private struct Applier: CommandVisitor {
     func visit<Definition: CommandDefinition>(_ typed: Definition) throws(StoreError) -> Outcome {
         try context.require(level: Definition.featureLevel)
         var command = typed
-        if context.meta.hasChanges { try command.spellNamespaces(in: context) }
+        if context.meta.hasChangeStream { try command.normalizeNamespaces(in: context) }
         return try command.apply(in: context)
     }
 }

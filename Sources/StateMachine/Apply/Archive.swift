@@ -4,19 +4,19 @@ extension ApplyContext {
     func archive(
         _ existing: MemoryRow, reason: String, at: String, as kind: ChangeKind
     ) throws(StoreError) {
-        try keepInArchive(existing.memory, reason: reason, at: at)
+        try saveToArchive(existing.memory, reason: reason, at: at)
         try archiveLinks(of: existing.memory.id)
         try remove(existing, as: kind, isArchived: true)
     }
 
     /// Saves a memory in the archive under its id. From feature level 3 on, an archived row with that id and a
     /// different title or content is first moved to a new id, so that archived text is never overwritten.
-    func keepInArchive(_ memory: Memory, reason: String, at: String) throws(StoreError) {
+    func saveToArchive(_ memory: Memory, reason: String, at: String) throws(StoreError) {
         let values = ArchivedMemory.values(memory, at: at, reason: reason)
         guard let before = try archivedRow(memory.id) else { return try insert(.archive, values) }
         let isSame =
             before.memory.title.hasSameBytes(as: memory.title) && before.memory.content.hasSameBytes(as: memory.content)
-        if meta.keepsPromises, !isSame {
+        if meta.hasLevel3Rules, !isSame {
             var earlier = before.memory
             var copy = 0
             repeat {

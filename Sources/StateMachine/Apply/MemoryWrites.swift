@@ -18,13 +18,13 @@ extension ApplyContext {
         try removeLinks(of: existing.memory.id)
         try removeStandards(of: existing.memory.id)
         let memory = existing.memory
-        if meta.hasRules { try removeIfPresent(.setLives, key: [.text(memory.id)]) }
+        if meta.hasLevel4Rules { try removeIfPresent(.explicitExpiries, key: [.text(memory.id)]) }
         try dropClaim(of: memory.id)
         // Add the tombstone first: its time must follow that of any revival, which `cleanUpAfterRemoval` would delete.
-        if meta.hasIntegrityRules, kind == .deleted { try bury(memory.id) }
-        try forgetPast(of: memory.id, in: memory.namespace)
+        if meta.hasLevel8Rules, kind == .deleted { try addTombstone(memory.id) }
+        try cleanUpAfterRemoval(of: memory.id, in: memory.namespace)
         try record(kind, id: memory.id, other: memory.namespace, before: isArchived ? nil : memory)
-        try recordOtherIDs(kind, of: memory)
+        try recordRemovalOfOtherIDs(kind, of: memory)
     }
 
     // MARK: Rows
@@ -61,8 +61,8 @@ extension ApplyContext {
         digest.memoryWritten(row: row, memory)
         try vectorize(newRow: row, memory)
         try addNameKey(row: row, memory)
-        try noteLocalVersion(memory)
-        if kind == .restored { try noteVersionOwner(memory.restoreFingerprint, id: memory.id, isFirstHand: true) }
+        try recordLocalVersion(memory)
+        if kind == .restored { try recordVersionOwner(memory.restoreFingerprint, id: memory.id, isFirstHand: true) }
         try record(kind, id: memory.id, other: memory.namespace)
     }
 
@@ -89,21 +89,21 @@ extension ApplyContext {
             writtenTexts = nil
             try removeNameKey(row: existing.row)
             try addNameKey(row: existing.row, memory)
-            if meta.hasIntegrityRules, !memory.namespace.hasSameBytes(as: old.namespace) {
-                try noteFormerID(old.id, in: old.namespace)
+            if meta.hasLevel8Rules, !memory.namespace.hasSameBytes(as: old.namespace) {
+                try recordRemovedID(old.id, in: old.namespace)
             }
         }
-        try noteLocalVersion(memory)
+        try recordLocalVersion(memory)
         try record(
             .stored, id: memory.id, other: memory.namespace, detail: moved ? Change.renamed : nil, before: old)
     }
 
     /// Records a version written by a local client, which supersedes any title claim or merge of its id.
-    private func noteLocalVersion(_ memory: Memory) throws(StoreError) {
+    private func recordLocalVersion(_ memory: Memory) throws(StoreError) {
         guard origin == nil else { return }
         try dropClaim(of: memory.id)
-        if meta.hasIntegrityRules { try forgetOtherID(memory.id) }
-        try noteVersionOwner(memory.versionFingerprint, id: memory.id, isFirstHand: true)
+        if meta.hasLevel8Rules { try removeOtherID(memory.id) }
+        try recordVersionOwner(memory.versionFingerprint, id: memory.id, isFirstHand: true)
     }
 
     private func bindChangeable(
@@ -130,13 +130,13 @@ extension ApplyContext {
     private func addText(row: Int64, _ memory: Memory, tagsText: String) throws(StoreError) {
         writtenTexts?.append((row, memory))
         textChanges.add(row: row, .init(title: memory.title, content: memory.content, tags: tagsText))
-        if textChanges.isLarge { try writeText() }
+        if textChanges.isLarge { try flushTextIndex() }
     }
 
     private func removeText(_ existing: MemoryRow) throws(StoreError) {
         let memory = existing.memory
         textChanges.remove(
             row: existing.row, .init(title: memory.title, content: memory.content, tags: existing.tagsText))
-        if textChanges.isLarge { try writeText() }
+        if textChanges.isLarge { try flushTextIndex() }
     }
 }

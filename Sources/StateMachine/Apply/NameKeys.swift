@@ -5,7 +5,7 @@
 /// it. Two existing memories with equivalent names are never merged.
 extension ApplyContext {
     /// Returns the memory with exactly this title, or else one whose title is Unicode-equivalent.
-    func memory(alike namespace: String, _ title: String) throws(StoreError) -> MemoryRow? {
+    func memory(equivalentTo namespace: String, _ title: String) throws(StoreError) -> MemoryRow? {
         if let exact = try memory(namespace: namespace, title: title) { return exact }
         guard hasNameKeys(for: namespace + title) else { return nil }
         let key = (namespace: ComposedText.of(namespace), title: ComposedText.of(title))
@@ -25,7 +25,7 @@ extension ApplyContext {
 
     /// Returns the spelling that the store already uses for a Unicode-equivalent namespace, or the argument if there is
     /// none.
-    func spelled(_ namespace: String) throws(StoreError) -> String {
+    func storedSpelling(_ namespace: String) throws(StoreError) -> String {
         guard hasNameKeys(for: namespace), try !isInUse(namespace) else { return namespace }
         let key = ComposedText.of(namespace)
         if !key.hasSameBytes(as: namespace), try isInUse(key) { return key }
@@ -49,7 +49,8 @@ extension ApplyContext {
     // MARK: Maintaining the table
 
     func addNameKey(row: Int64, _ memory: Memory) throws(StoreError) {
-        guard meta.hasChanges, !ComposedText.isASCII(memory.namespace) || !ComposedText.isASCII(memory.title) else {
+        guard meta.hasChangeStream, !ComposedText.isASCII(memory.namespace) || !ComposedText.isASCII(memory.title)
+        else {
             return
         }
         let key = (namespace: ComposedText.of(memory.namespace), title: ComposedText.of(memory.title))

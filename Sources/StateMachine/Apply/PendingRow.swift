@@ -35,11 +35,11 @@ struct PendingRow: Hashable {
 }
 
 extension PendingRow {
-    func request() throws(StoreError) -> (command: GovernedCommand, options: CommandTerms) {
+    func request() throws(StoreError) -> (command: GovernedCommand, options: CommandOptions) {
         var reader = ByteReader(command)
         do throws(CodecError) {
             let queued = try GovernedCommand(from: &reader)
-            return (queued, reader.remaining == 0 ? CommandTerms() : try CommandTerms(from: &reader))
+            return (queued, reader.remaining == 0 ? CommandOptions() : try CommandOptions(from: &reader))
         } catch {
             throw StoreError(doing: "read the pending action \(id)", message: "its command cannot be decoded: \(error)")
         }

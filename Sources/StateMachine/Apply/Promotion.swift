@@ -51,7 +51,9 @@ extension ApplyContext {
             return .refused(.notAnAncestor, detail: memory.namespace)
         }
         if let refusal = try refusal(ofUnsignedIn: target) { return refusal }
-        if try isLifeSet(id: memory.id, end: memory.expiresAt) { terms.setLives = [command.cloneID] }
+        if try hasExplicitExpiry(id: memory.id, expiry: memory.expiresAt) {
+            options.explicitExpiryIDs = [command.cloneID]
+        }
         let outcome = try store(
             StoreCommand(
                 id: command.cloneID, tier: memory.tier, namespace: target, title: memory.title,

@@ -3,7 +3,7 @@
 extension ApplyContext {
     /// An estimate of the bytes that this context has written. It differs between replicas, so it may only decide when
     /// to end a transaction.
-    var workBytes: Int { digest.takenBytes + removedBytes }
+    var workBytes: Int { digest.hashedBytes + removedBytes }
 
     /// Adds the cost of removing one row. Its text counts twice: it is copied to the archive or the change stream, and
     /// removed from the full-text index.
@@ -16,11 +16,11 @@ extension ApplyContext {
         removedBytes += bytes
     }
 
-    var isStepFull: Bool { stepBytes >= terms.step?.bytesMax ?? .max }
-    var isLaterStep: Bool { terms.step?.place != nil }
-    var removalPlace: RemovalPlace { terms.step?.place ?? RemovalPlace(firstIndex: index) }
+    var isStepFull: Bool { stepBytes >= options.step?.bytesMax ?? .max }
+    var isLaterStep: Bool { options.step?.cursor != nil }
+    var removalCursor: RemovalCursor { options.step?.cursor ?? RemovalCursor(firstIndex: index) }
 
     /// The row limit of every step after the first. The first step checks all rows, because one denial must stop the
     /// whole request.
-    var laterRowsMax: Int? { isLaterStep ? terms.step?.rowsMax : nil }
+    var laterRowsMax: Int? { isLaterStep ? options.step?.rowsMax : nil }
 }

@@ -18,16 +18,16 @@ extension ApplyContext {
     private static let rowsAtOnceMax: Int64 = 1_000
 
     /// Whether more `migrateRows` commands are needed.
-    var isMigrating: Bool { nextTextIndex != nil || hasFormerTextIndex }
+    var isMigrating: Bool { nextTextIndex != nil || hasOldTextIndex }
 
     /// Derives the migration's progress from the indexes themselves: the new index holds every migrated row.
     func findTextIndexes() throws(StoreError) {
         func exists(_ table: String) throws(StoreError) -> Bool {
             try database.integer("SELECT count(*) FROM sqlite_master WHERE name = '\(table)'") > 0
         }
-        hasFormerTextIndex = try exists("memories_former_pages")
+        hasOldTextIndex = try exists("memories_former_pages")
         nextTextIndex = nil
-        guard !meta.hasWords, try exists("memories_next") else { return }
+        guard !meta.hasWordIndex, try exists("memories_next") else { return }
         nextTextIndex = NextTextIndex(
             through: try database.integer("SELECT coalesce(max(id), 0) FROM memories_next_docsize"),
             insertText: try database.statement(
@@ -54,7 +54,7 @@ extension ApplyContext {
 
     /// Flushes the batch's pending text changes to the full-text index, for commands that query it before the batch
     /// ends.
-    func writeText() throws(StoreError) {
-        changes += try textChanges.write(statements, next: nextTextIndex, database.cutter)
+    func flushTextIndex() throws(StoreError) {
+        changes += try textChanges.write(statements, next: nextTextIndex, database.segmenter)
     }
 }

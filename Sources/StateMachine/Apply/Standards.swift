@@ -46,8 +46,8 @@ extension ApplyContext {
     }
 
     /// Whether the memory is some namespace's standard, which protects it from expiry from feature level 3 on.
-    func isKeptStandard(_ memory: Memory) throws(StoreError) -> Bool {
-        guard meta.keepsPromises, standardsCount > 0 else { return false }
+    func isProtectedStandard(_ memory: Memory) throws(StoreError) -> Bool {
+        guard meta.hasLevel3Rules, standardsCount > 0 else { return false }
         return try row("SELECT 1 FROM standards WHERE standard_id = ?1 LIMIT 1", [.text(memory.id)]) { _ in true }
             ?? false
     }
@@ -77,6 +77,6 @@ extension ApplyContext {
         try remove(.standards, key: [.text(namespace)])
         standardsCount -= 1
         try recordNamedParent(nil, of: namespace)
-        if meta.hasRules { try removeIfPresent(.stewards, key: [.text(namespace)]) }
+        if meta.hasLevel4Rules { try removeIfPresent(.policySetters, key: [.text(namespace)]) }
     }
 }

@@ -2,7 +2,7 @@
 ///
 /// Once a majority has agreed on a time, a single node's clock can no longer move the store's time.
 extension ApplyContext {
-    func keepAgreedTime() throws(StoreError) {
+    func saveAgreedTime() throws(StoreError) {
         if try row("SELECT 1 FROM clock", [], { _ in true }) == nil {
             try insert(.clock, agreedTime.values)
         } else {
@@ -11,9 +11,9 @@ extension ApplyContext {
     }
 
     /// Whether data may be removed up to this cutoff. It must not be more than an hour ahead of the agreed time.
-    func isBelievable(cutOff: String) -> Bool {
-        guard meta.keepsPromises, agreedTime.agreedRound > 0,
-            let instant = Timestamp.parse(cutOff)
+    func isPlausible(cutoff: String) -> Bool {
+        guard meta.hasLevel3Rules, agreedTime.agreedRound > 0,
+            let instant = Timestamp.parse(cutoff)
         else { return true }
         return Timestamp.difference(instant, logTime) <= AgreedTime.aheadNanosecondsMax
     }

@@ -51,7 +51,7 @@ struct TextIndexChanges {
     ///   - cutter: the connection's text segmenter, which counts the words.
     /// - Returns: the word counts of the new texts.
     mutating func write(
-        _ statements: ApplyStatements, next: NextTextIndex?, _ cutter: WordCutter
+        _ statements: ApplyStatements, next: NextTextIndex?, _ cutter: TextSegmenter
     ) throws(StoreError) -> [RowChange] {
         guard !changes.isEmpty else { return [] }
         var lengths: [RowChange] = []
@@ -60,9 +60,9 @@ struct TextIndexChanges {
             if let old = change.indexed, let new = change.wanted, old.isSame(as: new) { continue }
             if let old = change.indexed { try run(statements.deleteText, row, old) }
             if let new = change.wanted {
-                let before = cutter.placeCount
+                let before = cutter.positionCount
                 try run(statements.insertText, row, new)
-                lengths.append(.measured(row: row, words: cutter.placeCount &- before))
+                lengths.append(.measured(row: row, words: cutter.positionCount &- before))
             }
             guard let next, row <= next.through else { continue }
             if let old = change.indexed { try run(next.deleteText, row, old) }

@@ -7,9 +7,9 @@
 /// A change to one row, delivered to the in-memory indexes in order after COMMIT.
 enum RowChange {
     /// A new row, or one whose fields changed.
-    case written(row: Int64, RowFacts)
+    case written(row: Int64, RowAttributes)
     /// A recall updated the row (see `TouchCommand`).
-    case touched(row: Int64, tier: Tier, expiresAt: String?, version: UInt64, RowStanding)
+    case touched(row: Int64, tier: Tier, expiresAt: String?, version: UInt64, ScoreUpperBound)
     /// The row's text was indexed and has this many words. The count is 0 for the old index, which does not count
     /// words.
     case measured(row: Int64, words: Int)
@@ -20,7 +20,7 @@ enum RowChange {
 }
 
 /// The fields that recall filters on before it reads a row.
-struct RowFacts: Hashable {
+struct RowAttributes: Hashable {
     var namespace: String
     var tier: Tier
     var scope: String
@@ -28,7 +28,7 @@ struct RowFacts: Hashable {
     var expiresAt: String?
     var tags: [String]
     var version: UInt64
-    var standing = RowStanding()
+    var scoreBound = ScoreUpperBound()
 }
 
 struct StoredVectors: Hashable {
@@ -47,14 +47,14 @@ struct StoredVectors: Hashable {
 extension ApplyContext {
     /// Reports a new row to the in-memory indexes, and stores its vector if the command has one attached.
     func vectorize(newRow row: Int64, _ memory: Memory) throws(StoreError) {
-        changes.append(.written(row: row, RowFacts(memory)))
+        changes.append(.written(row: row, RowAttributes(memory)))
         guard let vector = attachedVector(memory) else { return }
         try setVector(row, vector)
     }
 
     /// Reports a changed row to the in-memory indexes, and replaces or removes its vectors if its text changed.
     func vectorize(row: Int64, _ memory: Memory, over old: Memory) throws(StoreError) {
-        changes.append(.written(row: row, RowFacts(memory)))
+        changes.append(.written(row: row, RowAttributes(memory)))
         guard !memory.title.hasSameBytes(as: old.title) || !memory.content.hasSameBytes(as: old.content) else {
             return
         }
@@ -81,7 +81,7 @@ extension ApplyContext {
     }
 
     private func attachedVector(_ memory: Memory) -> StoredVectors? {
-        guard let vectors, models.takesVectors(of: vectors.model) else { return nil }
+        guard let vectors, models.acceptsVectors(of: vectors.model) else { return nil }
         let digest = TextDigest(title: memory.title, content: memory.content)
         return vectors.entries.first { $0.text == digest }.map { StoredVectors(model: vectors.model, bytes: $0.vector) }
     }
@@ -148,7 +148,7 @@ extension ApplyContext {
     }
 }
 
-extension RowFacts {
+extension RowAttributes {
     init(_ memory: Memory) {
         namespace = memory.namespace
         tier = memory.tier
@@ -157,7 +157,7 @@ extension RowFacts {
         expiresAt = memory.expiresAt
         tags = memory.tags
         version = memory.version
-        standing = RowStanding(
+        scoreBound = ScoreUpperBound(
             priority: Int64(memory.priority), accessCount: Int64(memory.accessCount), confidence: memory.confidence,
             updatedAt: memory.updatedAt)
     }

@@ -1,7 +1,7 @@
 /// An API key: the hash that verifies it, its agent, and its grants. Only its expiry and revocation ever change.
 public struct AccessKey: CommandBody {
     /// The kind of value that `hash` is the SHA-256 of. Raw values are stored.
-    public enum Proof: UInt8, Sendable {
+    public enum Kind: UInt8, Sendable {
         case secret = 1
         case certificate = 2
         /// The common name of a certificate issued by the cluster's CA. It stays the same when the certificate is
@@ -17,18 +17,18 @@ public struct AccessKey: CommandBody {
         public init() {}
     }
 
-    public var proof: Proof
+    public var kind: Kind
     public var hash: [UInt8]
     public var agentID: String
     public var grants: [Grant]
     public var limits = Limits()
     public var createdNanoseconds: Int64 = 0
     /// The expiry time, or `Int64.max` if the key never expires.
-    public var endNanoseconds = Int64.max
+    public var expiryNanoseconds = Int64.max
     public var isRevoked = false
 
-    public init(proof: Proof, hash: [UInt8], agentID: String, grants: [Grant]) {
-        self.proof = proof
+    public init(kind: Kind, hash: [UInt8], agentID: String, grants: [Grant]) {
+        self.kind = kind
         self.hash = hash
         self.agentID = agentID
         self.grants = grants
@@ -40,10 +40,10 @@ public struct AccessKey: CommandBody {
     }
 
     /// Whether the key is neither revoked nor expired at this time, in nanoseconds since 1970.
-    public func isLive(at nanoseconds: Int64) -> Bool { !isRevoked && nanoseconds < endNanoseconds }
+    public func isActive(at nanoseconds: Int64) -> Bool { !isRevoked && nanoseconds < expiryNanoseconds }
 
     func write(to writer: inout ByteWriter) {
-        writer.byte(proof.rawValue)
+        writer.byte(kind.rawValue)
         writer.blob(hash)
         writer.text(agentID)
         writer.bodies(grants)
@@ -51,13 +51,13 @@ public struct AccessKey: CommandBody {
             writer.signed(Int64(limit))
         }
         writer.signed(createdNanoseconds)
-        writer.signed(endNanoseconds)
+        writer.signed(expiryNanoseconds)
         writer.byte(isRevoked ? 1 : 0)
     }
 
     init(from reader: inout ByteReader) throws(CodecError) {
-        guard let known = Proof(rawValue: try reader.byte("proof")) else { throw reader.failure("proof: unknown") }
-        proof = known
+        guard let known = Kind(rawValue: try reader.byte("proof")) else { throw reader.failure("proof: unknown") }
+        kind = known
         hash = try reader.blob("hash", max: SHA256Digest.byteCount)
         agentID = try reader.text("agent", max: 256)
         grants = try reader.bodies("grants", countMax: Grant.countMax, as: Grant.self)
@@ -65,7 +65,7 @@ public struct AccessKey: CommandBody {
         limits.bytesPerSecond = try reader.integer("bytes")
         limits.waitingRequests = try reader.integer("waiting requests")
         createdNanoseconds = try reader.signed("creation")
-        endNanoseconds = try reader.signed("end")
+        expiryNanoseconds = try reader.signed("end")
         isRevoked = try reader.bool("revoked")
     }
 }

@@ -77,10 +77,10 @@ extension ApplyContext {
     func sign(_ memory: inout Memory, with signature: MemorySignature?, over old: Memory) throws(StoreError) -> Outcome?
     {
         guard let signature else {
-            return try objection(toUnsigned: memory.signed(nil), over: old).map { .denied(reason: $0) }
+            return try denialReason(forUnsigned: memory.signed(nil), over: old).map { .denied(reason: $0) }
         }
         memory = memory.signed(signature)
-        return try objection(toSignatureOf: memory).map { .refused(.badSignature, detail: $0) }
+        return try denialReason(forSignatureOf: memory).map { .refused(.badSignature, detail: $0) }
     }
 
     /// Returns the memory as it will be stored. It is sealed if its signature is valid, or if `old` was sealed and the
@@ -101,53 +101,53 @@ extension ApplyContext {
         return result
     }
 
-    private func objection(toSignatureOf memory: Memory) throws(StoreError) -> String? {
+    private func denialReason(forSignatureOf memory: Memory) throws(StoreError) -> String? {
         guard meta.hasKeys, let signature = memory.signature else { return nil }
-        return try objection(to: signature, of: memory.signedMessage)
+        return try denialReason(for: signature, of: memory.signedMessage)
     }
 
     /// Checks a signature sent with a write. It must be valid and, if an access key was used, belong to the writer.
-    func objection(to signature: MemorySignature, of message: [UInt8]) throws(StoreError) -> String? {
+    func denialReason(for signature: MemorySignature, of message: [UInt8]) throws(StoreError) -> String? {
         let owner = MemorySignature.agent(ofSigner: signature.signer)
-        guard admission.permit == nil || owner.hasSameBytes(as: asker) else {
-            return "'\(signature.signer)' is no key of '\(asker)'"
+        guard auth.permit == nil || owner.hasSameBytes(as: callerName) else {
+            return "'\(signature.signer)' is no key of '\(callerName)'"
         }
         return try problem(with: signature, of: message)
     }
 
     /// Returns a denial reason if the namespace requires signatures and the memory has new text without a valid one.
-    func objection(toUnsigned memory: Memory, over old: Memory?) throws(StoreError) -> String? {
-        guard try demandsSignature(in: memory.namespace), old?.signedMessage != memory.signedMessage,
+    func denialReason(forUnsigned memory: Memory, over old: Memory?) throws(StoreError) -> String? {
+        guard try requiresSignature(in: memory.namespace), old?.signedMessage != memory.signedMessage,
             try signatureProblem(of: memory) != nil
         else { return nil }
-        return Self.demand(of: memory.namespace)
+        return Self.signatureRequiredReason(for: memory.namespace)
     }
 
     /// Denies a request that creates a memory but cannot carry a signature, if the namespace requires signatures.
     func refusal(ofUnsignedIn namespace: String) throws(StoreError) -> Outcome? {
-        try demandsSignature(in: namespace) ? .denied(reason: Self.demand(of: namespace)) : nil
+        try requiresSignature(in: namespace) ? .denied(reason: Self.signatureRequiredReason(for: namespace)) : nil
     }
 
     /// - Parameter isSent: the command comes directly from a caller, rather than from a stored row.
     func refusal(ofSigning command: StoreCommand, isSent: Bool) throws(StoreError) -> Outcome? {
-        if !command.metadata.mayHoldSignature, try !demandsSignature(in: command.namespace) { return nil }
+        if !command.metadata.mayHoldSignature, try !requiresSignature(in: command.namespace) { return nil }
         var memory = command.memory(version: index)
-        var held = try holder(command.namespace, command.title, at: command.at)
+        var held = try titleHolder(command.namespace, command.title, at: command.at)
         if held != nil, MessageRow.isInbox(command.namespace) {
-            memory.title = MessageRow.apart(command).title
+            memory.title = MessageRow.withUniqueTitle(command).title
             held = nil
         }
         if let held {
             memory.namespace = held.namespace
             memory.title = held.title
         }
-        if isSent, let problem = try objection(toSignatureOf: memory) {
+        if isSent, let problem = try denialReason(forSignatureOf: memory) {
             return .refused(.badSignature, detail: problem)
         }
-        return try objection(toUnsigned: memory, over: held).map { .denied(reason: $0) }
+        return try denialReason(forUnsigned: memory, over: held).map { .denied(reason: $0) }
     }
 
-    private static func demand(of namespace: String) -> String {
+    private static func signatureRequiredReason(for namespace: String) -> String {
         "governance: '\(namespace)' takes only signed memories"
     }
 
@@ -156,13 +156,13 @@ extension ApplyContext {
         WHERE standards.namespace = ?1 AND instr(memories.metadata, 'attested')
         """
 
-    private func demandsSignature(in namespace: String) throws(StoreError) -> Bool {
+    private func requiresSignature(in namespace: String) throws(StoreError) -> Bool {
         guard meta.hasKeys, origin == nil, standardsCount > 0 else { return false }
         // Every write gets here, even without authentication, so a substring check avoids parsing the standard in most
         // cases.
         let mention = try row(Self.mentionSQL, [.text(namespace)]) { _ in true }
         guard mention != nil else { return false }
-        return try policy(of: namespace)?.policy.demandsSignature ?? false
+        return try policy(of: namespace)?.policy.requiresSignature ?? false
     }
 
     private func signatureProblem(of memory: Memory) throws(StoreError) -> String? {

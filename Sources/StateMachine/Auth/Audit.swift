@@ -24,7 +24,7 @@ public struct AuditPage: Sendable {
     /// The `before` value for the next page, or nil on the last page.
     public var next: Int64?
     /// Changes up to this log index may have been trimmed, because the change stream is bounded.
-    public var forgottenIndex: UInt64 = 0
+    public var trimmedIndex: UInt64 = 0
 }
 
 extension StoreReader {
@@ -32,7 +32,7 @@ extension StoreReader {
     public func audit(_ query: AuditQuery) throws(StoreError) -> AuditPage {
         var page = AuditPage()
         guard hasChanges else { return page }
-        page.forgottenIndex = Change.index(
+        page.trimmedIndex = Change.index(
             ofNumber: try database.integer("SELECT coalesce((SELECT number FROM changes_removed), 0)"))
         var parts = QueryParts()
         parts.require(
@@ -41,7 +41,7 @@ extension StoreReader {
         if let agent = query.agentID { parts.require("agent_id = ?", .text(agent)) }
         if let id = query.id { parts.require("id = ?", .text(id)) }
         let credentialSQL =
-            hasKeys ? "(SELECT credential FROM askers WHERE entry_index = number >> \(Change.placeBits))" : "NULL"
+            hasKeys ? "(SELECT credential FROM askers WHERE entry_index = number >> \(Change.sequenceBits))" : "NULL"
         let statement = try database.statement(
             """
             SELECT number, at, kind, agent_id, origin, id, other, detail,
@@ -50,9 +50,10 @@ extension StoreReader {
             """)
         defer { statement.reset() }
         try statement.bind(parts.arguments)
-        let filtered = confined(to: query.namespace.flatMap { NamespaceSet(.read, by: [Grant(.read, in: $0 + "/**")]) })
+        let filtered = restricted(
+            to: query.namespace.flatMap { NamespaceSet(.read, by: [Grant(.read, in: $0 + "/**")]) })
         while try statement.step() {
-            guard let change = try confined(Change(statement)), try filtered.confined(change) != nil else { continue }
+            guard let change = try redacted(Change(statement)), try filtered.redacted(change) != nil else { continue }
             let credential: Credential? = statement.isNull(9) ? nil : try Credential(stored: statement.blob(9))
             guard query.key == nil || query.key == credential?.kind.name else { continue }
             guard page.rows.count < query.limit else {
@@ -66,20 +67,21 @@ extension StoreReader {
 }
 
 extension ApplyContext {
-    func noteAsker() throws(StoreError) {
-        guard let credential = admission.credential, credential.kind != .keyless || credential.address != nil else {
+    func recordCredential() throws(StoreError) {
+        guard let credential = auth.credential, credential.kind != .keyless || credential.address != nil else {
             return
         }
-        try insert(.askers, [.integer(Int64(bitPattern: index)), credential.stored])
+        try insert(.entryCredentials, [.integer(Int64(bitPattern: index)), credential.stored])
     }
 
     /// Removes the credentials of entries before the one that made this change. That entry may have later changes, so
     /// its credential is removed next time.
-    func forgetAskers(before change: Int64) throws(StoreError) {
+    func removeCredentials(before change: Int64) throws(StoreError) {
         guard meta.hasKeys else { return }
         let old = try rows(
-            "SELECT entry_index FROM askers WHERE entry_index < ?1 ORDER BY 1", [.integer(change >> Change.placeBits)]
+            "SELECT entry_index FROM askers WHERE entry_index < ?1 ORDER BY 1",
+            [.integer(change >> Change.sequenceBits)]
         ) { $0.int64(0) }
-        for index in old { try remove(.askers, key: [.integer(index)]) }
+        for index in old { try remove(.entryCredentials, key: [.integer(index)]) }
     }
 }

@@ -7,11 +7,11 @@ extension StoreReader {
     /// Filters namespaces to those whose standard the key may see.
     public func withVisibleStandard(_ names: [String]) throws(StoreError) -> [String] {
         var visible: [String] = []
-        for name in names where try showsStandard(of: name) { visible.append(name) }
+        for name in names where try canSeeStandard(of: name) { visible.append(name) }
         return visible
     }
 
-    func showsStandard(of namespace: String) throws(StoreError) -> Bool {
+    func canSeeStandard(of namespace: String) throws(StoreError) -> Bool {
         guard let namespaces, !namespaces.contains(namespace) else { return true }
         for granted in namespaces.names {
             if try fullChain(of: granted).contains(where: { $0.hasSameBytes(as: namespace) }) { return true }
@@ -22,8 +22,8 @@ extension StoreReader {
     /// - Returns: nil if there is no parent, or the key may neither read it nor inherit from it.
     func visibleParent(of namespace: String) throws(StoreError) -> String? {
         guard let parent = try standardRow(namespace)?.parent else { return nil }
-        if reaches(parent) || parent.hasSameBytes(as: StandardRow.everyNamespace) { return parent }
-        guard database.hasIntegrityTables else { return nil }
+        if canRead(parent) || parent.hasSameBytes(as: StandardRow.everyNamespace) { return parent }
+        guard database.hasLevel8Tables else { return nil }
         let statement = try database.statement(Table.namedParents.existsSQL)
         return try rows(statement, [.text(namespace), .text(parent)]).isEmpty ? nil : parent
     }
@@ -46,22 +46,22 @@ extension StoreReader {
 extension ApplyContext {
     /// Whether the key of the command may make this namespace a parent.
     func mayInherit(from parent: String) -> Bool {
-        guard meta.hasIntegrityRules, let readable = admission.namespaces else { return true }
+        guard meta.hasLevel8Rules, let readable = auth.namespaces else { return true }
         return readable.contains(parent) || parent.hasSameBytes(as: StandardRow.everyNamespace)
     }
 
     /// Checks that the key may name this parent. Repeating the current parent is always allowed, so that a setup script
     /// can run again.
-    func objection(toParent parent: String, of namespace: String) throws(StoreError) -> String? {
+    func denialReason(forParent parent: String, of namespace: String) throws(StoreError) -> String? {
         guard !mayInherit(from: parent), try !(standard(of: namespace)?.parent).hasSameBytes(as: parent) else {
             return nil
         }
-        return admission.permit?.objection(to: .read, in: parent)
+        return auth.permit?.denialReason(for: .read, in: parent)
     }
 
     /// - Parameter parent: nil removes the record.
     func recordNamedParent(_ parent: String?, of namespace: String) throws(StoreError) {
-        guard meta.hasIntegrityRules else { return }
+        guard meta.hasLevel8Rules else { return }
         let old = try row("SELECT parent FROM named_parents WHERE namespace = ?1", [.text(namespace)]) { $0.text(0) }
         if let old { try remove(.namedParents, key: [.text(namespace), .text(old)]) }
         if let parent { try insert(.namedParents, [.text(namespace), .text(parent)]) }

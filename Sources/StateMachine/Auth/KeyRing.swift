@@ -8,7 +8,7 @@ public final class Permit: Sendable {
     public let id: KeyID
     /// The permissions that the key has in at least one namespace. Those in `Access.clusterWide` are included only if
     /// it has them in all namespaces.
-    public let rights: Access
+    public let permissions: Access
     private let setsByBit: [NamespaceSet?]
 
     init(_ key: AccessKey) {
@@ -18,7 +18,7 @@ public final class Permit: Sendable {
         }
         let grants = key.grants + [Grant(granted.intersection([.read, .write]), in: MessageRow.inbox(of: key.agentID))]
         self.key = key
-        self.rights = granted
+        self.permissions = granted
         id = key.id
         setsByBit = (0..<UInt8.bitWidth).map { NamespaceSet(Access(rawValue: 1 << $0), by: grants) }
     }
@@ -31,16 +31,16 @@ public final class Permit: Sendable {
     public func may(_ role: Access, in namespace: String) -> Bool { namespaces(for: role)?.contains(namespace) ?? true }
 
     /// The prefix of a denial reason that comes from the caller's key rather than from a policy.
-    public static let objectionPrefix = "the key: "
+    public static let denialPrefix = "the key: "
 
     /// Returns the reason why the key lacks a role in a namespace, or nil if it has the role.
-    public func objection(to role: Access, in namespace: String) -> String? {
+    public func denialReason(for role: Access, in namespace: String) -> String? {
         if may(role, in: namespace) { return nil }
         // Name a namespace where the key has the role. An LLM client that gave no namespace has no other way to find
         // one.
         let granted = key.grants.first { $0.roles.implied.contains(role) }
         let hint: String = granted.map { ", but has it in '\($0.pattern)'" } ?? ""
-        return "\(Self.objectionPrefix)it has no right '\(role.names.joined())' in '\(namespace)'\(hint)"
+        return "\(Self.denialPrefix)it has no right '\(role.names.joined())' in '\(namespace)'\(hint)"
     }
 
     /// Returns the pseudo-namespace whose permissions govern a register.
@@ -78,8 +78,8 @@ public struct KeyRing: Sendable {
 
     /// Looks up a key by its hash. The timing depends only on the public key id, so it reveals nothing about the
     /// secret.
-    public func permit(_ kind: AccessKey.Proof, hash: [UInt8]) -> Permit? {
-        guard let permit = permits[KeyID(hash: hash)], permit.key.proof == kind else { return nil }
+    public func permit(_ kind: AccessKey.Kind, hash: [UInt8]) -> Permit? {
+        guard let permit = permits[KeyID(hash: hash)], permit.key.kind == kind else { return nil }
         return SHA256Digest.areEqual(permit.key.hash, hash) ? permit : nil
     }
 
@@ -90,8 +90,8 @@ public struct KeyRing: Sendable {
 
     /// Returns the oldest expired or revoked key. It avoids sorting, because apply calls it for every new key once the
     /// ring is full.
-    func oldestEnded(at nanoseconds: Int64) -> Permit? {
-        permits.values.filter { !$0.key.isLive(at: nanoseconds) }.min(by: Self.isOlder)
+    func oldestInactive(at nanoseconds: Int64) -> Permit? {
+        permits.values.filter { !$0.key.isActive(at: nanoseconds) }.min(by: Self.isOlder)
     }
 
     private static func isOlder(_ left: Permit, _ right: Permit) -> Bool {

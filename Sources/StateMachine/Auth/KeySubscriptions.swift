@@ -2,7 +2,7 @@
 /// agent's behalf.
 extension ApplyContext {
     func tieToKey(subscription id: String) throws(StoreError) {
-        guard let permit = admission.permit else { return }
+        guard let permit = auth.permit else { return }
         try put(.keySubscriptions, [.text(id), .integer(permit.id.number)])
         subscriptionsCheckNanoseconds = .min
     }
@@ -16,14 +16,14 @@ extension ApplyContext {
     /// Removes the subscriptions of expired and revoked keys. It runs before every command, so that nothing stored
     /// after a key ends reaches its webhooks. The cached time only avoids the query: a restarted node checks earlier
     /// and finds nothing to remove.
-    func endSubscriptionsOfEndedKeys() throws(StoreError) {
+    func removeSubscriptionsOfInactiveKeys() throws(StoreError) {
         guard keys.mode != .open, entryTime >= subscriptionsCheckNanoseconds else { return }
         subscriptionsCheckNanoseconds = .max
         for tie in try ties() {
             if let key = keys.permits[tie.key]?.key, !key.isRevoked,
-                key.isLive(at: entryTime) || !isBelievable(cutOff: Timestamp.text(nanoseconds: key.endNanoseconds))
+                key.isActive(at: entryTime) || !isPlausible(cutoff: Timestamp.text(nanoseconds: key.expiryNanoseconds))
             {
-                subscriptionsCheckNanoseconds = min(subscriptionsCheckNanoseconds, key.endNanoseconds)
+                subscriptionsCheckNanoseconds = min(subscriptionsCheckNanoseconds, key.expiryNanoseconds)
             } else {
                 _ = try unsubscribe(UnsubscribeCommand(id: tie.id))
             }

@@ -1,12 +1,12 @@
 /// The namespaces in which a key has a permission. Wherever the set is optional, nil means all namespaces.
 public struct NamespaceSet: Hashable, Sendable {
-    private struct Place: Hashable, Sendable {
+    private struct Pattern: Hashable, Sendable {
         var bytes: [UInt8]
         var isSubtree: Bool
     }
 
     /// The names as bytes, for speed: a recall checks every namespace of the store against them.
-    private var places: [Place] = []
+    private var patterns: [Pattern] = []
     private(set) var names: [String] = []
     /// The namespaces whose descendants also belong to the set.
     fileprivate var roots: [String] = []
@@ -18,7 +18,7 @@ public struct NamespaceSet: Hashable, Sendable {
             // forms.
             let spellings = ComposedText.variants(of: grant.root)
             names += spellings
-            for name in spellings { places.append(Place(bytes: Array(name.utf8), isSubtree: grant.isSubtree)) }
+            for name in spellings { patterns.append(Pattern(bytes: Array(name.utf8), isSubtree: grant.isSubtree)) }
             if grant.isSubtree { roots += spellings }
         }
     }
@@ -29,7 +29,7 @@ public struct NamespaceSet: Hashable, Sendable {
     public func contains(_ namespace: String) -> Bool {
         var text = namespace
         return text.withUTF8 { (name) -> Bool in
-            for pattern in places where name.count >= pattern.bytes.count {
+            for pattern in patterns where name.count >= pattern.bytes.count {
                 let end = pattern.bytes.count
                 let isBelow = pattern.isSubtree && name.count > end && name[end] == UInt8(ascii: "/")
                 if isBelow || name.count == end, name.starts(with: pattern.bytes) { return true }
@@ -71,7 +71,7 @@ extension QueryParts {
 extension StoreReader {
     /// Returns a reader of the same state that sees only these namespaces.
     /// - Parameter agentID: the agent of the key.
-    public func confined(to namespaces: NamespaceSet?, agentID: String? = nil) -> StoreReader {
+    public func restricted(to namespaces: NamespaceSet?, agentID: String? = nil) -> StoreReader {
         var reader = self
         reader.agentID = agentID
         reader.namespaces = namespaces
@@ -79,7 +79,7 @@ extension StoreReader {
     }
 
     /// Whether this reader's key may read the namespace.
-    public func reaches(_ namespace: String) -> Bool { namespaces?.contains(namespace) ?? true }
+    public func canRead(_ namespace: String) -> Bool { namespaces?.contains(namespace) ?? true }
 
     /// Sorting this many rows takes a few milliseconds.
     private static let fewRowsMax: Int64 = 5_000
@@ -87,12 +87,12 @@ extension StoreReader {
     /// Restricts a query to the key's rows by row number if there are few of them, so that it need not scan other
     /// namespaces.
     /// - Returns: the FROM clause that the query must then use, or nil if no condition was added.
-    func fewMemories(_ parts: inout QueryParts) throws(StoreError) -> String? {
+    func restrictToFewRows(_ parts: inout QueryParts) throws(StoreError) -> String? {
         guard let namespaces else { return nil }
         let own = namespaces.selecting("row", from: "memories")
         let bounds: [QueryParts.Argument] = namespaces.bounds.map { .text($0) }
         // If the key's rows are a large share of the store, a scan in any order finds them quickly.
-        let limit = min(Self.fewRowsMax, rowsEver / 20)
+        let limit = min(Self.fewRowsMax, allocatedRowCount / 20)
         let statement = try database.statement("SELECT count(*) FROM (\(own) LIMIT ?)")
         guard let count = try rows(statement, bounds + [.integer(limit)]).first, count < limit else { return nil }
         parts.require("memories.row IN (\(own))", with: bounds)
@@ -100,17 +100,17 @@ extension StoreReader {
     }
 
     /// Returns the change without the fields that this reader may not see, or nil if it may not see the change at all.
-    public func confined(_ change: Change) throws(StoreError) -> Change? {
+    public func redacted(_ change: Change) throws(StoreError) -> Change? {
         guard namespaces != nil else { return change }
         func isLive(_ id: String?) throws(StoreError) -> Bool {
-            try memory(id: id ?? "").map { reaches($0.namespace) } ?? false
+            try memory(id: id ?? "").map { canRead($0.namespace) } ?? false
         }
         var seen = change
         switch change.kind {
         case .stored, .restored, .deleted, .archived, .expired, .queued, .voted, .decided:
-            if let before = change.before, !reaches(before.namespace) { seen.before = nil }
+            if let before = change.before, !canRead(before.namespace) { seen.before = nil }
             // A move to a hidden namespace is reported as a change in the namespace that the memory left.
-            if change.other.map(reaches) != true { seen.other = seen.before?.namespace }
+            if change.other.map(canRead) != true { seen.other = seen.before?.namespace }
             return seen.other == nil ? nil : seen
         case .linked, .unlinked, .invalidated:
             guard try isLive(change.id), try isLive(change.other) else { return nil }
@@ -118,19 +118,19 @@ extension StoreReader {
         case .aliased: return try isLive(change.id) ? change : nil
         case .standardSet, .standardCleared:
             if try !isLive(change.other) { seen.other = nil }
-            return reaches(change.id) ? seen : nil
+            return canRead(change.id) ? seen : nil
         case .purged, .key, .signer: return nil
         }
     }
 
     /// Counts the readable rows that match a full-text query, up to a limit.
-    func rowsInReach(
+    func countReadableRows(
         matching words: String, _ directory: RowDirectory, _ filter: RowFilter, limit: Int
     ) throws(StoreError) -> Int {
         let statement = try database.statement(
             "SELECT count(*) FROM (SELECT 1 FROM memories_fts WHERE memories_fts MATCH ? AND row_passes(rowid) LIMIT ?)"
         )
-        return try database.rowTest.with({ directory.packed($0).map(filter.passes) ?? false }) {
+        return try database.rowPredicate.with({ directory.packed($0).map(filter.passes) ?? false }) {
             () throws(StoreError) in
             Int(try rows(statement, [.text(words), .integer(Int64(limit))]).first ?? 0)
         }

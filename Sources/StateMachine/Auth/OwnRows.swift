@@ -4,7 +4,7 @@ extension StoreReader {
     private static let measuredRowsMax = 64
 
     /// - Returns: nil if the reader may read all rows.
-    func ownRows() throws(StoreError) -> OwnRank.Rows? {
+    func ownRows() throws(StoreError) -> ScopedRank.Rows? {
         guard let namespaces else { return nil }
         let directory = index.view().directory
         let filter = RowFilter(namespaces, directory: directory)
@@ -22,7 +22,7 @@ extension StoreReader {
                 row = packed.previous
             }
         }
-        return OwnRank.Rows(
+        return ScopedRank.Rows(
             count: count, averageLength: try averageLength(of: sample),
             contains: { directory.packed($0).map(filter.passes) ?? false })
     }

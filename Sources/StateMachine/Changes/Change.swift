@@ -71,7 +71,7 @@ public struct Change: Hashable, Sendable {
         self.before = before
     }
 
-    public static let placeBits: Int64 = 24
+    public static let sequenceBits: Int64 = 24
     /// The `detail` of a change to a memory's title or namespace.
     public static let renamed = "renamed"
     /// The `detail` of a single (not bulk) store, which is delivered to webhook subscribers.
@@ -86,12 +86,12 @@ public struct Change: Hashable, Sendable {
     public static func origin(ofStore id: String) -> String { "store \(id)" }
 
     /// Returns the number of the change at position `sequence` within the entry at `index`.
-    public static func number(index: UInt64, place: Int64 = 0) -> Int64 {
-        Int64(truncatingIfNeeded: index) << placeBits | place
+    public static func number(index: UInt64, sequence: Int64 = 0) -> Int64 {
+        Int64(truncatingIfNeeded: index) << sequenceBits | sequence
     }
 
     /// Index of the entry that made the change.
-    public static func index(ofNumber number: Int64) -> UInt64 { UInt64(bitPattern: number >> placeBits) }
+    public static func index(ofNumber number: Int64) -> UInt64 { UInt64(bitPattern: number >> sequenceBits) }
 }
 
 /// Another store that this one pushes its changes to.
@@ -109,11 +109,11 @@ public struct Peer: Hashable, Sendable {
     /// The time at which the peer last accepted a push.
     public var ackedAt: String?
     /// The number of changes that the peer refused permanently.
-    public var parkedCount: Int64
+    public var deadLetterCount: Int64
 }
 
 /// The replication progress of all peers, kept in memory for writes that wait for a quorum.
-public struct PeerStanding: Hashable, Sendable {
+public struct PeerProgress: Hashable, Sendable {
     /// The progress of one peer, as change numbers. See `Peer.acked` and `Peer.failed`.
     public struct Position: Hashable, Sendable {
         public var acked: Int64

@@ -11,12 +11,12 @@ enum ChangeLimits {
     static let beforeBytesMax: Int64 = 64 << 20
     static let ageNanosecondsMax: Int64 = 7 * 86_400 * 1_000_000_000
     /// Old rows are removed in batches of this size, so that most entries remove nothing.
-    static let removedTogether = 256
+    static let removalBatchSize = 256
     static let tombstonesMax: Int64 = 500_000
     static let clocksMax: Int64 = 1_000
     static let peersMax = 100
-    static let parkedMax: Int64 = 10_000
-    static let parkedOfSubscriberMax: Int64 = 1_000
+    static let deadLettersPerPeerMax: Int64 = 10_000
+    static let deadLettersPerSubscriberMax: Int64 = 1_000
 }
 
 /// The change stream's counters, which apply caches between entries and rebuilds from the tables at startup.
@@ -28,7 +28,7 @@ struct ChangeCounters {
     /// Number of the newest change ever made.
     var last: Int64
     /// The position of the next change within the current entry.
-    var place: Int64 = 0
+    var sequence: Int64 = 0
 
     init(_ database: Database) throws(StoreError) {
         count = try database.integer("SELECT count(*) FROM changes")
@@ -55,8 +55,8 @@ extension ApplyContext {
         guard var counters = changeCounters else { return }
         // An entry has about 16 million change numbers. Further changes, as from a huge forget, count as already
         // trimmed.
-        guard counters.place < 1 << Change.placeBits - 1 else { return try skipChange(&counters) }
-        let number = Change.number(index: index, place: counters.place)
+        guard counters.sequence < 1 << Change.sequenceBits - 1 else { return try skipChange(&counters) }
+        let number = Change.number(index: index, sequence: counters.sequence)
         var bytes: [UInt8]?
         if let before {
             var writer = ByteWriter(capacity: 512)
@@ -68,37 +68,37 @@ extension ApplyContext {
             [
                 .integer(number), .integer(entryTime), .integer(Int64(kind.rawValue)), .optional(caller),
                 .optional(origin), .text(id), .optional(other),
-                .optional(detail ?? (isAnnounced && kind == .stored ? Change.announced : nil)),
+                .optional(detail ?? (notifiesSubscribers && kind == .stored ? Change.announced : nil)),
                 bytes.map { .blob($0) } ?? .null,
             ])
-        if counters.place == 0 { try noteAsker() }
-        counters.place += 1
+        if counters.sequence == 0 { try recordCredential() }
+        counters.sequence += 1
         counters.count += 1
         counters.beforeBytes += Int64(bytes?.count ?? 0)
         counters.last = number
         changeCounters = counters
-        peerStanding.lastChange = number
-        if kind == .deleted { try bury(id) }
+        peerProgress.lastChange = number
+        if kind == .deleted { try addTombstone(id) }
         try removeOldChanges()
     }
 
     private func skipChange(_ counters: inout ChangeCounters) throws(StoreError) {
-        let last = Change.number(index: index, place: 1 << Change.placeBits - 1)
+        let last = Change.number(index: index, sequence: 1 << Change.sequenceBits - 1)
         guard counters.last != last else { return }
         counters.last = last
         changeCounters = counters
-        peerStanding.lastChange = last
-        try noteRemoved(through: last)
+        peerProgress.lastChange = last
+        try recordTrimmed(through: last)
     }
 
     private func removeOldChanges() throws(StoreError) {
         guard let counters = changeCounters else { return }
         let isLarge = counters.count > ChangeLimits.countMax || counters.beforeBytes > ChangeLimits.beforeBytesMax
         // Check ages only occasionally, at log indexes that are the same on every replica.
-        guard isLarge || (counters.place == 1 && index.isMultiple(of: 64)) else { return }
+        guard isLarge || (counters.sequence == 1 && index.isMultiple(of: 64)) else { return }
         let oldest = try rows(
             "SELECT number, at, length(before) FROM changes ORDER BY number LIMIT ?1",
-            [.count(ChangeLimits.removedTogether)]
+            [.count(ChangeLimits.removalBatchSize)]
         ) { (number: $0.int64(0), at: $0.int64(1), bytes: $0.int64(2)) }
         var last: Int64?
         for change in oldest {
@@ -110,12 +110,12 @@ extension ApplyContext {
             changeCounters?.beforeBytes -= change.bytes
             last = change.number
         }
-        if let last { try noteRemoved(through: last) }
+        if let last { try recordTrimmed(through: last) }
     }
 
-    private func noteRemoved(through number: Int64) throws(StoreError) {
-        try forgetAskers(before: number)
-        try forgetVersionOwners(before: number)
+    private func recordTrimmed(through number: Int64) throws(StoreError) {
+        try removeCredentials(before: number)
+        try removeVersionOwners(before: number)
         let values: [Value] = [.integer(1), .integer(number)]
         if try row("SELECT 1 FROM changes_removed", [], { _ in true }) == nil {
             try insert(.changesRemoved, values)
@@ -126,26 +126,26 @@ extension ApplyContext {
 
     // MARK: Tombstones
 
-    func isBuried(_ id: String) throws(StoreError) -> Bool { try database.hasTombstone(id) }
+    func hasTombstone(_ id: String) throws(StoreError) -> Bool { try database.hasTombstone(id) }
 
-    func bury(_ id: String) throws(StoreError) {
+    func addTombstone(_ id: String) throws(StoreError) {
         let values: [Value] = [.text(id), .integer(Change.number(index: index))]
-        if try isBuried(id) { return try update(.tombstones, values) }
+        if try hasTombstone(id) { return try update(.tombstones, values) }
         try insert(.tombstones, values)
         try advancePresenceTime(of: id)
         changeCounters?.tombstones += 1
         guard let counters = changeCounters, counters.tombstones > ChangeLimits.tombstonesMax else { return }
         let oldest = try rows(
-            "SELECT id FROM tombstones ORDER BY number LIMIT ?1", [.count(ChangeLimits.removedTogether)]
+            "SELECT id FROM tombstones ORDER BY number LIMIT ?1", [.count(ChangeLimits.removalBatchSize)]
         ) { $0.text(0) }
         for id in oldest {
-            try unbury(id)
-            try forgetPresenceTime(of: id)
+            try removeTombstone(id)
+            try removePresenceTime(of: id)
         }
     }
 
-    func unbury(_ id: String) throws(StoreError) {
-        guard changeCounters != nil, try isBuried(id) else { return }
+    func removeTombstone(_ id: String) throws(StoreError) {
+        guard changeCounters != nil, try hasTombstone(id) else { return }
         try remove(.tombstones, key: [.text(id)])
         changeCounters?.tombstones -= 1
     }
@@ -153,7 +153,7 @@ extension ApplyContext {
     // MARK: Ids that peers use for local memories
 
     /// Records that a peer has the local memory `memoryID` under a different id.
-    func noteOtherID(_ id: String, of memoryID: String) throws(StoreError) {
+    func recordOtherID(_ id: String, of memoryID: String) throws(StoreError) {
         let known = try database.holderID(of: id)
         guard !known.hasSameBytes(as: memoryID) else { return }
         if known == nil {
@@ -165,13 +165,13 @@ extension ApplyContext {
     }
 
     /// Returns the local id for an id that a peer uses.
-    func ownID(of id: String) throws(StoreError) -> String {
+    func localID(of id: String) throws(StoreError) -> String {
         guard let counters = changeCounters, counters.otherIDs > 0, try memory(id: id) == nil else { return id }
         return try database.holderID(of: id) ?? id
     }
 
     /// Removes the mapping of a peer's id, so that the id refers to a separate memory again.
-    func forgetOtherID(_ id: String) throws(StoreError) {
+    func removeOtherID(_ id: String) throws(StoreError) {
         guard let counters = changeCounters, counters.otherIDs > 0 else { return }
         guard try row("SELECT 1 FROM other_ids WHERE id = ?1", [.text(id)], { _ in true }) != nil else { return }
         try remove(.otherIDs, key: [.text(id)])
@@ -185,7 +185,7 @@ extension ApplyContext {
 
     /// Records a memory's removal under each id that peers use for it. Otherwise they would keep the memory and send it
     /// back.
-    func recordOtherIDs(_ kind: ChangeKind, of removed: Memory) throws(StoreError) {
+    func recordRemovalOfOtherIDs(_ kind: ChangeKind, of removed: Memory) throws(StoreError) {
         for id in try otherIDs(of: removed.id) {
             try remove(.otherIDs, key: [.text(id)])
             changeCounters?.otherIDs -= 1
@@ -195,7 +195,7 @@ extension ApplyContext {
             {
                 // Archive this text, because the client that removes the memory has never seen it.
                 let at = Timestamp.text(nanoseconds: entryTime)
-                try keepInArchive(claim, reason: "merged into a memory that was removed", at: at)
+                try saveToArchive(claim, reason: "merged into a memory that was removed", at: at)
             }
             try dropClaim(of: id)
             if kind == .deleted || kind == .archived { try record(kind, id: id, detail: Change.otherID) }

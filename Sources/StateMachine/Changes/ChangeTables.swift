@@ -16,7 +16,7 @@ extension Table {
         13, "peers", key: ["address"],
         ["acked", "failed", "copy", "pulled_through", "added_at", "acked_at", "parked_count"])
     /// Changes that a peer or a subscriber refused permanently. `again` marks those that are scheduled for a retry.
-    static let parked = Table(14, "parked", key: ["address", "change"], ["kind", "id", "reason", "at", "again"])
+    static let deadLetters = Table(14, "parked", key: ["address", "change"], ["kind", "id", "reason", "at", "again"])
 
     /// One row: the `AgreedTime`.
     static let clock = Table(
@@ -32,7 +32,7 @@ extension Table {
     static let nameKeys = Table(18, "name_keys", key: ["row"], ["namespace", "title"])
 
     static let ofChanges = [
-        changes, changesRemoved, tombstones, clocks, peers, parked, clock, otherIDs, cursors, nameKeys,
+        changes, changesRemoved, tombstones, clocks, peers, deadLetters, clock, otherIDs, cursors, nameKeys,
     ]
 
     /// The statements that migrate a store to schema 4.

@@ -3,7 +3,7 @@
 /// The tables `peers`, `parked` and `clocks` only record progress. The leader's replicator determines whether a peer
 /// accepted a change.
 extension ApplyContext {
-    func isParked(_ change: Int64, of address: String) throws(StoreError) -> Bool {
+    func isDeadLettered(_ change: Int64, of address: String) throws(StoreError) -> Bool {
         try row("SELECT 1 FROM parked WHERE address = ?1 AND change = ?2", [.text(address), .integer(change)]) { _ in
             true
         } ?? false
@@ -12,31 +12,31 @@ extension ApplyContext {
     /// Adds or updates a dead letter. At `countMax` the oldest is evicted, because dead letters are a report for
     /// operators, not a durable queue.
     /// - Returns: false if the change was already dead-lettered.
-    func park(
-        _ item: ParkedItem, of address: String, at: String, countMax: Int64
+    func addDeadLetter(
+        _ item: DeadLetter, of address: String, at: String, countMax: Int64
     ) throws(StoreError) -> Bool {
         let values: [Value] = [
             .text(address), .integer(item.change), .text(item.kind), .text(item.id), .text(item.reason), .text(at),
             .integer(0),
         ]
-        if try isParked(item.change, of: address) {
-            try update(.parked, values)
+        if try isDeadLettered(item.change, of: address) {
+            try update(.deadLetters, values)
             return false
         }
         let count = try row("SELECT count(*) FROM parked WHERE address = ?1", [.text(address)]) { $0.int64(0) }
         if count ?? 0 >= countMax {
             let oldest = try row("SELECT min(change) FROM parked WHERE address = ?1", [.text(address)]) { $0.int64(0) }
-            if let oldest { try remove(.parked, key: [.text(address), .integer(oldest)]) }
+            if let oldest { try remove(.deadLetters, key: [.text(address), .integer(oldest)]) }
         }
-        try insert(.parked, values)
+        try insert(.deadLetters, values)
         return true
     }
 
-    func forgetParked(of address: String) throws(StoreError) {
+    func removeDeadLetters(of address: String) throws(StoreError) {
         let numbers = try rows("SELECT change FROM parked WHERE address = ?1 ORDER BY change", [.text(address)]) {
             $0.int64(0)
         }
-        for change in numbers { try remove(.parked, key: [.text(address), .integer(change)]) }
+        for change in numbers { try remove(.deadLetters, key: [.text(address), .integer(change)]) }
     }
 
     // MARK: Clocks
@@ -44,7 +44,7 @@ extension ApplyContext {
     /// Records the sender's clock under the receiver's name.
     /// - Returns: the clocks recorded under that name, for the response. Unrelated senders share the empty name, so for
     ///   it only the sender's own clock is returned.
-    func noteClock(_ command: PushCommand) throws(StoreError) -> [PushReport.ClockEntry] {
+    func recordClock(_ command: PushCommand) throws(StoreError) -> [PushReport.ClockEntry] {
         if let seen = command.clock {
             let known = try row(
                 "SELECT seen FROM clocks WHERE receiver = ?1 AND sender = ?2",
@@ -90,18 +90,18 @@ extension Peer {
         pulledThrough = statement.optionalText(4)
         addedAt = statement.text(5)
         ackedAt = statement.optionalText(6)
-        parkedCount = statement.int64(7)
+        deadLetterCount = statement.int64(7)
     }
 
     var values: [Value] {
         [
             .text(address), .integer(acked), .integer(failed), .text(copy), .optional(pulledThrough), .text(addedAt),
-            .optional(ackedAt), .integer(parkedCount),
+            .optional(ackedAt), .integer(deadLetterCount),
         ]
     }
 }
 
-extension PeerStanding {
+extension PeerProgress {
     init(_ database: Database, lastChange: Int64) throws(StoreError) {
         self.lastChange = lastChange
         let statement = try database.statement("SELECT \(Peer.columns) FROM peers ORDER BY address")
@@ -122,7 +122,7 @@ extension Database {
             "SELECT change FROM parked WHERE address = ?1 AND instr(reason, ?2) = 1 ORDER BY change DESC LIMIT 1000")
         defer { query.reset() }
         try query.bind(1, address)
-        try query.bind(2, ParkedItem.rejection)
+        try query.bind(2, DeadLetter.rejectionPrefix)
         var found: Set<Int64> = []
         while try query.step() { found.insert(query.int64(0)) }
         return found

@@ -59,17 +59,17 @@ extension StoreReader {
     }
 
     /// Returns the dead letters of a peer or subscription, newest first.
-    public func parked(of address: String, limit: Int) throws(StoreError) -> [ParkedItem] {
+    public func deadLetters(of address: String, limit: Int) throws(StoreError) -> [DeadLetter] {
         guard hasChanges else { return [] }
         let statement = try database.statement(
             "SELECT change, kind, id, reason FROM parked WHERE address = ?1 ORDER BY change DESC LIMIT ?2")
         defer { statement.reset() }
         try statement.bind(1, address)
         try statement.bind(2, StoreReader.limit(limit))
-        var found: [ParkedItem] = []
+        var found: [DeadLetter] = []
         while try statement.step() {
             found.append(
-                ParkedItem(
+                DeadLetter(
                     change: statement.int64(0), kind: statement.text(1), id: statement.text(2),
                     reason: statement.text(3)))
         }
@@ -89,7 +89,7 @@ extension StoreReader {
     }
 
     /// Returns a peer's dead letters, oldest first, as changes that can be pushed again.
-    public func parkedChanges(of address: String, limit: Int) throws(StoreError) -> [Change] {
+    public func deadLetteredChanges(of address: String, limit: Int) throws(StoreError) -> [Change] {
         guard hasChanges else { return [] }
         let letters = try database.rows(
             "SELECT change, kind, id FROM parked WHERE address = ?1 ORDER BY change LIMIT ?2",
@@ -183,13 +183,13 @@ extension StoreReader {
     public func isDeleted(_ id: String) throws(StoreError) -> Bool { try database.hasTombstone(id) }
 
     /// Whether the memory is in the archive.
-    public func isArchived(_ id: String) throws(StoreError) -> Bool { try database.archiveEnd(id) != nil }
+    public func isArchived(_ id: String) throws(StoreError) -> Bool { try database.archiveInfo(id) != nil }
 
     /// Whether peers should archive the memory too: it is archived and not live, and not merely because a peer removed
     /// another id of its title.
     public func isArchivedForPeers(_ id: String) throws(StoreError) -> Bool {
         guard try memory(id: id) == nil else { return false }
-        return try database.archiveEnd(id)?.isMerged == false
+        return try database.archiveInfo(id)?.isMerged == false
     }
 
     /// A memory as it was when it was archived.

@@ -3,7 +3,7 @@
 // Webhook delivery relies on these queries, so they must never skip an event without reporting the gap.
 
 /// A page of webhook events, and how far the change stream was scanned for them.
-public struct AnnouncementPage: Hashable, Sendable {
+public struct WebhookEventPage: Hashable, Sendable {
     /// The events. Their `before` field is not loaded.
     public var changes: [Change]
     /// The last change number that was scanned. There are no further events up to it.
@@ -23,8 +23,8 @@ extension StoreReader {
     /// - Parameters:
     ///   - number: the last change that was scanned, or 0 for none.
     ///   - limit: the maximum number of events.
-    public func announcements(after number: Int64, limit: Int) throws(StoreError) -> AnnouncementPage {
-        guard hasChanges else { return AnnouncementPage(changes: [], end: number, removedThrough: nil) }
+    public func webhookEvents(after number: Int64, limit: Int) throws(StoreError) -> WebhookEventPage {
+        guard hasChanges else { return WebhookEventPage(changes: [], end: number, removedThrough: nil) }
         let removed = try database.integer("SELECT coalesce((SELECT number FROM changes_removed), 0)")
         let newest = try database.integer("SELECT coalesce((SELECT max(number) FROM changes), 0)")
         let statement = try database.statement(
@@ -40,7 +40,7 @@ extension StoreReader {
         var found: [Change] = []
         while try statement.step() { found.append(Change(announced: statement)) }
         let isWhole = found.count < limit
-        return AnnouncementPage(
+        return WebhookEventPage(
             changes: found, end: isWhole ? max(number, removed, newest) : found.last?.number ?? number,
             removedThrough: removed > number ? removed : nil)
     }
@@ -57,7 +57,7 @@ extension StoreReader {
     }
 
     /// Returns the dead-lettered events that are scheduled for a retry, by subscription id, oldest first.
-    public func announcementsAgain(limit: Int) throws(StoreError) -> [String: [Change]] {
+    public func webhookEventsToRetry(limit: Int) throws(StoreError) -> [String: [Change]] {
         guard hasChanges else { return [:] }
         let statement = try database.statement(
             """

@@ -24,7 +24,7 @@ public struct Subscription: Hashable, Sendable {
     public static let storeEvent = "memory_store"
 
     /// The URL prefix of subscriptions that only name a namespace and have no endpoint. Nothing is delivered to them.
-    public static let unaddressed = "http://localhost/_ns/"
+    public static let placeholderURLPrefix = "http://localhost/_ns/"
 
     static let columns = Table.subscriptions.columns.joined(separator: ", ")
 
@@ -70,7 +70,7 @@ public struct Subscription: Hashable, Sendable {
     /// - Parameter trims: whether whitespace in the event list is ignored. It is false only for the outbox of feature
     ///   level 2, whose entries must replay unchanged.
     public func wants(_ event: String, namespace: String, agent: String?, trims: Bool = true) -> Bool {
-        if url.utf8.starts(with: Subscription.unaddressed.utf8) { return false }
+        if url.utf8.starts(with: Subscription.placeholderURLPrefix.utf8) { return false }
         let names = events.utf8.split { $0 == UInt8(ascii: ",") || (trims && $0 <= UInt8(ascii: " ")) }
         guard names.contains(where: { $0.elementsEqual("*".utf8) || $0.elementsEqual(event.utf8) }) else {
             return false
@@ -130,7 +130,7 @@ extension ApplyContext {
 
     /// Stores a memory and creates a webhook event for it.
     /// - Parameter caller: the agent that requested the store, even if another agent approved it.
-    func announce(_ command: StoreCommand, caller: String) throws(StoreError) -> Outcome {
+    func storeAndNotify(_ command: StoreCommand, caller: String) throws(StoreError) -> Outcome {
         guard changeCounters != nil else {
             let outcome = try store(command)
             if case .stored(let id, _, _) = outcome {
@@ -142,19 +142,19 @@ extension ApplyContext {
         }
         let approver = self.caller
         self.caller = caller
-        isAnnounced = true
+        notifiesSubscribers = true
         defer {
             self.caller = approver
-            isAnnounced = false
+            notifiesSubscribers = false
         }
         return try store(command)
     }
 
     /// - Returns: the number of retries scheduled if the update requests any, otherwise 1. It is 0 for an unknown
     ///   subscription.
-    func noteSubscriber(_ progress: SubscriberNote, at: String) throws(StoreError) -> Int {
+    func recordSubscriberProgress(_ progress: SubscriberUpdate, at: String) throws(StoreError) -> Int {
         guard var subscription = try subscription(id: progress.id) else { return 0 }
-        if let position = progress.told {
+        if let position = progress.cursor {
             // A deposed leader may report late, so the cursor never moves back.
             if let known = try cursor(of: progress.id) {
                 try update(.cursors, [.text(progress.id), .integer(max(position, known))])
@@ -163,14 +163,14 @@ extension ApplyContext {
             }
         }
         var dispatched = progress.deliveredCount
-        for change in progress.taken {
-            guard try isParked(change, of: progress.id) else { continue }
-            try remove(.parked, key: [.text(progress.id), .integer(change)])
+        for change in progress.redelivered {
+            guard try isDeadLettered(change, of: progress.id) else { continue }
+            try remove(.deadLetters, key: [.text(progress.id), .integer(change)])
             dispatched &+= 1
         }
-        for item in progress.parked {
-            let countMax = ChangeLimits.parkedOfSubscriberMax
-            _ = try park(item, of: progress.id, at: at, countMax: countMax)
+        for item in progress.deadLetters {
+            let countMax = ChangeLimits.deadLettersPerSubscriberMax
+            _ = try addDeadLetter(item, of: progress.id, at: at, countMax: countMax)
             dispatched &+= 1
             subscription.failureCount &+= 1
         }
@@ -179,14 +179,14 @@ extension ApplyContext {
             subscription.lastDispatchedAt = at
             try update(.subscriptions, subscription.values)
         }
-        guard !progress.again.isEmpty else { return 1 }
+        guard !progress.retries.isEmpty else { return 1 }
         var count = 0
-        for change in progress.again where try tellAgain(change, to: progress.id) { count += 1 }
+        for change in progress.retries where try scheduleRetry(change, to: progress.id) { count += 1 }
         return count
     }
 
     /// - Returns: false if the change is not dead-lettered, or is no longer in the stream.
-    private func tellAgain(_ change: Int64, to id: String) throws(StoreError) -> Bool {
+    private func scheduleRetry(_ change: Int64, to id: String) throws(StoreError) -> Bool {
         let columns = try row(
             """
             SELECT kind, id, reason, at FROM parked WHERE address = ?1 AND change = ?2
@@ -194,7 +194,7 @@ extension ApplyContext {
             """, [.text(id), .integer(change)]
         ) { statement -> [Value] in (0..<4).map { .text(statement.text($0)) } }
         guard let columns else { return false }
-        try update(.parked, [.text(id), .integer(change)] + columns + [.integer(1)])
+        try update(.deadLetters, [.text(id), .integer(change)] + columns + [.integer(1)])
         return true
     }
 

@@ -10,12 +10,12 @@ enum BaselineVersions {
     /// Encodes any command of versions 1 and 2, preceded by vectors.
     static let withVectors: UInt8 = 3
 
-    static func least(level: UInt16, hasVectors: Bool) -> UInt8 {
+    static func lowestVersion(level: UInt16, hasVectors: Bool) -> UInt8 {
         if hasVectors { return withVectors }
         return level < FeatureLevel.baseline ? first : second
     }
 
-    static func canSay(_ version: UInt8, level: UInt16) -> Bool {
-        level <= FeatureLevel.baseline && version == least(level: level, hasVectors: version == withVectors)
+    static func canEncode(_ version: UInt8, level: UInt16) -> Bool {
+        level <= FeatureLevel.baseline && version == lowestVersion(level: level, hasVectors: version == withVectors)
     }
 }

@@ -28,24 +28,24 @@ public enum Command: Hashable, Sendable {
     case importRows(ImportCommand)
     case subscribe(SubscribeCommand)
     case unsubscribe(UnsubscribeCommand)
-    case settle(SettleCommand)
+    case settleDeliveries(SettleDeliveriesCommand)
     case setVectors(SetVectorsCommand)
     case push(PushCommand)
-    case notePeers(NotePeersCommand)
-    case askTime(AskTimeCommand)
-    case tellTime(TellTimeCommand)
+    case recordProgress(RecordProgressCommand)
+    case requestTime(RequestTimeCommand)
+    case reportTime(ReportTimeCommand)
     case mergeRows(MergeRowsCommand)
     case migrateRows(MigrateRowsCommand)
-    case moveIn(MoveInCommand)
+    case fullImport(FullImportCommand)
     case key(KeyCommand)
     case signer(SignerCommand)
     case signedLink(SignedLinkCommand)
-    case moveSigned(MoveSignedCommand)
+    case signedImport(SignedImportCommand)
     case setPassages(SetPassagesCommand)
     case useModel(UseModelCommand)
     case modelStep(ModelStepCommand)
 
-    func accept<Visitor: CommandVisitor>(_ visitor: inout Visitor) throws(Visitor.Failure) -> Visitor.Answer {
+    func accept<Visitor: CommandVisitor>(_ visitor: inout Visitor) throws(Visitor.Failure) -> Visitor.Output {
         switch self {
         case .store(let body): try visitor.visit(body)
         case .storeBatch(let body): try visitor.visit(StoreBatchCommand(body))
@@ -71,20 +71,20 @@ public enum Command: Hashable, Sendable {
         case .importRows(let body): try visitor.visit(body)
         case .subscribe(let body): try visitor.visit(body)
         case .unsubscribe(let body): try visitor.visit(body)
-        case .settle(let body): try visitor.visit(body)
+        case .settleDeliveries(let body): try visitor.visit(body)
         case .setVectors(let body): try visitor.visit(body)
         case .push(let body) where body.storeID != nil: try visitor.visit(MnemePushCommand(body))
         case .push(let body): try visitor.visit(body)
-        case .notePeers(let body): try visitor.visit(body)
-        case .askTime(let body): try visitor.visit(body)
-        case .tellTime(let body): try visitor.visit(body)
+        case .recordProgress(let body): try visitor.visit(body)
+        case .requestTime(let body): try visitor.visit(body)
+        case .reportTime(let body): try visitor.visit(body)
         case .mergeRows(let body): try visitor.visit(body)
         case .migrateRows(let body): try visitor.visit(body)
-        case .moveIn(let body): try visitor.visit(body)
+        case .fullImport(let body): try visitor.visit(body)
         case .key(let body): try visitor.visit(body)
         case .signer(let body): try visitor.visit(body)
         case .signedLink(let body): try visitor.visit(body)
-        case .moveSigned(let body): try visitor.visit(body)
+        case .signedImport(let body): try visitor.visit(body)
         case .setPassages(let body): try visitor.visit(body)
         case .useModel(let body): try visitor.visit(body)
         case .modelStep(let body): try visitor.visit(body)
@@ -118,20 +118,20 @@ public enum Command: Hashable, Sendable {
         CommandDecoder(Command.importRows),
         CommandDecoder(Command.subscribe),
         CommandDecoder(Command.unsubscribe),
-        CommandDecoder(Command.settle),
+        CommandDecoder(Command.settleDeliveries),
         CommandDecoder(Command.setVectors),
         CommandDecoder(Command.push),
         CommandDecoder { (body: MnemePushCommand) in .push(body.push) },
-        CommandDecoder(Command.notePeers),
-        CommandDecoder(Command.askTime),
-        CommandDecoder(Command.tellTime),
+        CommandDecoder(Command.recordProgress),
+        CommandDecoder(Command.requestTime),
+        CommandDecoder(Command.reportTime),
         CommandDecoder(Command.mergeRows),
         CommandDecoder(Command.migrateRows),
-        CommandDecoder(Command.moveIn),
+        CommandDecoder(Command.fullImport),
         CommandDecoder(Command.key),
         CommandDecoder(Command.signer),
         CommandDecoder(Command.signedLink),
-        CommandDecoder(Command.moveSigned),
+        CommandDecoder(Command.signedImport),
         CommandDecoder(Command.setPassages),
         CommandDecoder(Command.useModel),
         CommandDecoder(Command.modelStep),

@@ -35,7 +35,7 @@ public enum CommandCodec {
     /// is its version; versions 1 to 3 are in `BaselineVersions`.
     static let withCaller: UInt8 = 4
     /// The version that adds `CommandOptions` after the caller name.
-    static let withTerms: UInt8 = 5
+    static let withOptions: UInt8 = 5
     /// The latest version, which adds a credential after the caller name, optionally followed by `CommandOptions`.
     public static let version: UInt8 = 6
 
@@ -56,9 +56,9 @@ public enum CommandCodec {
             writer.optionalText(envelope.caller)
             if let credential = envelope.credential {
                 credential.write(to: &writer)
-                writer.byte(envelope.terms == nil ? 0 : 1)
+                writer.byte(envelope.options == nil ? 0 : 1)
             }
-            envelope.terms?.write(to: &writer)
+            envelope.options?.write(to: &writer)
         } else {
             envelope.vectors?.write(to: &writer)
         }
@@ -71,8 +71,8 @@ public enum CommandCodec {
     private static func version(of envelope: CommandEnvelope) -> UInt8 {
         if envelope.credential != nil { return version }
         let level = envelope.featureLevel
-        if level >= FeatureLevel.changes { return envelope.terms == nil ? withCaller : withTerms }
-        return BaselineVersions.least(level: level, hasVectors: envelope.vectors != nil)
+        if level >= FeatureLevel.changeStream { return envelope.options == nil ? withCaller : withOptions }
+        return BaselineVersions.lowestVersion(level: level, hasVectors: envelope.vectors != nil)
     }
 
     /// Throws exactly when `decode(encode(envelope))` would.
@@ -109,12 +109,12 @@ public enum CommandCodec {
             vectors = try TextVectors(from: &reader)
         }
         let credential = found == version ? try Credential(from: &reader) : nil
-        let hasOptions = found == version ? try reader.bool("options") : found == withTerms
-        let options = hasOptions ? try CommandTerms(from: &reader) : nil
+        let hasOptions = found == version ? try reader.bool("options") : found == withOptions
+        let options = hasOptions ? try CommandOptions(from: &reader) : nil
         let kindOffset = reader.offset
         let kindByte = try reader.byte("command type")
         guard let decoder = CommandDecoder.byNumber[Int(kindByte)],
-            found >= withCaller || BaselineVersions.canSay(found, level: decoder.featureLevel)
+            found >= withCaller || BaselineVersions.canEncode(found, level: decoder.featureLevel)
         else {
             throw CodecError(
                 message: "command type \(kindByte) of version \(found) is unknown to this build", offset: kindOffset)
@@ -126,7 +126,7 @@ public enum CommandCodec {
         try reader.finish()
         var envelope = CommandEnvelope(
             timeNanoseconds: time, idempotency: idempotency, command: command, vectors: vectors, caller: caller)
-        envelope.terms = options
+        envelope.options = options
         envelope.credential = credential
         // Each command has one canonical encoding, so that equal commands have equal bytes.
         guard version(of: envelope) == found else {

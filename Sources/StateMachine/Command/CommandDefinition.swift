@@ -9,7 +9,7 @@ protocol CommandDefinition: CommandBody {
     static var featureLevel: UInt16 { get }
 
     /// Replaces each namespace in the command with the Unicode spelling that the store already uses for it.
-    mutating func spellNamespaces(in context: ApplyContext) throws(StoreError)
+    mutating func normalizeNamespaces(in context: ApplyContext) throws(StoreError)
 
     /// Executes the command. It must check every reason to refuse before changing a row, because a single command is
     /// never rolled back.
@@ -18,15 +18,15 @@ protocol CommandDefinition: CommandBody {
 }
 
 extension CommandDefinition {
-    mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {}
+    mutating func normalizeNamespaces(in context: ApplyContext) throws(StoreError) {}
 }
 
 /// Gives generic access to the definition inside a `Command`. Using an existential instead would allocate on every
 /// access.
 protocol CommandVisitor {
-    associatedtype Answer
+    associatedtype Output
     associatedtype Failure: Error = Never
-    mutating func visit<Definition: CommandDefinition>(_ command: Definition) throws(Failure) -> Answer
+    mutating func visit<Definition: CommandDefinition>(_ command: Definition) throws(Failure) -> Output
 }
 
 /// Decodes the command with a given number and wraps it in its `Command` case.

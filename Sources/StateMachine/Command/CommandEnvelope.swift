@@ -12,7 +12,7 @@ public struct CommandEnvelope: Hashable, Sendable {
     /// nil, the agent named in the command applies.
     public var caller: String?
     /// The request's options, or nil if it has none or the proposer had not reached feature level 4.
-    public var terms: CommandTerms?
+    public var options: CommandOptions?
     /// How the caller authenticated, or nil if a node proposed the command itself or the proposer knew of no access
     /// keys.
     public var credential: Credential?
@@ -29,9 +29,9 @@ public struct CommandEnvelope: Hashable, Sendable {
 
     /// The feature level that the cluster must reach before this envelope may be proposed.
     public var featureLevel: UInt16 {
-        if credential != nil { return max(command.featureLevel, FeatureLevel.keys) }
-        if terms != nil { return max(command.featureLevel, FeatureLevel.rules) }
-        let least = caller != nil ? FeatureLevel.changes : vectors != nil ? FeatureLevel.baseline : 0
+        if credential != nil { return max(command.featureLevel, FeatureLevel.accessKeys) }
+        if options != nil { return max(command.featureLevel, FeatureLevel.policyEnforcement) }
+        let least = caller != nil ? FeatureLevel.changeStream : vectors != nil ? FeatureLevel.baseline : 0
         return max(command.featureLevel, least)
     }
 }

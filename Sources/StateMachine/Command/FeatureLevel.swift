@@ -2,23 +2,23 @@
 /// decreases.
 public enum FeatureLevel {
     /// Level 0, at which every log begins: memories and registers.
-    static let founding: UInt16 = 0
+    static let initial: UInt16 = 0
     /// Level 2, that of the first release: links, archive, governance, subscriptions and vectors.
     public static let baseline: UInt16 = 2
     /// Level 3 adds the change stream, peers, caller names, the agreed time, and the guarantees of
     /// `Meta.hasLevel3Rules`.
-    public static let changes: UInt16 = 3
+    public static let changeStream: UInt16 = 3
     /// Level 4 adds `CommandOptions`, policy and visibility checks for every command, explicit expiries, and link
     /// history.
-    public static let rules: UInt16 = 4
+    public static let policyEnforcement: UInt16 = 4
     /// Level 5 adds access keys with their permissions, command credentials, and signatures.
-    public static let keys: UInt16 = 5
+    public static let accessKeys: UInt16 = 5
     /// Level 6 adds the cluster-wide embedding model, passages of long memories, and vectors of 16-bit floats.
-    public static let models: UInt16 = 6
+    public static let embeddingModels: UInt16 = 6
     // Level 7 adds the log's compression dictionary and does not change the store.
     /// Level 8 adds reversible peer merges and corrected rules for the agreed time and access keys. They prevent peers,
     /// wrong clocks and other teams from destroying or exposing data.
-    public static let integrity: UInt16 = 8
+    public static let mergeAndAuthFixes: UInt16 = 8
     /// The highest level that this build supports.
-    public static let max = integrity
+    public static let max = mergeAndAuthFixes
 }

@@ -63,7 +63,7 @@ public enum Outcome: Hashable, Sendable {
     // From feature level 4 on.
 
     /// One step of a removal removed `count` rows. More may remain, and the next step continues at the cursor.
-    case unfinished(count: Int, RemovalPlace)
+    case unfinished(count: Int, RemovalCursor)
 }
 
 /// Counts the results of the items of a push, in the same way as v0.6.3.

@@ -253,7 +253,7 @@ public enum OutcomeCodec {
             return .decided(memoryID: id, by: try reader.text("decider"))
         case .promoted: return .promoted(id: try reader.text("id"))
         case .linked: return .linked(created: try reader.bool("created"))
-        case .unfinished: return .unfinished(count: try reader.integer("count"), try RemovalPlace(from: &reader))
+        case .unfinished: return .unfinished(count: try reader.integer("count"), try RemovalCursor(from: &reader))
         case .counted: return .counted(try reader.integer("count"))
         case .invalidated: return .invalidated(previous: try reader.optionalText("previous"))
         case .entity:

@@ -10,7 +10,7 @@ public struct RemovalStep: CommandBody {
     /// The step ends with the row that brings its total cost to this limit.
     public var bytesMax: Int
     /// The position at which the previous step stopped, or nil for the first step.
-    public var place: RemovalPlace?
+    public var cursor: RemovalCursor?
 
     public init(bytesMax: Int) { self.bytesMax = bytesMax }
 
@@ -18,17 +18,17 @@ public struct RemovalStep: CommandBody {
 
     func write(to writer: inout ByteWriter) {
         writer.signed(Int64(bytesMax))
-        writer.optional(place) { $1.write(to: &$0) }
+        writer.optional(cursor) { $1.write(to: &$0) }
     }
     init(from reader: inout ByteReader) throws(CodecError) {
         bytesMax = try reader.integer("step size")
         guard bytesMax > 0 else { throw reader.failure("step size: \(bytesMax) is not positive") }
-        place = try reader.optional("cursor") { reader throws(CodecError) in try RemovalPlace(from: &reader) }
+        cursor = try reader.optional("cursor") { reader throws(CodecError) in try RemovalCursor(from: &reader) }
     }
 }
 
 /// The position at which a stepwise removal continues. It is opaque outside of apply.
-public struct RemovalPlace: CommandBody {
+public struct RemovalCursor: CommandBody {
     /// The log index of the first step. Rows written after it are not removed.
     var firstIndex: UInt64
     /// The last row number that a forget has examined.

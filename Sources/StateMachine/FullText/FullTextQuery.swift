@@ -9,12 +9,12 @@ public enum SearchText {
     /// Whether the text contains a letter, digit or emoji after FTS5 syntax and operators are removed.
     public static func hasWords(_ text: String) -> Bool {
         FullTextQuery.phrases(text).contains { word in
-            word.unicodeScalars.contains { isOfWord($0) || LetterTable.isSign($0.value) }
+            word.unicodeScalars.contains { isTokenCharacter($0) || CharacterTable.isSymbol($0.value) }
         }
     }
 
     /// Whether the unicode61 tokenizer treats this scalar as part of a token.
-    static func isOfWord(_ scalar: Unicode.Scalar) -> Bool {
+    static func isTokenCharacter(_ scalar: Unicode.Scalar) -> Bool {
         switch scalar.properties.generalCategory {
         case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter, .decimalNumber,
             .letterNumber, .otherNumber, .privateUse:
@@ -62,7 +62,7 @@ enum FullTextQuery {
         let scalars = phrase.unicodeScalars
         var isInside = false
         for index in scalars.indices {
-            let isOfWord = SearchText.isOfWord(scalars[index])
+            let isOfWord = SearchText.isTokenCharacter(scalars[index])
             if isOfWord, !isInside {
                 if left == 0 { return String(scalars[..<index]) }
                 left -= 1

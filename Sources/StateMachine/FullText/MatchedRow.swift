@@ -76,7 +76,7 @@ struct MatchedRow {
             let code = withUnsafeMutablePointer(to: &counts) { counts in
                 interface.pointee.xTokenize(row, text, length, counts) { counts, flags, token, length, _, _ in
                     counts?.assumingMemoryBound(to: PhraseCounts.self).pointee.add(
-                        MatchedRow.bytes(token, length), isBeside: flags & FTS5_TOKEN_COLOCATED != 0)
+                        MatchedRow.bytes(token, length), isColocated: flags & FTS5_TOKEN_COLOCATED != 0)
                     return SQLITE_OK
                 }
             }

@@ -11,20 +11,20 @@ struct PhraseCounts {
         var word: Int
         var tokens: [Token]
     }
-    private struct Begun {
+    private struct PartialMatch {
         var phrase: Int
         var found: Int
     }
     private var phrases: [Phrase] = []
     /// Indexes into `phrases`, keyed by the phrase's first token.
-    private var beginning: [Token: [Int]] = [:]
+    private var phrasesByFirstToken: [Token: [Int]] = [:]
     /// Indexed by `quickHash`: whether any phrase starts with a token that has this hash. It rules out most tokens of a
     /// text.
-    private var isTraitKnown = [Bool](repeating: false, count: 1 << 10)
+    private var prefilter = [Bool](repeating: false, count: 1 << 10)
     /// `waiting` holds the partial matches that the current token may extend, and `advanced` holds those for the next
     /// token.
-    private var waiting: [Begun] = []
-    private var begun: [Begun] = []
+    private var waiting: [PartialMatch] = []
+    private var advanced: [PartialMatch] = []
     /// The frequency of each term, summed over its forms.
     private(set) var occurrences: [Int]
     /// The number of tokens read so far.
@@ -38,47 +38,47 @@ struct PhraseCounts {
     /// - Parameter tokens: the form's tokens. A form without tokens never matches.
     mutating func look(for tokens: [Token], word: Int) {
         guard let first = tokens.first else { return }
-        beginning[first, default: []].append(phrases.count)
+        phrasesByFirstToken[first, default: []].append(phrases.count)
         phrases.append(Phrase(word: word, tokens: tokens))
-        first.withUnsafeBytes { isTraitKnown[trait($0)] = true }
+        first.withUnsafeBytes { prefilter[quickHash($0)] = true }
     }
 
     /// Consumes the next token of the text.
     /// - Parameter isColocated: whether it has the same position as the previous token, as the longer n-grams of a
     ///   script without spaces do.
-    mutating func add(_ bytes: UnsafeRawBufferPointer, isBeside: Bool = false) {
-        if !isBeside {
+    mutating func add(_ bytes: UnsafeRawBufferPointer, isColocated: Bool = false) {
+        if !isColocated {
             length += 1
-            swap(&waiting, &begun)
-            begun.removeAll(keepingCapacity: true)
+            swap(&waiting, &advanced)
+            advanced.removeAll(keepingCapacity: true)
         }
-        guard !waiting.isEmpty || isTraitKnown[trait(bytes)] else { return }
+        guard !waiting.isEmpty || prefilter[quickHash(bytes)] else { return }
         comparisons += waiting.count
         let token = Token(bytes)
         for one in waiting where phrases[one.phrase].tokens[one.found] == token { advance(one) }
-        for phrase in beginning[token] ?? [] { advance(Begun(phrase: phrase, found: 0)) }
+        for phrase in phrasesByFirstToken[token] ?? [] { advance(PartialMatch(phrase: phrase, found: 0)) }
     }
 
     /// Hashes a token's length and three of its bytes into an index for `prefilter`.
-    private func trait(_ token: UnsafeRawBufferPointer) -> Int {
+    private func quickHash(_ token: UnsafeRawBufferPointer) -> Int {
         guard let first = token.first, let last = token.last else { return 0 }
         let bytes = Int(first) &* 961 &+ Int(last) &* 31 &+ Int(token[token.count / 2])
-        return (bytes &* 7 &+ token.count) & (isTraitKnown.count - 1)
+        return (bytes &* 7 &+ token.count) & (prefilter.count - 1)
     }
 
-    private mutating func advance(_ one: Begun) {
+    private mutating func advance(_ one: PartialMatch) {
         let phrase = phrases[one.phrase]
         if one.found + 1 == phrase.tokens.count {
             occurrences[phrase.word] += 1
         } else {
-            begun.append(Begun(phrase: one.phrase, found: one.found + 1))
+            advanced.append(PartialMatch(phrase: one.phrase, found: one.found + 1))
         }
     }
 
     /// Discards partial matches, because a phrase cannot span two columns.
     mutating func endColumn() {
         waiting.removeAll(keepingCapacity: true)
-        begun.removeAll(keepingCapacity: true)
+        advanced.removeAll(keepingCapacity: true)
     }
 
     /// Resets the counts for another text.

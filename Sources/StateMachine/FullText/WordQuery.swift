@@ -9,14 +9,15 @@ enum WordQuery {
 
     /// - Parameter isLoose: in scripts without spaces, makes each n-gram a separate phrase, like the words of other
     ///   scripts.
-    static func make(_ text: String, join: FullTextQuery.Join, isLoose: Bool = false, _ segmenter: WordCutter) -> String
-    {
+    static func make(
+        _ text: String, join: FullTextQuery.Join, isLoose: Bool = false, _ segmenter: TextSegmenter
+    ) -> String {
         var left = FullTextQuery.wordsMax
         var phrases: [String] = []
         // Remove duplicate phrases, because FTS5 would search for each one separately.
         var known: Set<[[UInt8]]> = []
         for phrase in self.phrases(text) {
-            for part in isLoose ? segmenter.pieces(of: phrase) : [phrase] {
+            for part in isLoose ? segmenter.segments(of: phrase) : [phrase] {
                 var part = part
                 let words = segmenter.words(of: part)
                 guard !words.isEmpty, known.insert(words).inserted else { continue }

@@ -23,7 +23,7 @@ final class WordRank {
 
     private var words: [Word] = []
     /// The tokenizer of the current full-text index; nil for the old index, which tokenizes through FTS5.
-    private var cutter: WordCutter?
+    private var segmenter: TextSegmenter?
     /// The average number of tokens per row. Unless the caller supplies it, it is read at the first row of a query.
     private var averageLength: Double?
     /// The term frequency counter, created when the first text is read.
@@ -32,7 +32,7 @@ final class WordRank {
     private var bytesRead = 0
     /// If a matched row's score cannot exceed this threshold, an upper bound is returned instead, which avoids looking
     /// up the row's length.
-    var rankOfNoInterest = -Double.infinity
+    var pruningThreshold = -Double.infinity
     /// Returns a matched row's token count if it is known without a lookup.
     var knownLength: (Int64) -> Int? = { _ in nil }
     /// The frequency of each term in the row that is being scored.
@@ -63,14 +63,15 @@ final class WordRank {
     ///   - segmenter: the tokenizer of the current full-text index; nil for the old index.
     ///   - averageLength: the average number of tokens per row; nil uses the average of all rows.
     func with<Result>(
-        _ words: [Word], _ segmenter: WordCutter?, averageLength: Double? = nil, _ body: () throws(StoreError) -> Result
+        _ words: [Word], _ segmenter: TextSegmenter?, averageLength: Double? = nil,
+        _ body: () throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
         self.words = words
-        self.cutter = segmenter
+        self.segmenter = segmenter
         self.averageLength = averageLength
         counts = nil
         bytesRead = 0
-        rankOfNoInterest = -.infinity
+        pruningThreshold = -.infinity
         occurrences = Array(repeating: 0, count: words.count)
         defer {
             self.words = []
@@ -93,24 +94,24 @@ final class WordRank {
         }
         // Shorter rows score higher, so length 0 gives an upper bound.
         let rankMax = rank(occurrences, length: 0)
-        if rankMax <= rankOfNoInterest { return rankMax }
+        if rankMax <= pruningThreshold { return rankMax }
         return rank(occurrences, length: try row.length(known: knownLength(row.number)))
     }
 
     /// Whether `rank(ofColumnsOf:)` can be used. That requires `word_rank` to have read one row, which initializes the
     /// counter and the average length.
-    var readsColumns: Bool { cutter != nil && counts != nil }
+    var readsColumns: Bool { segmenter != nil && counts != nil }
 
     /// Computes the same score as `word_rank`, without the cursor that FTS5 would open and close for each row.
     /// - Parameter row: a statement whose current row has the columns title, content and tags.
     func rank(ofColumnsOf row: Statement) -> Double {
-        guard let cutter, var counts = counts.take() else {
+        guard let segmenter, var counts = counts.take() else {
             preconditionFailure("`readsColumns` must be true before this call")
         }
         for column: Int32 in 0..<3 {
             row.withBytes(column) { text in
-                _ = cutter.cut(text, for: .text) { word, isColocated in
-                    counts.add(word, isBeside: isColocated)
+                _ = segmenter.tokenize(text, for: .document) { word, isColocated in
+                    counts.add(word, isColocated: isColocated)
                     return 0
                 }
                 bytesRead += text.count
@@ -150,7 +151,7 @@ final class WordRank {
     }
 
     private func tokens(of form: String, _ row: MatchedRow) throws(FullTextError) -> [PhraseCounts.Token] {
-        if let cutter { return cutter.words(of: form) }
+        if let segmenter { return segmenter.words(of: form) }
         return try row.tokens(of: form)
     }
 

@@ -9,7 +9,7 @@ enum WordTokenizer {
     /// during the migration.
     static let name = "mneme_words_1"
 
-    static func register(_ handle: OpaquePointer, _ segmenter: WordCutter) -> Int32 {
+    static func register(_ handle: OpaquePointer, _ segmenter: TextSegmenter) -> Int32 {
         guard let fullText = mneme_sqlite_fts5(handle) else { return SQLITE_ERROR }
         var methods = fts5_tokenizer(
             xCreate: { segmenter, _, _, tokenizer in
@@ -21,11 +21,11 @@ enum WordTokenizer {
             xDelete: { _ in },
             xTokenize: { tokenizer, context, flags, text, length, receive in
                 guard let tokenizer, let receive else { return SQLITE_ERROR }
-                let segmenter = Unmanaged<WordCutter>.fromOpaque(UnsafeRawPointer(tokenizer)).takeUnretainedValue()
+                let segmenter = Unmanaged<TextSegmenter>.fromOpaque(UnsafeRawPointer(tokenizer)).takeUnretainedValue()
                 let bytes = UnsafeRawBufferPointer(start: text, count: text == nil ? 0 : Int(length))
                 var positionCount = 0
-                defer { segmenter.placeCount &+= positionCount }
-                return segmenter.cut(bytes, for: flags & FTS5_TOKENIZE_QUERY == 0 ? .text : .question) {
+                defer { segmenter.positionCount &+= positionCount }
+                return segmenter.tokenize(bytes, for: flags & FTS5_TOKENIZE_QUERY == 0 ? .document : .query) {
                     word, isColocated in
                     if !isColocated { positionCount += 1 }
                     // Byte offsets are passed as 0, because no query uses them.

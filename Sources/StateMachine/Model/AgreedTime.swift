@@ -4,7 +4,7 @@
 /// and never trusts a single clock when there are several voters.
 public struct AgreedTime: Hashable, Sendable {
     /// One voter's clock reading.
-    public struct Answer: Hashable, Sendable {
+    public struct ClockReading: Hashable, Sendable {
         public var node: UInt64
         public var nanoseconds: Int64
     }
@@ -17,7 +17,7 @@ public struct AgreedTime: Hashable, Sendable {
     public var round: UInt64 = 0
     public var voters: [UInt64] = []
     /// The clock readings of the current round.
-    public var answers: [Answer] = []
+    public var readings: [ClockReading] = []
     /// The last agreed time in nanoseconds since 1970, and the round that produced it. Both are 0 before the first
     /// agreement.
     public var nanoseconds: Int64 = 0
@@ -27,31 +27,31 @@ public struct AgreedTime: Hashable, Sendable {
 
     /// Whether a majority of the voters has reported but their clocks disagree. A further reading may still produce
     /// agreement.
-    public var isDisputed: Bool { round > agreedRound && answers.count > voters.count / 2 }
+    public var isDisputed: Bool { round > agreedRound && readings.count > voters.count / 2 }
 
     /// Whether the open round has no readings yet, as when all voters distrust their clocks after a long downtime.
-    var isUnanswered: Bool { round > agreedRound && answers.isEmpty }
+    var isUnanswered: Bool { round > agreedRound && readings.isEmpty }
 
     /// Whether a command may use `instant` as a cutoff for removing data. A time too far ahead of the agreed time comes
     /// from a wrong clock.
-    public func covers(_ instant: Int64) -> Bool {
+    public func allowsCutoff(_ instant: Int64) -> Bool {
         agreedRound == 0 || Timestamp.difference(instant, nanoseconds) <= Self.aheadNanosecondsMax
     }
 
-    mutating func ask(round: UInt64, voters: [UInt64]) {
+    mutating func startRound(round: UInt64, voters: [UInt64]) {
         self.round = round
         self.voters = voters
-        answers = []
+        readings = []
     }
 
     /// Adds a voter's reading, and updates the agreed time if a majority is now within the tolerance.
     /// - Returns: false if the round is not open, the node is not a voter, or it has already reported.
-    mutating func tell(_ answer: Answer, round: UInt64) -> Bool {
+    mutating func addReading(_ answer: ClockReading, round: UInt64) -> Bool {
         guard round == self.round, agreedRound < round, voters.contains(answer.node),
-            !answers.contains(where: { $0.node == answer.node })
+            !readings.contains(where: { $0.node == answer.node })
         else { return false }
-        answers.append(answer)
-        let times = answers.map(\.nanoseconds).sorted()
+        readings.append(answer)
+        let times = readings.map(\.nanoseconds).sorted()
         let majority = voters.count / 2 + 1
         guard times.count >= majority else { return true }
         for start in 0...(times.count - majority) {
@@ -71,7 +71,7 @@ extension AgreedTime {
     var values: [Value] {
         [
             .integer(1), .integer(Int64(bitPattern: round)), .text(voters.map { "\($0)" }.joined(separator: ",")),
-            .text(answers.map { "\($0.node)=\($0.nanoseconds)" }.joined(separator: ",")), .integer(nanoseconds),
+            .text(readings.map { "\($0.node)=\($0.nanoseconds)" }.joined(separator: ",")), .integer(nanoseconds),
             .integer(Int64(bitPattern: agreedRound)),
         ]
     }
@@ -79,10 +79,10 @@ extension AgreedTime {
     init(_ statement: Statement) {
         round = UInt64(bitPattern: statement.int64(1))
         voters = statement.text(2).split(separator: ",").compactMap { UInt64($0) }
-        answers = statement.text(3).split(separator: ",").compactMap { pair in
+        readings = statement.text(3).split(separator: ",").compactMap { pair in
             let parts = pair.split(separator: "=")
             guard parts.count == 2, let node = UInt64(parts[0]), let time = Int64(parts[1]) else { return nil }
-            return Answer(node: node, nanoseconds: time)
+            return ClockReading(node: node, nanoseconds: time)
         }
         nanoseconds = statement.int64(4)
         agreedRound = UInt64(bitPattern: statement.int64(5))

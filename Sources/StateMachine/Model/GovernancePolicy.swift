@@ -21,10 +21,10 @@ public struct GovernancePolicy: Hashable, Sendable {
     public var delete: Level
     public var approver: Approver
     /// Whether the namespace accepts only signed memories. The JSON key is `attested`.
-    public var demandsSignature = false
+    public var requiresSignature = false
 
     /// The policy that the API displays for a namespace that has none. It is not enforced.
-    public static let shown = GovernancePolicy(write: .any, promote: .any, delete: .owner, approver: .human)
+    public static let displayDefault = GovernancePolicy(write: .any, promote: .any, delete: .owner, approver: .human)
 
     public init(write: Level, promote: Level, delete: Level, approver: Approver) {
         self.write = write
@@ -34,55 +34,55 @@ public struct GovernancePolicy: Hashable, Sendable {
     }
 
     /// The reason why a JSON value is not a valid policy.
-    public struct Problem: Error, Hashable, Sendable {
+    public struct ParseError: Error, Hashable, Sendable {
         public var reason: String
     }
 
     /// The reason why this policy may not be set through the API, or nil if it may. Such a policy is still enforced if
     /// it was written directly into a memory's metadata.
-    public var invalidity: String? {
+    public var validationError: String? {
         approver == .consensus(0) ? "consensus quorum must be >= 1" : nil
     }
 
     /// Parses a policy and checks only its structure (see `validationError`). Unknown keys are ignored.
-    public init(_ value: JSONValue) throws(Problem) {
-        guard let object = value.objectValue else { throw Problem(reason: "must be an object") }
-        guard let write = object["write"] else { throw Problem(reason: "write is required") }
+    public init(_ value: JSONValue) throws(ParseError) {
+        guard let object = value.objectValue else { throw ParseError(reason: "must be an object") }
+        guard let write = object["write"] else { throw ParseError(reason: "write is required") }
         self.write = try GovernancePolicy.level(write, "write")
-        demandsSignature = object["attested"]?.boolValue ?? false
+        requiresSignature = object["attested"]?.boolValue ?? false
         promote =
-            try object["promote"].map { value throws(Problem) in
+            try object["promote"].map { value throws(ParseError) in
                 try GovernancePolicy.level(value, "promote")
             } ?? .any
         delete =
-            try object["delete"].map { value throws(Problem) in
+            try object["delete"].map { value throws(ParseError) in
                 try GovernancePolicy.level(value, "delete")
             } ?? .owner
         approver =
-            try object["approver"].map { value throws(Problem) in
+            try object["approver"].map { value throws(ParseError) in
                 try GovernancePolicy.approver(value)
             } ?? .human
     }
 
-    private static func level(_ value: JSONValue, _ key: String) throws(Problem) -> Level {
+    private static func level(_ value: JSONValue, _ key: String) throws(ParseError) -> Level {
         guard let text = value.stringValue, let level = Level(rawValue: text) else {
             let known = Level.allCases.map(\.rawValue).joined(separator: ", ")
-            throw Problem(reason: "\(key) must be one of \(known)")
+            throw ParseError(reason: "\(key) must be one of \(known)")
         }
         return level
     }
 
-    private static func approver(_ value: JSONValue) throws(Problem) -> Approver {
+    private static func approver(_ value: JSONValue) throws(ParseError) -> Approver {
         if value.stringValue == "human" { return .human }
         if let object = value.objectValue, object.count == 1 {
             if let agent = object["agent"]?.stringValue { return .agent(agent) }
             if let count = object["consensus"]?.integerValue {
-                guard count >= 0 else { throw Problem(reason: "consensus quorum must be >= 1") }
-                guard count <= Int(UInt32.max) else { throw Problem(reason: "consensus quorum is too large") }
+                guard count >= 0 else { throw ParseError(reason: "consensus quorum must be >= 1") }
+                guard count <= Int(UInt32.max) else { throw ParseError(reason: "consensus quorum is too large") }
                 return .consensus(count)
             }
         }
-        throw Problem(reason: "approver must be \"human\", {\"agent\": id} or {\"consensus\": n}")
+        throw ParseError(reason: "approver must be \"human\", {\"agent\": id} or {\"consensus\": n}")
     }
 
     public var json: JSONValue {
@@ -94,7 +94,7 @@ public struct GovernancePolicy: Hashable, Sendable {
             }
         var object = JSONObject()
         object["approver"] = approver
-        object["attested"] = demandsSignature ? .bool(true) : nil
+        object["attested"] = requiresSignature ? .bool(true) : nil
         object["delete"] = .string(delete.rawValue)
         object["promote"] = .string(promote.rawValue)
         object["write"] = .string(write.rawValue)

@@ -56,8 +56,8 @@ public struct Passages: Sendable {
             var end = start + Self.lengthBytes
             if index > 0 { start = Self.boundary(in: bytes, from: start, step: 1) }
             if index < count - 1 { end = Self.boundary(in: bytes, from: end, step: -1) }
-            while start < end, Self.isBlank(bytes[start]) { start += 1 }
-            while start < end, Self.isBlank(bytes[end - 1]) { end -= 1 }
+            while start < end, Self.isWhitespace(bytes[start]) { start += 1 }
+            while start < end, Self.isWhitespace(bytes[end - 1]) { end -= 1 }
             return String(decoding: bytes[start..<end], as: UTF8.self)
         }
     }
@@ -65,9 +65,9 @@ public struct Passages: Sendable {
     /// Returns the nearest sentence boundary, falling back to a word boundary and then to a character boundary.
     private static func boundary(in bytes: UnsafeBufferPointer<UInt8>, from first: Int, step: Int) -> Int {
         let offsets = stride(from: first, to: first + step * trimBytesMax, by: step)
-        return offsets.first { bytes[$0] == 0x0a || (isBlank(bytes[$0]) && ".?!".utf8.contains(bytes[$0 - 1])) }
-            ?? offsets.first { isBlank(bytes[$0]) } ?? offsets.first { bytes[$0] & 0xc0 != 0x80 } ?? first
+        return offsets.first { bytes[$0] == 0x0a || (isWhitespace(bytes[$0]) && ".?!".utf8.contains(bytes[$0 - 1])) }
+            ?? offsets.first { isWhitespace(bytes[$0]) } ?? offsets.first { bytes[$0] & 0xc0 != 0x80 } ?? first
     }
 
-    private static func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || (0x09...0x0d).contains(byte) }
+    private static func isWhitespace(_ byte: UInt8) -> Bool { byte == 0x20 || (0x09...0x0d).contains(byte) }
 }

@@ -6,11 +6,11 @@ enum Authorship {
     static let writerKey = "updated_by"
 
     /// Whether the agent id is a real name. An anonymous caller gets a new id for each request, and so owns nothing.
-    static func isName(_ agent: String) -> Bool { !agent.isEmpty && !agent.utf8.starts(with: "anonymous:req-".utf8) }
+    static func isNamed(_ agent: String) -> Bool { !agent.isEmpty && !agent.utf8.starts(with: "anonymous:req-".utf8) }
 
     /// Returns an agent name without its `:pid-` suffix. The CLI and `mneme mcp` generate a name for each process, and
     /// this prefix is the same across runs.
-    static func lastingPart(of name: String) -> String {
+    static func withoutProcessID(of name: String) -> String {
         guard ["ai:", "host:", "anonymous:"].contains(where: { name.utf8.starts(with: $0.utf8) }),
             let process = name.utf8.firstRange(of: ":pid-".utf8)
         else { return name }
@@ -18,14 +18,14 @@ enum Authorship {
     }
 
     /// Whether two names refer to the same agent, or to two runs of one client on one host.
-    static func isSame(_ first: String?, _ second: String) -> Bool {
-        first.map { lastingPart(of: $0).hasSameBytes(as: lastingPart(of: second)) } ?? false
+    static func isSameAgent(_ first: String?, _ second: String) -> Bool {
+        first.map { withoutProcessID(of: $0).hasSameBytes(as: withoutProcessID(of: second)) } ?? false
     }
 
     /// Returns the metadata for an overwritten memory, with `updated_by` and the entity kind maintained.
     static func metadata(of new: Memory, over old: Memory, by writer: String?) -> String {
         // Fast path without parsing: most metadata holds only the author, who is also the writer.
-        let name = writer.flatMap { isName($0) ? $0 + "\"" : nil } ?? "anonymous:req-"
+        let name = writer.flatMap { isNamed($0) ? $0 + "\"" : nil } ?? "anonymous:req-"
         if old.metadata.utf8.starts(with: ("{\"agent_id\":\"" + name).utf8),
             !old.metadata.utf8.contains(UInt8(ascii: ","))
         {
@@ -37,7 +37,7 @@ enum Authorship {
         if before["kind"]?.stringValue == EntityRow.kind, sent["kind"] == nil { after["kind"] = before["kind"] }
         if new.content.hasSameBytes(as: old.content), new.title.hasSameBytes(as: old.title) {
             after[writerKey] = sent[writerKey] ?? before[writerKey]
-        } else if let writer, let author = before["agent_id"]?.stringValue, isName(author) || isName(writer) {
+        } else if let writer, let author = before["agent_id"]?.stringValue, isNamed(author) || isNamed(writer) {
             if !author.hasSameBytes(as: writer) {
                 after[writerKey] = .string(writer)
             } else if sent[writerKey] == before[writerKey] {
@@ -72,7 +72,7 @@ enum Authorship {
 
 extension Memory {
     /// The `agent_id` in the metadata, or nil if it is missing or anonymous.
-    var author: String? { MetadataFields(metadata: metadata).agentID.flatMap { Authorship.isName($0) ? $0 : nil } }
+    var author: String? { MetadataFields(metadata: metadata).agentID.flatMap { Authorship.isNamed($0) ? $0 : nil } }
 }
 
 /// Agent-to-agent messages, which are stored as memories in the recipient's inbox namespace.
@@ -81,7 +81,7 @@ public enum MessageRow {
     private static let subjectKey = "message_title"
     /// The subject is cut to this length, so that the title stays valid after the id is appended.
     private static let subjectScalarsMax = 380
-    static let isNoneSQL = "memories.namespace NOT GLOB '\(prefix)*'"
+    static let isNotMessageSQL = "memories.namespace NOT GLOB '\(prefix)*'"
 
     /// Returns the name of an agent's inbox namespace.
     public static func inbox(of agent: String) -> String { prefix + agent }
@@ -89,7 +89,7 @@ public enum MessageRow {
 
     /// Appends the id to a message's title and saves the original in the metadata. Titles are unique in a namespace,
     /// but messages may share a subject.
-    static func apart(_ command: StoreCommand) -> StoreCommand {
+    static func withUniqueTitle(_ command: StoreCommand) -> StoreCommand {
         var message = command
         var metadata = MetadataFields.object(command.metadata) ?? JSONObject()
         metadata[subjectKey] = .string(command.title)

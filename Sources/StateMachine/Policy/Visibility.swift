@@ -23,7 +23,7 @@ struct Visibility {
         return visible
     }
 
-    func shows(_ memory: Memory) -> Bool {
+    func includes(_ memory: Memory) -> Bool {
         let bit: UInt8 = 1 << RowScope.number(MetadataFields(metadata: memory.metadata).scope)
         return scopes(in: memory.namespace) & bit != 0
     }
@@ -31,11 +31,11 @@ struct Visibility {
 
 /// Restricts which memories a request can see, by the caller's viewing namespace and the namespaces that its key may
 /// read.
-struct Sight {
-    var position: String?
+struct VisibilityScope {
+    var viewingNamespace: String?
     var namespaces: NamespaceSet?
 
-    var isNarrow: Bool { position != nil || namespaces != nil }
+    var isRestricted: Bool { viewingNamespace != nil || namespaces != nil }
 }
 
 extension QueryParts {
@@ -65,10 +65,10 @@ extension QueryParts {
     }
 
     /// Adds the rule of `Visibility` as an SQL condition. Without a viewing namespace or a key, everything is visible.
-    mutating func requireVisible(from visibility: Sight, in columns: ScopeColumns = .memories) {
+    mutating func requireVisible(from visibility: VisibilityScope, in columns: ScopeColumns = .memories) {
         require(columns.namespace, within: visibility.namespaces)
         if let origin = columns.origin { require(origin, within: visibility.namespaces) }
-        guard let position = visibility.position else { return }
+        guard let position = visibility.viewingNamespace else { return }
         let rule = Visibility(from: position)
         let scope = columns.scope
         let name = columns.namespace
@@ -84,8 +84,8 @@ extension QueryParts {
 
     /// Adds conditions that the memories whose ids are in these columns are visible.
     /// - Parameter orArchived: an id without a live memory is checked against its archived row.
-    mutating func requireVisible(from visibility: Sight, ids columns: [String], orArchived: Bool = false) {
-        guard visibility.isNarrow else { return }
+    mutating func requireVisible(from visibility: VisibilityScope, ids columns: [String], orArchived: Bool = false) {
+        guard visibility.isRestricted else { return }
         for column in columns {
             var inner = QueryParts()
             inner.require(Self.hasID(column))
@@ -105,28 +105,28 @@ extension QueryParts {
 
 extension StoreReader {
     /// Returns a reader of the same state that sees only the memories visible from the given viewing namespace.
-    public func looking(from position: String?) -> StoreReader {
+    public func viewed(from position: String?) -> StoreReader {
         var reader = self
-        reader.position = position.map(spelled)
+        reader.viewingNamespace = position.map(storedSpelling)
         return reader
     }
 
-    var sight: Sight { Sight(position: position, namespaces: namespaces) }
+    var visibilityScope: VisibilityScope { VisibilityScope(viewingNamespace: viewingNamespace, namespaces: namespaces) }
 
-    func sees(_ memory: Memory) -> Bool {
-        reaches(memory.namespace) && (position.map { Visibility(from: $0).shows(memory) } ?? true)
+    func canSee(_ memory: Memory) -> Bool {
+        canRead(memory.namespace) && (viewingNamespace.map { Visibility(from: $0).includes(memory) } ?? true)
     }
 }
 
 extension ApplyContext {
-    func sees(_ memory: Memory) throws(StoreError) -> Bool {
-        guard admission.namespaces?.contains(memory.namespace) ?? true else { return false }
-        guard let position = terms.position else { return true }
-        return Visibility(from: try spelled(position)).shows(memory)
+    func canSee(_ memory: Memory) throws(StoreError) -> Bool {
+        guard auth.namespaces?.contains(memory.namespace) ?? true else { return false }
+        guard let position = options.viewingNamespace else { return true }
+        return Visibility(from: try storedSpelling(position)).includes(memory)
     }
 
     func visibleMemory(id: String) throws(StoreError) -> MemoryRow? {
-        guard let row = try memory(id: id), try sees(row.memory) else { return nil }
+        guard let row = try memory(id: id), try canSee(row.memory) else { return nil }
         return row
     }
 }

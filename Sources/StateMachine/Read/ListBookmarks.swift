@@ -5,7 +5,7 @@ import Synchronization
 /// Without this cache, paging through a list takes quadratic time. A bookmark is valid only for the applied index at
 /// which it was created, so it never changes a result.
 final class ListBookmarks: Sendable {
-    struct Place: Hashable {
+    struct Key: Hashable {
         /// The list's filter conditions. They are compared as bytes, because SQL distinguishes canonically equivalent
         /// strings.
         var conditions: [[UInt8]]
@@ -24,11 +24,11 @@ final class ListBookmarks: Sendable {
     /// Maximum number of bookmarks. Each client that pages through a list needs one. The oldest is evicted first.
     private static let countMax = 32
 
-    private let kept = Mutex<[(place: Place, bookmark: Bookmark)]>([])
+    private let kept = Mutex<[(place: Key, bookmark: Bookmark)]>([])
 
-    subscript(place: Place) -> Bookmark? { kept.withLock { $0.last { $0.place == place }?.bookmark } }
+    subscript(place: Key) -> Bookmark? { kept.withLock { $0.last { $0.place == place }?.bookmark } }
 
-    func add(_ bookmark: Bookmark, at place: Place) {
+    func add(_ bookmark: Bookmark, at place: Key) {
         kept.withLock { kept in
             if kept.count == Self.countMax { kept.removeFirst() }
             kept.append((place, bookmark))
@@ -43,7 +43,7 @@ extension StoreReader {
         _ query: ListQuery, now: String, rows: (ListQuery) throws(StoreError) -> [Int64]
     ) throws(StoreError) -> [Int64] {
         guard query.after == nil, query.offset >= ListBookmarks.offsetMin else { return try rows(query) }
-        var key = ListBookmarks.Place(
+        var key = ListBookmarks.Key(
             conditions: conditions(of: query, now: "").bytes, appliedIndex: appliedIndex, offset: query.offset)
         var query = query
         if let bookmark = index.listBookmarks[key], try !expiresAny(between: bookmark.now, and: now) {

@@ -7,7 +7,7 @@ import Synchronization
 /// It uses almost no memory, but it stops SQLite from reusing the WAL, so both the number of pinned reads and the WAL's
 /// growth are limited.
 public final class PinnedRead: Sendable {
-    private final class Kept: @unchecked Sendable {
+    private final class ReaderBox: @unchecked Sendable {
         // Sendable: a read sets `State.lastUse` to nil while it uses the connection, so a second read cannot start. The
         // read that creates the `PinnedRead` shares it only by returning it.
         let reader: StoreReader
@@ -15,7 +15,7 @@ public final class PinnedRead: Sendable {
     }
     private struct State {
         /// The pinned reader, or the reason why the read was aborted.
-        var kept: Result<Kept, StoreError>
+        var kept: Result<ReaderBox, StoreError>
         /// When the last read ended; nil while a read is running.
         var lastUse: ContinuousClock.Instant? = .now
     }
@@ -23,7 +23,7 @@ public final class PinnedRead: Sendable {
     fileprivate let agentID: String?
 
     fileprivate init(_ reader: StoreReader) {
-        state = Mutex(State(kept: .success(Kept(reader))))
+        state = Mutex(State(kept: .success(ReaderBox(reader))))
         agentID = reader.agentID
     }
 
@@ -77,7 +77,7 @@ final class PinnedReads: Sendable {
     var isEmpty: Bool { state.withLock { $0.reads.isEmpty } }
     var isDrained: Bool { state.withLock { $0.isDraining && $0.reads.isEmpty } }
 
-    func noteCheckpoint(walBytes: Int64) {
+    func recordCheckpoint(walBytes: Int64) {
         let isPinned = state.withLock { state in
             state.isDraining = walBytes > options.pinnedWALBytesMax / 2 && !state.reads.isEmpty
             state.drainedAt = nil
@@ -94,18 +94,18 @@ final class PinnedReads: Sendable {
 
     /// Returns the longest-idle read of an agent that holds more than half of all pinned reads and at least two more
     /// than `newcomer`.
-    private static func overShare(in reads: [PinnedRead], for newcomer: String?) -> PinnedRead? {
+    private static func evictionCandidate(in reads: [PinnedRead], for newcomer: String?) -> PinnedRead? {
         let byAgent = Dictionary(grouping: reads, by: \.agentID)
         let least = max(reads.count / 2, (byAgent[newcomer]?.count ?? 0) + 1)
         return byAgent.first { $0.key != nil && $0.value.count > least }?.value.max { $0.idleTime < $1.idleTime }
     }
 
-    fileprivate func admit(_ pinned: PinnedRead) -> Bool {
+    fileprivate func tryAdd(_ pinned: PinnedRead) -> Bool {
         state.withLock { state in
             var reads = state.reads
             defer { state.entries = reads.map { Entry(read: $0) } }
             if !state.isDraining, reads.count >= options.pinnedReadsMax,
-                let excess = Self.overShare(in: reads, for: pinned.agentID)
+                let excess = Self.evictionCandidate(in: reads, for: pinned.agentID)
             {
                 excess.end(
                     because:
@@ -135,7 +135,7 @@ extension StoreReader {
     /// - Returns: nil if no further read can be pinned at the moment.
     public func pin() throws(StoreError) -> PinnedRead? {
         let pinned = PinnedRead(self)
-        guard let loan, !loan.reader.isPinned, loan.pins.admit(pinned) else { return nil }
+        guard let loan, !loan.reader.isPinned, loan.pins.tryAdd(pinned) else { return nil }
         loan.reader.isPinned = true
         // From here on, rows are read once and in order, so a page cache would only waste memory.
         try database.execute("PRAGMA cache_size = -128")

@@ -11,7 +11,7 @@ public final class ReadInterruption {
     /// - Parameter isDue: polled every few microseconds while SQLite is running. Returning true interrupts the read.
     public init(isDue: @escaping () -> Bool) { self.isDue = isDue }
 
-    fileprivate func ask() -> Int32 {
+    fileprivate func poll() -> Int32 {
         hasFired = hasFired || isDue()
         return hasFired ? 1 : 0
     }
@@ -20,7 +20,7 @@ public final class ReadInterruption {
 extension StoreReader {
     /// Virtual machine instructions between polls. SQLite counts them across all runs of a statement, so a loop of
     /// small queries is interrupted too.
-    private static let instructionsPerAsk: Int32 = 400
+    private static let instructionsPerPoll: Int32 = 400
 
     /// Runs `body` with the interruption installed. An interrupted read statement leaves its transaction open, so the
     /// same state can be read again.
@@ -30,8 +30,8 @@ extension StoreReader {
         guard let interruption else { return try body(self) }
         let retained = Unmanaged.passRetained(interruption)
         sqlite3_progress_handler(
-            database.handle, Self.instructionsPerAsk,
-            { $0.map { Unmanaged<ReadInterruption>.fromOpaque($0).takeUnretainedValue().ask() } ?? 0 },
+            database.handle, Self.instructionsPerPoll,
+            { $0.map { Unmanaged<ReadInterruption>.fromOpaque($0).takeUnretainedValue().poll() } ?? 0 },
             retained.toOpaque())
         defer {
             sqlite3_progress_handler(database.handle, 0, nil, nil)

@@ -2,8 +2,8 @@
 // rows is separate from loading them. A selection is valid only for the state in which it was made.
 
 /// A row that can estimate its size in memory.
-public protocol WeighedRow: Sendable {
-    var weightBytes: Int { get }
+public protocol SizedRow: Sendable {
+    var estimatedBytes: Int { get }
 }
 
 /// A position in a sequence of rows. It is immutable, so an interrupted read can be retried.
@@ -13,7 +13,7 @@ public struct RowCursor<Row: Sendable>: Sendable {
 }
 
 /// The row numbers that a query selected, with a function that loads each row on demand.
-public struct Selection<Row: WeighedRow>: Sendable {
+public struct Selection<Row: SizedRow>: Sendable {
     fileprivate var numbers: ArraySlice<Int64>
     fileprivate let load: @Sendable (StoreReader, Int64) throws(StoreError) -> Row
 
@@ -26,7 +26,7 @@ public struct Selection<Row: WeighedRow>: Sendable {
             var rest = self
             while bytes < bytesMax, let number = rest.numbers.popFirst() {
                 let row = try load(reader, number)
-                bytes += row.weightBytes
+                bytes += row.estimatedBytes
                 rows.append(row)
             }
             return (rows, rest.numbers.isEmpty ? nil : rest.cursor)
@@ -108,24 +108,24 @@ extension StoreReader {
     }
 }
 
-extension Memory: WeighedRow {
-    public var weightBytes: Int {
+extension Memory: SizedRow {
+    public var estimatedBytes: Int {
         tags.reduce(400 + title.utf8.count + content.utf8.count + metadata.utf8.count) { $0 + $1.utf8.count }
     }
 }
 
-extension ArchivedMemory: WeighedRow {
-    public var weightBytes: Int { memory.weightBytes + reason.utf8.count }
+extension ArchivedMemory: SizedRow {
+    public var estimatedBytes: Int { memory.estimatedBytes + reason.utf8.count }
 }
 
-extension PendingAction: WeighedRow {
-    public var weightBytes: Int { 400 + payload.utf8.count + approvals.utf8.count }
+extension PendingAction: SizedRow {
+    public var estimatedBytes: Int { 400 + payload.utf8.count + approvals.utf8.count }
 }
 
-extension Link: WeighedRow {
-    public var weightBytes: Int { 120 + sourceID.utf8.count + targetID.utf8.count }
+extension Link: SizedRow {
+    public var estimatedBytes: Int { 120 + sourceID.utf8.count + targetID.utf8.count }
 }
 
-extension Array: WeighedRow where Element: WeighedRow {
-    public var weightBytes: Int { reduce(0) { $0 + $1.weightBytes } }
+extension Array: SizedRow where Element: SizedRow {
+    public var estimatedBytes: Int { reduce(0) { $0 + $1.estimatedBytes } }
 }

@@ -73,10 +73,10 @@ extension StoreReader {
         let names =
             first + Table.ofBaseline.filter { !database.hasStandIn(for: $0) }.map(\.name)
             + (hasChanges ? Table.ofChanges.map(\.name) : [])
-        var later: [String] = hasRules ? Table.ofRules.map(\.name) : []
+        var later: [String] = hasRules ? Table.ofLevel4.map(\.name) : []
         if hasKeys { later += Table.ofKeys.map(\.name) }
         if database.hasModelTables { later += Table.ofModels.map(\.name) }
-        if database.hasIntegrityTables { later += Table.ofIntegrity.map(\.name) }
+        if database.hasLevel8Tables { later += Table.ofLevel8.map(\.name) }
         return (names + later).compactMap { name in Table.keys[name].map { (name, $0) } }
     }
 }

@@ -3,15 +3,15 @@
 import JSON
 
 /// One element of an exported list.
-public struct ExportedRow: WeighedRow {
+public struct ExportedRow: SizedRow {
     /// The JSON text of an object.
     public var text: String
-    public var weightBytes: Int { text.utf8.count }
+    public var estimatedBytes: Int { text.utf8.count }
 }
 
 /// A query that contributes rows to an exported list.
 private struct ExportSource: Sendable {
-    typealias Form = @Sendable (Statement, StoreReader) throws(StoreError) -> JSONObject
+    typealias RowEncoder = @Sendable (Statement, StoreReader) throws(StoreError) -> JSONObject
 
     var table: String
     var columns: String
@@ -19,7 +19,7 @@ private struct ExportSource: Sendable {
     var key: [String]
     var parts = QueryParts()
     var isDescending = false
-    var form: Form
+    var form: RowEncoder
 
     /// Exports each column as a string member with the column's name. NULL columns are omitted.
     init(_ table: Table, joining joined: String = "", adding more: [String] = []) {
@@ -47,7 +47,7 @@ private struct ExportSource: Sendable {
                     if bytes >= bytesMax { return (rows, cursor(left, after: last)) }
                     let row = ExportedRow(text: try source.form(statement, reader).text)
                     rows.append(row)
-                    bytes += row.weightBytes
+                    bytes += row.estimatedBytes
                     last = source.key.indices.map { statement.value(Int32($0)) }
                 }
                 left = left.dropFirst()
@@ -83,7 +83,7 @@ extension StoreReader {
         let ends = ["source_id", "target_id"]
         func visible(_ source: ExportSource, _ ids: [String]) -> ExportSource {
             var source = source
-            source.parts.requireVisible(from: sight, ids: ids, orArchived: true)
+            source.parts.requireVisible(from: visibilityScope, ids: ids, orArchived: true)
             return source
         }
         var live = visible(ExportSource(.links), ends)
@@ -96,13 +96,13 @@ extension StoreReader {
         lists["archived"] = archiveSources(now: now)
         lists["aliases"] = [visible(ExportSource(.aliases), ["entity_id"])]
         lists["pending"] = [pendingSource]
-        if withSubscriptions, !sight.isNarrow { lists["subscriptions"] = [subscriptionSource] }
+        if withSubscriptions, !visibilityScope.isRestricted { lists["subscriptions"] = [subscriptionSource] }
         var standards = ExportSource(.standards)
         if hasRules {
             standards = ExportSource(.standards, joining: " LEFT JOIN stewards USING (namespace)", adding: ["agent_id"])
             lists["archived_links"]?.append(visible(ExportSource(.archivedLinks), ends))
             lists["link_history"] = [visible(ExportSource(.linkHistory), ends)]
-            var expiries = visible(ExportSource(.setLives), ["memory_id"])
+            var expiries = visible(ExportSource(.explicitExpiries), ["memory_id"])
             expiries.parts.require(
                 "expires_at > ? AND expires_at = (SELECT expires_at FROM memories WHERE \(QueryParts.hasID("memory_id")))",
                 .text(now))
@@ -133,7 +133,7 @@ extension StoreReader {
         }
         var archive = ExportSource(.archive)
         var expired = ExportSource(.archive)
-        archive.parts.requireVisible(from: sight, in: .archive)
+        archive.parts.requireVisible(from: visibilityScope, in: .archive)
         archive.form = { (statement, _) throws(StoreError) in
             let row = ArchivedMemory(statement)
             return object(row.memory, at: row.archivedAt, reason: row.reason)
@@ -142,9 +142,9 @@ extension StoreReader {
         // The unary plus disables the expiry index. Otherwise SQLite would collect all expired rows again for every
         // chunk.
         expired.parts.require("+expires_at <= ?", .text(now))
-        expired.parts.requireVisible(from: sight)
+        expired.parts.requireVisible(from: visibilityScope)
         expired.form = { (statement, _) throws(StoreError) in
-            object(MemoryRow(statement).memory, at: now, reason: ArchiveEnd.expiredReason)
+            object(MemoryRow(statement).memory, at: now, reason: ArchiveInfo.expiredReason)
         }
         return [archive, expired]
     }
@@ -152,7 +152,7 @@ extension StoreReader {
     private var pendingSource: ExportSource {
         var source = ExportSource(.pending)
         source.isDescending = true
-        source.parts.requireVisible(from: sight, in: .pending)
+        source.parts.requireVisible(from: visibilityScope, in: .pending)
         source.form = { (statement, reader) throws(StoreError) in
             let row = try PendingRow(statement)
             let (command, terms) = try row.request()
@@ -166,7 +166,7 @@ extension StoreReader {
                 PendingVotes.decode(row.approvals).map {
                     .object(Self.texts(["agent_id": $0.agentID, "approved_at": $0.approvedAt]))
                 })
-            object["sets_life"] = .bool(!terms.setLives.isEmpty)
+            object["sets_life"] = .bool(!terms.explicitExpiryIDs.isEmpty)
             object["replaces_rank"] = .bool(terms.replacesRank)
             if case .delete(let delete) = command.action, let version = delete.expectedVersion {
                 object["is_version_current"] = .bool(try reader.memory(id: delete.id)?.version == version)
@@ -179,7 +179,7 @@ extension StoreReader {
     private func signerSource(for agent: String) -> ExportSource {
         var source = ExportSource(.signers)
         source.columns = "name, lower(hex(public_key)), revoked"
-        if !reaches(AgentRow.namespace) {
+        if !canRead(AgentRow.namespace) {
             source.parts.require(
                 "(name = ? OR (name >= ? AND name < ?))", .text(agent), .text(agent + "~"), .text(agent + "\u{7F}"))
         }

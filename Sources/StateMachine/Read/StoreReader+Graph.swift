@@ -60,7 +60,7 @@ extension StoreReader {
     /// - Parameter limit: must be a constant, because each distinct value creates another prepared statement.
     public func links(of id: String, limit: Int = StoreReader.linksMax) throws(StoreError) -> [Link] {
         var ends = QueryParts()
-        ends.requireVisible(from: sight, ids: ["source_id", "target_id"])
+        ends.requireVisible(from: visibilityScope, ids: ["source_id", "target_id"])
         let visible = ends.conditions.map { " AND " + $0 }.joined()
         let statement = try database.statement(
             """
@@ -81,7 +81,7 @@ extension StoreReader {
     /// Returns a memory's links, or nil if it has `limit` or more. Links hidden from this reader count too, because
     /// each would have to be examined.
     public func fewLinks(of id: String, limit: Int) throws(StoreError) -> [Link]? {
-        let all = try confined(to: nil).links(of: id, limit: limit)
+        let all = try restricted(to: nil).links(of: id, limit: limit)
         guard all.count < limit else { return nil }
         return namespaces == nil || all.isEmpty ? all : try links(of: id, limit: limit)
     }
@@ -92,7 +92,7 @@ extension StoreReader {
     ) throws(StoreError) -> [GraphStep] {
         var parts = QueryParts()
         parts.require("links.source_id = ?", .text(sourceID))
-        parts.requireVisible(from: sight, ids: ["links.source_id", "links.target_id"])
+        parts.requireVisible(from: visibilityScope, ids: ["links.source_id", "links.target_id"])
         let spans = try spans(from: sourceID)
         parts.require("links.valid_from IS NOT NULL")
         if let since { parts.require("links.valid_from >= ?", .text(since)) }
@@ -158,7 +158,7 @@ extension StoreReader {
     private func outgoing(_ id: String, _ query: GraphQuery) throws(StoreError) -> [GraphStep] {
         var parts = QueryParts()
         parts.require("links.source_id = ?", .text(id))
-        parts.requireVisible(from: sight, ids: ["links.source_id", "links.target_id"])
+        parts.requireVisible(from: visibilityScope, ids: ["links.source_id", "links.target_id"])
         let spans = query.validAt == nil ? "links" : try spans(from: id)
         if let validAt = query.validAt {
             parts.require("links.valid_from <= ?", .text(validAt))

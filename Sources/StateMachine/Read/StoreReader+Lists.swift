@@ -58,7 +58,7 @@ extension StoreReader {
     ) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
         if let namespace { parts.require("namespace = ?", .text(namespace)) }
-        parts.requireVisible(from: sight, in: .archive)
+        parts.requireVisible(from: visibilityScope, in: .archive)
         if let after {
             parts.require(
                 "(archived_at < ? OR (archived_at = ? AND id > ?))", .text(after.archivedAt), .text(after.archivedAt),
@@ -76,7 +76,7 @@ extension StoreReader {
     /// Returns the number of archived memories per namespace, largest first.
     public func archiveCounts() throws(StoreError) -> [StoreStats.NamespaceCount] {
         var parts = QueryParts()
-        parts.requireVisible(from: sight, in: .archive)
+        parts.requireVisible(from: visibilityScope, in: .archive)
         let statement = try database.statement(
             "SELECT namespace, count(*) FROM archive \(parts.whereClause) GROUP BY 1 ORDER BY 2 DESC, 1")
         defer { statement.reset() }
@@ -93,7 +93,7 @@ extension StoreReader {
     /// Returns the unexpired agent registrations in order of registration. Missing fields are returned as empty.
     public func agents(now: String) throws(StoreError) -> [AgentRegistration] {
         let query = ListQuery(namespace: AgentRow.namespace, limit: StoreReader.limitMax)
-        let found = try looking(from: nil).list(query, now: now).map { memory in
+        let found = try viewed(from: nil).list(query, now: now).map { memory in
             let metadata = memory.metadataObject
             return AgentRegistration(
                 agentID: metadata["agent_id"]?.stringValue ?? "", agentType: metadata["agent_type"]?.stringValue ?? "",
@@ -120,7 +120,7 @@ extension StoreReader {
     func pendingNumbers(status: String?, limit: Int, before: Int64?) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
         if let status { parts.require("status = ?", .text(status)) }
-        parts.requireVisible(from: sight, in: .pending)
+        parts.requireVisible(from: visibilityScope, in: .pending)
         if let before { parts.require("number < ?", .integer(before)) }
         let statement = try database.statement(
             "SELECT number FROM pending \(parts.whereClause) ORDER BY number DESC LIMIT ?")
@@ -137,8 +137,8 @@ extension StoreReader {
     public func entities(alias: String, namespace: String?, limit: Int) throws(StoreError) -> [Entity] {
         var parts = QueryParts()
         parts.require("aliases.alias = ?", .text(alias))
-        if let namespace { parts.require("memories.namespace = ?", .text(spelled(namespace))) }
-        parts.requireVisible(from: sight)
+        if let namespace { parts.require("memories.namespace = ?", .text(storedSpelling(namespace))) }
+        parts.requireVisible(from: visibilityScope)
         let statement = try database.statement(
             """
             SELECT memories.id, memories.title, memories.namespace
@@ -211,7 +211,7 @@ extension StoreReader {
     func exportOrder(now: String) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
         parts.requireLive(now: now)
-        parts.requireVisible(from: sight)
+        parts.requireVisible(from: visibilityScope)
         let statement = try database.statement(
             "SELECT row FROM memories \(parts.whereClause) ORDER BY created_at, id")
         return try rows(statement, parts.arguments)

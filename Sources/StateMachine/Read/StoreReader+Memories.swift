@@ -14,13 +14,13 @@ extension StoreReader {
 
     private func walk(_ query: ListQuery, now: String) throws(StoreError) -> [Int64] {
         var parts = conditions(of: query, now: now)
-        let table = try (query.namespace == nil ? fewMemories(&parts) : nil) ?? "memories"
-        let mayHaveTag = query.tag.flatMap(test(forTag:))
+        let table = try (query.namespace == nil ? restrictToFewRows(&parts) : nil) ?? "memories"
+        let mayHaveTag = query.tag.flatMap(prefilter(forTag:))
         if mayHaveTag != nil { parts.require("row_passes(row)") }
-        return try database.rowTest.with(mayHaveTag ?? { _ in true }) { () throws(StoreError) in
+        return try database.rowPredicate.with(mayHaveTag ?? { _ in true }) { () throws(StoreError) in
             var found = [Int64]()
             var offset = Int64(max(0, query.offset))
-            for range in Self.stretches(of: query) {
+            for range in Self.seekRanges(of: query) {
                 let wanted = Self.limit(query.limit) - Int64(found.count)
                 guard wanted > 0 else { break }
                 var narrowed = parts
@@ -41,11 +41,13 @@ extension StoreReader {
         var parts = QueryParts()
         parts.requireLive(now: now)
         parts.requireFields(
-            namespace: query.namespace.map(spelled), tier: query.tier, minPriority: query.minPriority,
+            namespace: query.namespace.map(storedSpelling), tier: query.tier, minPriority: query.minPriority,
             since: query.since, until: query.until, tag: query.tag, agentID: query.agentID)
-        parts.requireVisible(from: sight)
+        parts.requireVisible(from: visibilityScope)
         if query.isUnreadOnly { parts.require("access_count = 0") }
-        if let inbox = query.onlyInbox { parts.require("(\(MessageRow.isNoneSQL) OR namespace = ?)", .text(inbox)) }
+        if let inbox = query.onlyInbox {
+            parts.require("(\(MessageRow.isNotMessageSQL) OR namespace = ?)", .text(inbox))
+        }
         if let topic = query.topic {
             parts.require(
                 "(title = ? OR (instr(metadata, '\"topic\"') AND json_extract(metadata, '$.topic') = ?))", .text(topic),
@@ -56,7 +58,7 @@ extension StoreReader {
 
     /// Splits the rows after the cursor into ranges that an index can seek: the rest of the cursor's priority, then all
     /// lower priorities.
-    private static func stretches(of query: ListQuery) -> [QueryParts] {
+    private static func seekRanges(of query: ListQuery) -> [QueryParts] {
         guard let after = query.after else { return [QueryParts()] }
         let priority = QueryParts.Argument.integer(Int64(after.priority))
         let later: [QueryParts.Argument] = [priority, .text(after.updatedAt), .text(after.updatedAt), .text(after.id)]
@@ -75,8 +77,8 @@ extension StoreReader {
 
     /// Returns a predicate that rules out rows without the tag, using the recall index's Bloom filter. It passes any
     /// row for which the index may differ from this reader's snapshot.
-    private func test(forTag tag: String) -> ((Int64) -> Bool)? {
-        guard let settled = settledRows else { return nil }
+    private func prefilter(forTag tag: String) -> ((Int64) -> Bool)? {
+        guard let settled = snapshotRowCache else { return nil }
         let bits = RowDirectory.tagBits(tag)
         return { row in settled[row].map { $0.tagBits & bits == bits } ?? true }
     }

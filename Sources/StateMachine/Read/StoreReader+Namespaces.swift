@@ -40,7 +40,7 @@ extension StoreReader {
     /// scanned.
     private func liveCounts(prefix: String?, now: String) throws(StoreError) -> [StoreStats.NamespaceCount] {
         var counts =
-            if let kept = keptCounts(prefix: prefix) { kept } else { try self.counts(prefix: prefix, expiredAt: nil) }
+            if let kept = cachedCounts(prefix: prefix) { kept } else { try self.counts(prefix: prefix, expiredAt: nil) }
         let expired = Dictionary(
             try self.counts(prefix: prefix, expiredAt: now).map { (Array($0.namespace.utf8), $0.count) },
             uniquingKeysWith: +)
@@ -57,20 +57,20 @@ extension StoreReader {
     /// Returns the per-namespace counts from the in-memory recall index, which needs no scan.
     /// - Returns: nil if the recall index is not at this reader's applied index, or if visibility scopes must be
     ///   checked.
-    private func keptCounts(prefix: String?) -> [StoreStats.NamespaceCount]? {
+    private func cachedCounts(prefix: String?) -> [StoreStats.NamespaceCount]? {
         let (kept, keptIndex) = index.state.withLock { ($0.directory.namespaces, $0.appliedIndex) }
-        guard position == nil, keptIndex == appliedIndex else { return nil }
+        guard viewingNamespace == nil, keptIndex == appliedIndex else { return nil }
         func isBelow(_ name: String) -> Bool {
             prefix.map { name.hasSameBytes(as: $0) || name.utf8.starts(with: ($0 + "/").utf8) } ?? true
         }
-        return kept.filter { $0.rows > 0 && isBelow($0.name) && reaches($0.name) }
+        return kept.filter { $0.rows > 0 && isBelow($0.name) && canRead($0.name) }
             .map { StoreStats.NamespaceCount(namespace: $0.name, count: $0.rows) }
     }
 
     /// - Parameter expiredAt: counts only rows that have expired at this time; nil counts all rows.
     private func counts(prefix: String?, expiredAt: String?) throws(StoreError) -> [StoreStats.NamespaceCount] {
         var parts = QueryParts()
-        parts.requireVisible(from: sight)
+        parts.requireVisible(from: visibilityScope)
         if let expiredAt { parts.require("expires_at <= ?", .text(expiredAt)) }
         if let prefix {
             // The descendants of a path sort between "path/" and "path0", because "0" follows "/" in ASCII.
@@ -79,7 +79,7 @@ extension StoreReader {
                 .text(prefix + "0"))
         }
         let index = expiredAt == nil ? "memories_namespace_order" : "memories_expiry"
-        let few: String? = expiredAt == nil ? try fewMemories(&parts) : nil
+        let few: String? = expiredAt == nil ? try restrictToFewRows(&parts) : nil
         let table = few ?? "memories INDEXED BY \(index)"
         let statement = try database.statement(
             "SELECT namespace, count(*) FROM \(table) \(parts.whereClause) GROUP BY namespace")
@@ -115,11 +115,15 @@ extension StoreReader {
 
     /// Returns the standard set on exactly this namespace, or nil if there is none or this reader may not see it.
     public func standard(of namespace: String) throws(StoreError) -> NamespaceStandard? {
-        let namespace = spelled(namespace)
-        guard let id = try standardRow(namespace)?.memoryID, try showsStandard(of: namespace) else { return nil }
+        let namespace = storedSpelling(namespace)
+        guard let id = try standardRow(namespace)?.memoryID, try canSeeStandard(of: namespace) else { return nil }
         let memory = try memory(id: id)
         // A standard is visible from every namespace that inherits it, regardless of the memory's own scope.
-        if let position, let memory, !sees(memory), try !standardChain(of: position).contains(namespace) { return nil }
+        if let viewingNamespace, let memory, !canSee(memory),
+            try !standardChain(of: viewingNamespace).contains(namespace)
+        {
+            return nil
+        }
         return NamespaceStandard(namespace: namespace, memoryID: id, memory: memory)
     }
 
@@ -134,15 +138,15 @@ extension StoreReader {
     /// Returns the namespaces from which `namespace` inherits standards, most general first: `*`, the explicit parents
     /// of the root segment, then each level of the path.
     public func standardChain(of namespace: String) throws(StoreError) -> [String] {
-        let root = NamespacePath.ancestors(spelled(namespace)).last ?? namespace
-        return try fullChain(of: namespace, followsParents: showsStandard(of: root))
+        let root = NamespacePath.ancestors(storedSpelling(namespace)).last ?? namespace
+        return try fullChain(of: namespace, followsParents: canSeeStandard(of: root))
     }
 
     /// Like `standardChain`, but does not check whether the API key may see the root segment's standard.
     func fullChain(of namespace: String, followsParents: Bool = true) throws(StoreError) -> [String] {
         let everything = StandardRow.everyNamespace
         if namespace.hasSameBytes(as: everything) { return [everything] }
-        let path = Array(NamespacePath.ancestors(spelled(namespace)).reversed())
+        let path = Array(NamespacePath.ancestors(storedSpelling(namespace)).reversed())
         var above: [String] = []
         var next = followsParents ? path.first : nil
         for _ in 0..<StoreReader.parentStepsMax {
@@ -185,7 +189,7 @@ private struct TaxonomyTree {
     private var subtreeCount = 0
     private var children: [TaxonomyTree] = []
     /// Indexes into `children`, keyed by the UTF-8 bytes of the child's name.
-    private var places: [[UInt8]: Int] = [:]
+    private var childIndexes: [[UInt8]: Int] = [:]
 
     init(prefix: String) {
         let segments = prefix.utf8.split(separator: UInt8(ascii: "/"))
@@ -218,12 +222,12 @@ private struct TaxonomyTree {
         }
         guard levelsLeft > 0 else { return }
         let childIndex: Int
-        if let known = places[first] {
+        if let known = childIndexes[first] {
             childIndex = known
         } else {
             let name = String(decoding: first, as: UTF8.self)
             childIndex = children.count
-            places[first] = childIndex
+            childIndexes[first] = childIndex
             children.append(TaxonomyTree(namespace: namespace.isEmpty ? name : namespace + "/" + name, name: name))
         }
         children[childIndex].add(segments.dropFirst(), count: count, levelsLeft: levelsLeft - 1)

@@ -10,8 +10,8 @@ extension StoreReader {
         var total = 0
         do {
             var parts = QueryParts()
-            parts.requireVisible(from: sight)
-            let table = try fewMemories(&parts) ?? "memories"
+            parts.requireVisible(from: visibilityScope)
+            let table = try restrictToFewRows(&parts) ?? "memories"
             let statement = try database.statement(
                 "SELECT namespace, tier, count(*) FROM \(table) \(parts.whereClause) GROUP BY 1, 2 ORDER BY 1")
             defer { statement.reset() }
@@ -46,7 +46,7 @@ extension StoreReader {
 
     private func linksCount() throws(StoreError) -> Int {
         var parts = QueryParts()
-        parts.requireVisible(from: sight, ids: ["source_id", "target_id"])
+        parts.requireVisible(from: visibilityScope, ids: ["source_id", "target_id"])
         return try count("links", parts)
     }
 
@@ -62,7 +62,7 @@ extension StoreReader {
         let soon = Timestamp.text(nanoseconds: Timestamp.adding(seconds: 3_600, to: instant))
         var parts = QueryParts()
         parts.require("expires_at > ? AND expires_at <= ?", .text(now), .text(soon))
-        parts.requireVisible(from: sight)
+        parts.requireVisible(from: visibilityScope)
         return try count("memories", parts)
     }
 }

@@ -7,20 +7,20 @@ public struct StoreReader {
     /// The index of the last log entry that this reader sees.
     public let appliedIndex: UInt64
     /// The number of row numbers ever allocated, which is an upper bound on the row count.
-    let rowsEver: Int64
+    let allocatedRowCount: Int64
     /// Whether the tables of feature level 3 exist.
     public let hasChanges: Bool
     /// Whether the tables of feature level 4 exist.
     let hasRules: Bool
     let hasKeys: Bool
-    /// The viewing namespace, or nil if visibility scopes are not checked. See `looking(from:)`.
-    var position: String?
+    /// The viewing namespace, or nil if visibility scopes are not checked. See `viewed(from:)`.
+    var viewingNamespace: String?
     /// The namespaces to which the caller's API key is restricted, or nil for all. See `confined(to:)`.
     var namespaces: NamespaceSet?
     /// The agent of the caller's API key. A pinned read counts toward this agent's share of the limit.
     var agentID: String?
     /// The tokenizer of the full-text index; nil while the store still uses the old (unicode61) index.
-    let cutter: WordCutter?
+    let segmenter: TextSegmenter?
     let index: RecallIndex
     /// nil when this state cannot be pinned.
     var loan: ReaderPool.Loan?
@@ -38,12 +38,12 @@ public struct StoreReader {
         self.index = index
         let meta = try Meta.read(database)
         self.appliedIndex = meta.applied.index
-        self.rowsEver = meta.nextRow - 1
+        self.allocatedRowCount = meta.nextRow - 1
         database.schemaVersion = meta.schemaVersion
-        self.hasChanges = meta.hasChanges
-        self.hasRules = meta.hasRules
+        self.hasChanges = meta.hasChangeStream
+        self.hasRules = meta.hasLevel4Rules
         self.hasKeys = meta.hasKeys
-        self.cutter = meta.hasWords ? database.cutter : nil
+        self.segmenter = meta.hasWordIndex ? database.segmenter : nil
     }
 
     /// The memory with exactly this id.
@@ -59,8 +59,8 @@ public struct StoreReader {
     /// once a complete id is not used as a prefix; otherwise deleting `note-1` twice would delete `note-10`. Rows that
     /// the API key may not read are ignored.
     public func lookup(_ idOrPrefix: String) throws(StoreError) -> MemoryLookup {
-        if let exact = try memory(id: idOrPrefix), reaches(exact.namespace) {
-            return sees(exact) ? .found(exact) : .notFound
+        if let exact = try memory(id: idOrPrefix), canRead(exact.namespace) {
+            return canSee(exact) ? .found(exact) : .notFound
         }
         guard !idOrPrefix.isEmpty else { return .notFound }
         let ids = try ids(withPrefix: idOrPrefix)
@@ -78,10 +78,10 @@ public struct StoreReader {
             while try statement.step() { found.append(statement.text(0)) }
             return found
         }
-        let previousNamespaces = database.hasIntegrityTables ? try namespaces(in: .formerIDNamespaces) : []
-        if try (previousNamespaces + namespaces(in: .archive)).contains(where: reaches) { return true }
+        let previousNamespaces = database.hasLevel8Tables ? try namespaces(in: .removedIDNamespaces) : []
+        if try (previousNamespaces + namespaces(in: .archive)).contains(where: canRead) { return true }
         // These tables do not record the memory's namespace, so they apply to every API key.
-        var tables: [Table] = hasRules ? [.formerIDs] : []
+        var tables: [Table] = hasRules ? [.removedIDs] : []
         if hasChanges, previousNamespaces.isEmpty { tables.append(.tombstones) }
         for table in tables where try !rows(database.statement(table.existsSQL), [.text(id)]).isEmpty { return true }
         return false
@@ -97,7 +97,7 @@ public struct StoreReader {
         while ids.count < StoreReader.ambiguousIDsMax, try statement.step() {
             let id = statement.text(0)
             guard StoreReader.begins(id, with: prefix) else { break }
-            if sight.isNarrow, try memory(id: id).map(sees) != true { continue }
+            if visibilityScope.isRestricted, try memory(id: id).map(canSee) != true { continue }
             ids.append(id)
         }
         return ids
@@ -137,12 +137,12 @@ public struct StoreReader {
 
     /// Returns the stored spelling of a namespace that is canonically equivalent in Unicode. `NameKeys` does the same
     /// for commands.
-    func spelled(_ namespace: String) -> String { index.spelled(namespace) }
+    func storedSpelling(_ namespace: String) -> String { index.storedSpelling(namespace) }
 
     /// Converts free text to an FTS5 query for the store's current full-text index.
     func fullTextQuery(_ text: String, join: FullTextQuery.Join, isLoose: Bool = false) -> String {
-        guard let cutter else { return FullTextQuery.make(text, join: join) }
-        return WordQuery.make(text, join: join, isLoose: isLoose, cutter)
+        guard let segmenter else { return FullTextQuery.make(text, join: join) }
+        return WordQuery.make(text, join: join, isLoose: isLoose, segmenter)
     }
 
     // MARK: helpers

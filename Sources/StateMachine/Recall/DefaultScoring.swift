@@ -10,30 +10,30 @@ struct DefaultScoring {
     /// If it has no vector, only lexical scores are used.
     var query: RecallQuery
     /// The weight of the cosine similarity in the blend. The lexical score gets the remainder.
-    var meaningShare: Double
+    var semanticWeight: Double
     /// The correction applied to cosine similarities, or nil to use them unchanged.
-    var shared: SharedMeaning?
+    var centroidCorrection: CentroidCorrection?
 
     /// Returns the candidates and their qualifying neighbours, scored and sorted best first.
     /// - Parameter isReply: whether a row replies to a question at the end of a row shortly before it.
     func ranked(
         _ pool: [Int64: RecallCandidate], isReply: (Int64, _ to: Int64) throws(StoreError) -> Bool
     ) throws(StoreError) -> [RecallCandidate] {
-        var pool = pool.mapValues { based($0) }
+        var pool = pool.mapValues { withBaseScore($0) }
         guard query.ranking == .default else { return pool.values.sorted(by: Self.isBefore) }
         let leading = pool.values.map { ($0.score, $0.row) }.sorted(by: >).prefix(StoreReader.Bounds.neighboured)
         var given: [Int64: Double] = [:]
-        for (score, row) in leading { share(row, score, &given) }
+        for (score, row) in leading { propagateScore(row, score, &given) }
         // Include replies to the best candidates. A reply such as *Portugal, and nowhere else* does not match the query
         // on its own.
         var replies: Set<Int64> = []
         for (_, turn) in leading.prefix(query.vector == nil ? 0 : StoreReader.Bounds.replied) {
-            for row in beside(turn, isForward: true) where pool[row] == nil {
+            for row in neighbours(turn, isForward: true) where pool[row] == nil {
                 if try isReply(row, turn) { replies.insert(row) }
             }
         }
         for (row, share) in given {
-            var candidate = pool[row] ?? based(RecallCandidate(row: row, score: 0))
+            var candidate = pool[row] ?? withBaseScore(RecallCandidate(row: row, score: 0))
             // Skip any other neighbour that is unrelated to the query.
             guard
                 pool[row] != nil || replies.contains(row) || candidate.parts.cosine ?? 0 > StoreReader.Weights.cosineMin
@@ -54,7 +54,7 @@ struct DefaultScoring {
     }
 
     /// Computes a candidate's base score from its lexical and semantic parts.
-    private func based(_ candidate: RecallCandidate) -> RecallCandidate {
+    private func withBaseScore(_ candidate: RecallCandidate) -> RecallCandidate {
         var candidate = candidate
         if query.wantsSequence { candidate.previous = view.directory.packed(candidate.row)?.previous }
         let match = fullRank > 0 ? min(1, max(0, candidate.parts.textRank ?? 0) / fullRank) : 0
@@ -68,9 +68,9 @@ struct DefaultScoring {
         if candidate.parts.cosine == nil {
             candidate.parts.cosine = view.cosine(candidate.row, vector).map(Double.init)
         }
-        let share = query.ranking == .vector ? 1 : meaningShare
+        let share = query.ranking == .vector ? 1 : semanticWeight
         let cosine = candidate.parts.cosine ?? 0
-        let correction = shared?.correction(of: candidate.row, cosine: cosine, question: vector, view) ?? 0
+        let correction = centroidCorrection?.correction(of: candidate.row, cosine: cosine, query: vector, view) ?? 0
         candidate.parts.meaning = share * min(1, max(0, cosine + correction))
         candidate.parts.words = (1 - share) * words
         candidate.score = candidate.parts.meaning + candidate.parts.words
@@ -78,10 +78,10 @@ struct DefaultScoring {
     }
 
     /// Passes a fraction of a row's score to its neighbours in both directions.
-    private func share(_ row: Int64, _ score: Double, _ given: inout [Int64: Double]) {
+    private func propagateScore(_ row: Int64, _ score: Double, _ given: inout [Int64: Double]) {
         for isForward in [true, false] {
             var share = score * (isForward ? StoreReader.Weights.following : StoreReader.Weights.preceding)
-            for row in beside(row, isForward: isForward) {
+            for row in neighbours(row, isForward: isForward) {
                 if view.directory.packed(row).map(filter.passes) == true { given[row] = max(given[row] ?? 0, share) }
                 share *= StoreReader.Weights.distant
             }
@@ -89,7 +89,7 @@ struct DefaultScoring {
     }
 
     /// Returns a row's neighbours in one direction, nearest first.
-    private func beside(_ row: Int64, isForward: Bool) -> some Sequence<Int64> {
+    private func neighbours(_ row: Int64, isForward: Bool) -> some Sequence<Int64> {
         let directory = view.directory
         let rows = sequence(first: row) { row in directory.packed(row).map { isForward ? $0.next : $0.previous } }
         return rows.dropFirst().prefix(StoreReader.Bounds.neighbourDistance).lazy.filter { $0 != 0 }

@@ -12,9 +12,9 @@ struct ModelVectors {
     /// While stored vectors are being loaded, the last row loaded so far; nil once all are in memory.
     var loadedRow: Int64?
     /// The rows known to need a vector that the backlog has not dequeued yet.
-    var missing = NoticedRows()
+    var missing = EmbeddingQueue()
     /// The rows that need a vector, including those that were already dequeued.
-    private var awaiting = AwaitingRows()
+    private var awaiting = UnembeddedRows()
     private var singlyWritten = SinglyWrittenRows()
     /// The number of vector changes since the index file was last written.
     var unsavedCount = 0
@@ -39,19 +39,19 @@ struct ModelVectors {
     /// - Parameter directory: must already reflect `change`.
     mutating func apply(_ change: RowChange, _ directory: RowDirectory) {
         switch change {
-        case .written(let row, _): if !vectors.has(row) { lacksVector(row, directory) }
+        case .written(let row, _): if !vectors.has(row) { markUnembedded(row, directory) }
         case .touched, .measured: break
         case .removed(let row):
             remove(row)
-            lacksNothing(row)
+            clearUnembedded(row)
         case .vectors(let row, let stored):
             guard stored.model.hasSameBytes(as: model.tag) else { return }
             set(row, stored.floats)
-            lacksNothing(row)
+            clearUnembedded(row)
         case .vectorsRemoved(let row, let tag):
             guard tag.hasSameBytes(as: model.tag) else { return }
             remove(row)
-            lacksVector(row, directory)
+            markUnembedded(row, directory)
         }
     }
 
@@ -60,7 +60,7 @@ struct ModelVectors {
     mutating func awaitingRows(_ directory: RowDirectory) -> [Int64] {
         let vectors = vectors
         guard directory.count > vectors.count else { return [] }
-        guard directory.count - vectors.count <= AwaitingRows.countMax else {
+        guard directory.count - vectors.count <= UnembeddedRows.countMax else {
             return singlyWritten.awaiting { !vectors.has($0) && directory.packed($0) != nil }
         }
         if !awaiting.isComplete {
@@ -72,7 +72,7 @@ struct ModelVectors {
         return awaiting.sorted
     }
 
-    private mutating func lacksVector(_ row: Int64, _ directory: RowDirectory) {
+    private mutating func markUnembedded(_ row: Int64, _ directory: RowDirectory) {
         // Removing a row also removes its vector, and that change may arrive after the row is gone.
         guard let version = directory.packed(row)?.version else { return }
         missing.add(row)
@@ -80,7 +80,7 @@ struct ModelVectors {
         singlyWritten.add(row, version: version)
     }
 
-    mutating func lacksNothing(_ row: Int64) {
+    mutating func clearUnembedded(_ row: Int64) {
         missing.remove(row)
         awaiting.remove(row)
     }

@@ -8,10 +8,10 @@ import VectorIndex
 struct RecallContents {
     var state = RecallIndex.State()
     /// A log message that says why the index file was not used.
-    private(set) var note: String?
+    private(set) var warning: String?
 
     /// A vector index that reflects the log up to `coveredIndex`.
-    struct Kept {
+    struct ExistingIndex {
         let index: VectorIndex
         let coveredIndex: UInt64
     }
@@ -23,7 +23,7 @@ struct RecallContents {
         var path: String?
         var hasFile = false
         /// An in-memory index of this model, from this cluster, that is updated and reused.
-        var kept: Kept?
+        var existing: ExistingIndex?
     }
 
     init(_ database: Database, _ sources: [Source], appliedIndex: UInt64) throws(StoreError) {
@@ -31,11 +31,11 @@ struct RecallContents {
         try readRows(database)
         try readLengths(database)
         for source in sources {
-            var kept = source.kept
+            var kept = source.existing
             if source.hasFile, let path = source.path { kept = open(path, source.model, appliedIndex: appliedIndex) }
             var found = try ModelVectors(source.model, path: source.path, index: kept?.index)
             // The vectors of a reused in-memory index are not in any file of this generation yet.
-            found.unsavedCount = source.kept?.index.liveCount ?? 0
+            found.unsavedCount = source.existing?.index.liveCount ?? 0
             if let kept {
                 try catchUp(&found, database, coveredIndex: kept.coveredIndex)
             } else {
@@ -56,15 +56,15 @@ struct RecallContents {
             """)
         defer { statement.reset() }
         while try statement.step() {
-            let scoreBound = RowStanding(
+            let scoreBound = ScoreUpperBound(
                 priority: statement.int64(8), accessCount: statement.int64(9), confidence: statement.double(10),
                 updatedAt: statement.text(11))
-            let facts = RowFacts(
+            let facts = RowAttributes(
                 namespace: statement.text(1),
                 tier: Tier(rawValue: UInt8(truncatingIfNeeded: statement.int64(2))) ?? .mid, scope: statement.text(3),
                 createdAt: statement.text(4), expiresAt: statement.optionalText(5),
                 tags: TagsText.decode(statement.text(6)), version: UInt64(bitPattern: statement.int64(7)),
-                standing: scoreBound)
+                scoreBound: scoreBound)
             state.directory.write(statement.int64(0), facts)
         }
     }
@@ -72,7 +72,7 @@ struct RecallContents {
     /// Loads each row's token count. The counts of the old full-text index are skipped, because they become wrong when
     /// that index is replaced.
     private mutating func readLengths(_ database: Database) throws(StoreError) {
-        guard try Meta.read(database).hasWords else { return }
+        guard try Meta.read(database).hasWordIndex else { return }
         let statement = try database.statement("SELECT id, sz FROM memories_fts_docsize")
         defer { statement.reset() }
         while try statement.step() {
@@ -80,18 +80,19 @@ struct RecallContents {
         }
     }
 
-    private mutating func open(_ path: String, _ model: VectorModel, appliedIndex: UInt64) -> Kept? {
+    private mutating func open(_ path: String, _ model: VectorModel, appliedIndex: UInt64) -> ExistingIndex? {
         do throws(VectorIndexError) {
             let opened = try VectorIndexFile.open(path, parameters: RowVectors.parameters(model))
             guard opened.coveredIndex <= appliedIndex else {
-                note = "\(path) covers index \(opened.coveredIndex), but the store is at \(appliedIndex); rebuilding it"
+                warning =
+                    "\(path) covers index \(opened.coveredIndex), but the store is at \(appliedIndex); rebuilding it"
                 return nil
             }
             // Entries up to the file's covered index are durable, so their vectors never need to be reread.
             state.durableIndex = max(state.durableIndex, opened.coveredIndex)
-            return Kept(index: opened.index, coveredIndex: opened.coveredIndex)
+            return ExistingIndex(index: opened.index, coveredIndex: opened.coveredIndex)
         } catch {
-            note = "\(path): \(error.description); rebuilding it"
+            warning = "\(path): \(error.description); rebuilding it"
             return nil
         }
     }
@@ -116,7 +117,7 @@ struct RecallContents {
             // so every row is reread.
             try adopt(
                 database.statement("SELECT row, changed_index FROM vectors INDEXED BY vectors_changed"),
-                isDoubted: try ModelStanding(database).droppedIndex > coveredIndex)
+                isDoubted: try ModelState(database).droppedIndex > coveredIndex)
         }
         if database.hasModelTables {
             let all = try database.statement("SELECT row, changed_index FROM passages WHERE model = ?1")

@@ -17,13 +17,13 @@ final class RecallIndex: Sendable {
         var durableIndex: UInt64 = 0
 
         /// Returns the model's position in `models`, or nil if its vectors are not in memory or are still being loaded.
-        func place(of tag: String?) -> Int? {
+        func modelIndex(of tag: String?) -> Int? {
             let found = models.firstIndex { tag == nil || $0.model.tag == tag }
             return found.flatMap { models[$0].loadedRow == nil ? $0 : nil }
         }
     }
     let state: Mutex<State>
-    let wordCounts = WordCounts()
+    let documentFrequencies = DocumentFrequencyCache()
     let listBookmarks = ListBookmarks()
     /// Called when there are new vectors to link into the HNSW graph.
     let wake: @Sendable () -> Void
@@ -55,7 +55,7 @@ final class RecallIndex: Sendable {
         switch change {
         case .written(let row, let facts): state.directory.write(row, facts)
         case .touched(let row, let tier, let expiresAt, let version, let scoreBound):
-            state.directory.touch(row, tier: tier, expiresAt: expiresAt, version: version, standing: scoreBound)
+            state.directory.touch(row, tier: tier, expiresAt: expiresAt, version: version, scoreBound: scoreBound)
         case .measured(let row, let words): state.directory.measure(row, words: words)
         case .removed(let row): state.directory.remove(row)
         case .vectors, .vectorsRemoved: break
@@ -64,7 +64,7 @@ final class RecallIndex: Sendable {
     }
 
     /// Records that all entries through `durableIndex` survive a power loss.
-    func noteDurable(_ durableIndex: UInt64) {
+    func recordDurable(_ durableIndex: UInt64) {
         state.withLock { $0.durableIndex = max($0.durableIndex, durableIndex) }
     }
 
@@ -77,13 +77,13 @@ final class RecallIndex: Sendable {
         of tag: String?, _ body: (inout ModelVectors, RowDirectory) -> Result
     ) -> Result? {
         state.withLock { state in
-            guard let position = state.place(of: tag) else { return nil }
+            guard let position = state.modelIndex(of: tag) else { return nil }
             return body(&state.models[position], state.directory)
         }
     }
 
     /// Queues for embedding those of `rows` that have fewer than `count` vectors of the model.
-    func notice(rows: [Int64], withFewerThan count: Int, of tag: String?) {
+    func enqueue(rows: [Int64], withFewerThan count: Int, of tag: String?) {
         // Work in batches, so that apply and reads can take the lock in between.
         for start in stride(from: 0, to: rows.count, by: 1_000) {
             withVectors(of: tag) { kept, _ in
@@ -96,10 +96,11 @@ final class RecallIndex: Sendable {
     }
 
     /// Returns the stored spelling of a namespace that is canonically equivalent in Unicode.
-    func spelled(_ namespace: String) -> String {
+    func storedSpelling(_ namespace: String) -> String {
         let isASCII = ComposedText.isASCII(namespace)
         return state.withLock { state in
-            isASCII && state.directory.hasPlainNamespaces ? namespace : state.directory.namespace(alike: namespace)
+            isASCII && state.directory.hasOnlyASCIINamespaces
+                ? namespace : state.directory.namespace(equivalentTo: namespace)
         }
     }
 
@@ -107,7 +108,7 @@ final class RecallIndex: Sendable {
     /// apply. Apply copies any chunk of about a thousand rows that it modifies in the meantime.
     func view(of tag: String? = nil) -> RecallView {
         state.withLock { state in
-            guard let position = state.place(of: tag) else {
+            guard let position = state.modelIndex(of: tag) else {
                 return RecallView(directory: state.directory, vectors: nil)
             }
             let awaiting = state.models[position].awaitingRows(state.directory)

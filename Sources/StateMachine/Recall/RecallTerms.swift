@@ -12,7 +12,7 @@ struct RecallTerms {
 
     /// Maximum number of terms per query. Further terms are ignored.
     static let termsMax = 64
-    private static let runPiecesMax = 192
+    private static let ngramsMax = 192
     /// Maximum number of compounds searched as phrases. A compound, such as a date, consists of several tokens. A
     /// phrase query scans the postings of all its tokens, however common, so for further compounds only the parts are
     /// searched.
@@ -20,27 +20,29 @@ struct RecallTerms {
     /// Maximum number of parts in a compound, because each part makes the phrase query slower.
     private static let partsMax = 16
     /// Maximum number of tokens in what readers see as a single word. The index splits Thai and Hindi at vowel signs.
-    private static let piecesMax = 64
+    private static let fragmentsMax = 64
     /// Shorter words are not inflected.
     private static let inflectedLengthMin = 3
 
     /// - Parameter segmenter: the tokenizer of the full-text index; nil for the old (unicode61) index.
-    init(_ context: String, _ segmenter: WordCutter? = nil) {
+    init(_ context: String, _ segmenter: TextSegmenter? = nil) {
         var seen: Set<String> = []
         var names: Set<String> = []
         var words: [String] = []
         var startsSentence = true
-        for written in context.unicodeScalars.split(whereSeparator: RecallTerms.isGap).map(String.init) {
-            let word = RecallTerms.signed(written) ?? RecallTerms.trimmed(RecallTerms.plain(written))
-            if !startsSentence, let name = RecallTerms.namesakes[word], written.contains(name) { names.insert(word) }
+        for written in context.unicodeScalars.split(whereSeparator: RecallTerms.isSeparator).map(String.init) {
+            let word = RecallTerms.symbolSuffixedWord(written) ?? RecallTerms.trimmed(RecallTerms.normalized(written))
+            if !startsSentence, let name = RecallTerms.capitalizedNames[word], written.contains(name) {
+                names.insert(word)
+            }
             startsSentence = written.last.map { ".?!:".contains($0) } ?? true
             guard !word.isEmpty else { continue }
             let pieces = segmenter.map { RecallTerms.pieces(of: word, $0) } ?? [word]
             // Text in a script without spaces yields one n-gram per character, so it gets a higher limit.
-            let countMax = pieces.count > 1 ? RecallTerms.runPiecesMax : RecallTerms.termsMax
+            let countMax = pieces.count > 1 ? RecallTerms.ngramsMax : RecallTerms.termsMax
             for piece in pieces where words.count < countMax && seen.insert(piece).inserted { words.append(piece) }
         }
-        let contentWords = words.filter { !RecallTerms.fillers.contains($0) || names.contains($0) }
+        let contentWords = words.filter { !RecallTerms.stopWords.contains($0) || names.contains($0) }
         var known: Set<String> = []
         terms = RecallTerms.terms(contentWords.isEmpty ? words : contentWords, &known)
     }
@@ -55,7 +57,7 @@ struct RecallTerms {
             let parts = split(word).count
             if parts > 1 { compounds += 1 }
             if compounds > compoundsMax || parts > partsMax { forms.removeAll { split($0).count > 1 } }
-            forms.removeAll { $0.unicodeScalars.split { !SearchText.isOfWord($0) }.count > piecesMax }
+            forms.removeAll { $0.unicodeScalars.split { !SearchText.isTokenCharacter($0) }.count > fragmentsMax }
             terms.append(Term(word: word, forms: forms))
         }
         return terms
@@ -68,28 +70,28 @@ struct RecallTerms {
     ///   - countMax: further parts are ignored. A pasted table can be a single word with a hundred thousand parts.
     ///   - known: the words and forms already in the query. The new terms are added to it.
     static func parts(
-        of term: Term, countMax: Int, _ known: inout Set<String>, _ segmenter: WordCutter? = nil
+        of term: Term, countMax: Int, _ known: inout Set<String>, _ segmenter: TextSegmenter? = nil
     ) -> [Term] {
         let words = segmenter.map { $0.words(of: term.word).map { String(decoding: $0, as: UTF8.self) } }
         let parts = (words ?? split(term.word)).filter { part in
             // Skip single letters: the *t* of *mustn't* would match every *don't*.
-            part.utf8.count > 1 && !fillers.contains(part)
+            part.utf8.count > 1 && !stopWords.contains(part)
                 && !part.unicodeScalars.contains { $0.properties.generalCategory == .decimalNumber }
         }
         return terms(Array(parts.prefix(max(0, countMax))), &known)
     }
 
     private static func split(_ word: String) -> [String] {
-        word.unicodeScalars.split { !isOfWord($0) }.map(String.init)
+        word.unicodeScalars.split { !isWordCharacter($0) }.map(String.init)
     }
 
     /// Whether a scalar separates words: whitespace, an en or em dash, or an ellipsis.
-    private static func isGap(_ scalar: Unicode.Scalar) -> Bool {
+    private static func isSeparator(_ scalar: Unicode.Scalar) -> Bool {
         scalar.properties.isWhitespace || ["\u{2013}", "\u{2014}", "\u{2026}"].contains(scalar)
     }
 
     /// Lowercases a word, normalizes its apostrophes, and replaces the characters that would end an FTS5 phrase.
-    private static func plain(_ written: String) -> String {
+    private static func normalized(_ written: String) -> String {
         var plain = String.UnicodeScalarView()
         plain.append(
             contentsOf: written.lowercased().unicodeScalars.map { scalar in
@@ -104,7 +106,7 @@ struct RecallTerms {
 
     /// Recognizes words such as `C++` and `F#`, which are single tokens in the index and must not lose their suffix as
     /// punctuation.
-    private static func signed(_ written: String) -> String? {
+    private static func symbolSuffixedWord(_ written: String) -> String? {
         let marks: Set<Character> = [",", ".", ";", ":", "?", "!", "(", ")", "\"", "'"]
         let word = String(written.lowercased().drop { marks.contains($0) }.prefix { !marks.contains($0) })
         guard word.utf8.count <= 3, let first = word.utf8.first, first &- 0x61 < 26 else { return nil }
@@ -112,9 +114,9 @@ struct RecallTerms {
     }
 
     /// Splits text in a script without spaces into the n-grams of the index, and removes accents from other words.
-    private static func pieces(of word: String, _ segmenter: WordCutter) -> [String] {
+    private static func pieces(of word: String, _ segmenter: TextSegmenter) -> [String] {
         if ComposedText.isASCII(word) { return [word] }
-        let pieces = segmenter.pieces(of: word).map { signed($0) ?? withoutPunctuation($0) }
+        let pieces = segmenter.segments(of: word).map { symbolSuffixedWord($0) ?? withoutPunctuation($0) }
         return pieces.filter { !$0.isEmpty }.map { piece in
             let words = segmenter.words(of: piece)
             return words.count == 1 ? String(decoding: words[0], as: UTF8.self) : piece
@@ -133,17 +135,18 @@ struct RecallTerms {
 
     private static func withoutPunctuation(_ phrase: String) -> String {
         var scalars = phrase.unicodeScalars[...]
-        while let last = scalars.last, !isOfWord(last) { scalars.removeLast() }
-        while let first = scalars.first, !isOfWord(first) { scalars.removeFirst() }
+        while let last = scalars.last, !isWordCharacter(last) { scalars.removeLast() }
+        while let first = scalars.first, !isWordCharacter(first) { scalars.removeFirst() }
         return String(scalars)
     }
 
     /// Whether a scalar is part of a word. Combining marks belong to the preceding letter, as they do in the index.
-    private static func isOfWord(_ scalar: Unicode.Scalar) -> Bool {
+    private static func isWordCharacter(_ scalar: Unicode.Scalar) -> Bool {
         switch scalar.properties.generalCategory {
         case .nonspacingMark, .spacingMark: true
         default:
-            scalar.properties.isAlphabetic || scalar.properties.numericType != nil || LetterTable.isSign(scalar.value)
+            scalar.properties.isAlphabetic || scalar.properties.numericType != nil
+                || CharacterTable.isSymbol(scalar.value)
         }
     }
 
@@ -161,7 +164,7 @@ struct RecallTerms {
         }
         var forms = [word]
         for base in lookalikes.contains(word) ? [word] : bases(of: word) {
-            let others = inflections(of: base).filter { !lookalikes.contains($0) && !fillers.contains($0) }
+            let others = inflections(of: base).filter { !lookalikes.contains($0) && !stopWords.contains($0) }
             for form in [base] + others where !forms.contains(form) { forms.append(form) }
         }
         return forms
@@ -178,14 +181,14 @@ struct RecallTerms {
             let stem = String(word.dropLast(suffix.count))
             for ending in endings { add(stem + ending) }
             // *Herring* is not a form of *her*.
-            if let short = undoubled(stem), !fillers.contains(short) { add(short) }
+            if let short = undoubled(stem), !stopWords.contains(short) { add(short) }
         }
         if word.hasSuffix("ies") {
             stem("ies", ["y", "ie"])
         } else if word.hasSuffix("es") {
             // *Notes* is not a form of *not*.
             let stemmed = word.dropLast(2)
-            stem("es", stemmed.hasSuffix("o") || hisses(stemmed) ? ["", "e"] : ["e"])
+            stem("es", stemmed.hasSuffix("o") || endsInSibilant(stemmed) ? ["", "e"] : ["e"])
         } else if word.hasSuffix("s"), !word.hasSuffix("ss"), !word.hasSuffix("us"), !word.hasSuffix("is") {
             stem("s", [""])
         }
@@ -212,7 +215,7 @@ struct RecallTerms {
         } else if base.hasSuffix("y"), let before = base.dropLast().last, !"aeiou".contains(before) {
             let stem = String(base.dropLast())
             forms = [stem + "ies", stem + "ied", base + "ing"]
-        } else if hisses(base) {
+        } else if endsInSibilant(base) {
             forms = [base + "es", base + "ed", base + "ing"]
         } else if base.hasSuffix("o") {
             forms.append(base + "es")
@@ -224,7 +227,7 @@ struct RecallTerms {
     }
 
     /// Whether the word ends in a sibilant, so that its plural ends in *es*.
-    private static func hisses(_ word: some StringProtocol) -> Bool {
+    private static func endsInSibilant(_ word: some StringProtocol) -> Bool {
         ["s", "x", "z", "ch", "sh"].contains { word.hasSuffix($0) }
     }
 
@@ -260,10 +263,10 @@ struct RecallTerms {
     ]
 
     /// Stop words that are names when they are capitalized like this in the middle of a sentence.
-    private static let namesakes = ["it": "IT", "may": "May", "us": "US", "will": "Will"]
+    private static let capitalizedNames = ["it": "IT", "may": "May", "us": "US", "will": "Will"]
 
     /// English stop words, which are common in questions and do not help to find the answer.
-    static let fillers: Set<String> = [
+    static let stopWords: Set<String> = [
         "a", "about", "after", "again", "ain't", "all", "also", "am", "an", "and", "any", "are", "aren't",
         "as", "at", "be", "been", "before", "being", "but", "by", "can", "can't", "could", "couldn't", "did",
         "didn't", "do", "does", "doesn't", "doing", "don't", "during", "for", "from", "get", "give", "had",

@@ -25,7 +25,7 @@ struct RecallView {
     }
 
     /// Estimates the fraction of rows that pass the filter, from 0 to 1, based only on its namespaces.
-    func share(_ filter: RowFilter) -> Double {
+    func selectivity(_ filter: RowFilter) -> Double {
         guard directory.count > 0, let rows = filter.namespaceRows(directory) else { return 1 }
         return Double(rows) / Double(directory.count)
     }
@@ -143,7 +143,7 @@ struct RecallView {
 
     /// Calls `body` once for every row that passes the filter.
     func eachPassing(_ filter: RowFilter, _ body: (Int64) -> Void) {
-        let isListed = share(filter) <= Search.listedShareMax
+        let isListed = selectivity(filter) <= Search.listedShareMax
         guard isListed, let namespaces = filter.namespaces else {
             return directory.eachRow { row, packed in if filter.passes(packed) { body(row) } }
         }

@@ -15,7 +15,7 @@ struct RowDirectory {
         var scope: UInt8 = 0
         /// The row's token count in the full-text index; 0 if it is unknown or does not fit in this field.
         fileprivate var words: UInt16 = 0
-        var standing = RowStanding()
+        var scoreBound = ScoreUpperBound()
         /// `created` and `expires` are `SortableTime` values. They are `unknown` if the text is not a timestamp or the
         /// row never expires.
         var created: UInt64 = RowDirectory.unknown
@@ -34,10 +34,10 @@ struct RowDirectory {
     private var rows = RowChunks<Packed>()
     private var numbers: [[UInt8]: UInt32] = [:]
     /// Indexed by the namespace's number minus one.
-    private(set) var namespaces: [NamespaceFacts] = []
+    private(set) var namespaces: [NamespaceInfo] = []
     var count: Int { rows.count }
 
-    struct NamespaceFacts {
+    struct NamespaceInfo {
         var name: String
         var rows = 0
         /// The highest row number in the namespace.
@@ -68,10 +68,10 @@ struct RowDirectory {
     func number(ofNamespace name: String) -> UInt32? { numbers[Array(name.utf8)] }
 
     /// Whether all namespace names are ASCII.
-    private(set) var hasPlainNamespaces = true
+    private(set) var hasOnlyASCIINamespaces = true
 
     /// Returns the non-empty namespace that is canonically equivalent to `name`, or `name` itself if there is none.
-    func namespace(alike name: String) -> String {
+    func namespace(equivalentTo name: String) -> String {
         if let number = number(ofNamespace: name), namespaces[Int(number) - 1].rows > 0 { return name }
         // Swift's `==` compares strings by Unicode canonical equivalence.
         return namespaces.first { $0.rows > 0 && $0.name == name }?.name ?? name
@@ -79,7 +79,7 @@ struct RowDirectory {
 
     // MARK: changes
 
-    mutating func write(_ row: Int64, _ info: RowFacts) {
+    mutating func write(_ row: Int64, _ info: RowAttributes) {
         guard row >= 0 else { return }
         let old = packed(row)
         var packed = Packed()
@@ -90,7 +90,7 @@ struct RowDirectory {
         packed.expires = info.expiresAt.flatMap(SortableTime.pack) ?? RowDirectory.unknown
         packed.tagBits = info.tags.reduce(0) { $0 | RowDirectory.tagBits($1) }
         packed.version = info.version
-        packed.standing = info.standing
+        packed.scoreBound = info.scoreBound
         // Keep the token count. A change of the text is reported separately, through `measure`.
         packed.words = old?.words ?? 0
         if let old, old.namespace == packed.namespace {
@@ -104,9 +104,9 @@ struct RowDirectory {
         link(row)
     }
 
-    mutating func touch(_ row: Int64, tier: Tier, expiresAt: String?, version: UInt64, standing: RowStanding) {
+    mutating func touch(_ row: Int64, tier: Tier, expiresAt: String?, version: UInt64, scoreBound: ScoreUpperBound) {
         guard var packed = packed(row) else { return }
-        packed.standing = standing
+        packed.scoreBound = scoreBound
         packed.tier = tier.rawValue
         packed.expires = expiresAt.flatMap(SortableTime.pack) ?? RowDirectory.unknown
         packed.version = version
@@ -140,8 +140,8 @@ struct RowDirectory {
     private mutating func number(for name: String) -> UInt32 {
         let key = Array(name.utf8)
         if let known = numbers[key] { return known }
-        namespaces.append(NamespaceFacts(name: name))
-        if !ComposedText.isASCII(name) { hasPlainNamespaces = false }
+        namespaces.append(NamespaceInfo(name: name))
+        if !ComposedText.isASCII(name) { hasOnlyASCIINamespaces = false }
         let number = UInt32(namespaces.count)
         numbers[key] = number
         return number

@@ -40,7 +40,7 @@ struct RowFilter {
     }
 
     /// Returns a filter that also requires a row to have been created in one of these ranges of days since 1970.
-    func made(in days: [ClosedRange<Int>]) -> RowFilter {
+    func created(in days: [ClosedRange<Int>]) -> RowFilter {
         var filter = self
         filter.isSelective = true
         filter.periods = days.map {

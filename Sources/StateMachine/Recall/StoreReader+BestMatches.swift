@@ -50,8 +50,8 @@ extension StoreReader {
             """)
         defer { statement.reset() }
         try statement.bind([.double(try julianDay(now))] + parts.arguments)
-        let rank = database.ownRank
-        rank.begin(among: try ownRows(), known: knownFacts(wanted, formula, now: now))
+        let rank = database.scopedRank
+        rank.begin(among: try ownRows(), known: cachedRowInfo(wanted, formula, now: now))
         defer { rank.end() }
         var best: [ScoredMatch] = []
         while limit > 0, try statement.step() {
@@ -73,9 +73,10 @@ extension StoreReader {
         matches.removeLast(max(0, matches.count - count))
     }
 
-    private func knownFacts(_ wanted: RecallQuery, _ formula: Formula, now: String) -> (Int64) -> OwnRank.Facts {
-        guard let settled = settledRows, let nowSeconds = Timestamp.instant(now)?.seconds else {
-            return { _ in OwnRank.Facts() }
+    private func cachedRowInfo(_ wanted: RecallQuery, _ formula: Formula, now: String) -> (Int64) -> ScopedRank.RowInfo
+    {
+        guard let settled = snapshotRowCache, let nowSeconds = Timestamp.instant(now)?.seconds else {
+            return { _ in ScopedRank.RowInfo() }
         }
         // A touch may have changed the tier and expiry since the snapshot, so only SQL checks those.
         var lasting = wanted
@@ -85,13 +86,13 @@ extension StoreReader {
         var unfilteredCount = settled.directory.namespaces.count
         let bonuses = formula == .recall ? Self.tierBonuses : Self.tierBonuses.map { _ in 0 }
         return { row in
-            guard let packed = settled[row] else { return OwnRank.Facts() }
+            guard let packed = settled[row] else { return ScopedRank.RowInfo() }
             unfilteredCount -= 1
             if filter == nil, unfilteredCount < 0 { filter = RowFilter(lasting, now: "", directory: settled.directory) }
-            let bonusMax = packed.standing.scoreMax(nowSeconds: nowSeconds) + bonuses[Int(packed.tier)]
-            return OwnRank.Facts(
+            let bonusMax = packed.scoreBound.scoreMax(nowSeconds: nowSeconds) + bonuses[Int(packed.tier)]
+            return ScopedRank.RowInfo(
                 mayPass: filter?.passes(packed) ?? true, length: packed.length,
-                standingMax: bonusMax + Self.roundingError)
+                bonusMax: bonusMax + Self.roundingError)
         }
     }
 }

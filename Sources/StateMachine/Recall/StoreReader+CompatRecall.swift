@@ -20,7 +20,7 @@ extension StoreReader {
     }
 
     /// The fields of a row that the hybrid formula uses.
-    private struct BlendFacts {
+    private struct BlendInputs {
         var contentBytes: Int
         var tier: Int
         /// nil if `created_at` is not a timestamp.
@@ -58,7 +58,7 @@ extension StoreReader {
         }
         var blended: [RecallCandidate] = []
         for var candidate in pool {
-            guard let inputs = try blendFacts(candidate.row, now: now) else { continue }
+            guard let inputs = try blendInputs(candidate.row, now: now) else { continue }
             let share = Compat.cosineShare(contentBytes: inputs.contentBytes)
             let blend = share * (candidate.parts.cosine ?? 0) + (1 - share) * candidate.score / best
             let halfLife = Compat.halfLifeDays[min(max(0, inputs.tier), 2)]
@@ -90,7 +90,7 @@ extension StoreReader {
     }
 
     /// - Returns: nil if the row does not exist.
-    private func blendFacts(_ row: Int64, now: String) throws(StoreError) -> BlendFacts? {
+    private func blendInputs(_ row: Int64, now: String) throws(StoreError) -> BlendInputs? {
         let statement = try database.statement(
             """
             SELECT length(CAST(content AS BLOB)), tier,
@@ -101,7 +101,7 @@ extension StoreReader {
         try statement.bind(1, row)
         try statement.bind(2, now)
         guard try statement.step() else { return nil }
-        return BlendFacts(
+        return BlendInputs(
             contentBytes: Int(statement.int64(0)), tier: Int(statement.int64(1)),
             ageDays: statement.isNull(2) ? nil : statement.double(2))
     }

@@ -10,10 +10,10 @@ import Glibc
 extension StoreReader {
     enum Weights {
         /// The weight of the cosine similarity. The lexical score gets the remainder.
-        static let meaning = 0.5
+        static let semantic = 0.5
         /// The semantic weight for a non-English query with a multilingual model. It is higher because such terms are
         /// not inflected, which makes lexical matching weaker.
-        static let meaningOfOtherLanguages = 0.75
+        static let semanticForNonEnglish = 0.75
         /// A full lexical score requires at least this fraction of the BM25 score of a row that contains every term.
         /// This keeps a weak best match from being normalized into a good one.
         static let goodMatch = 0.6
@@ -56,7 +56,7 @@ extension StoreReader {
         static let walk = 20_000
         static let scoreCost = 5
         /// Maximum number of common terms in one AND query. Each costs a scan of its postings.
-        static let wordsToMeet = 8
+        static let conjunctionTermsMax = 8
         /// Counting a term's matches in a restricted key's own rows stops at this number. A term that common in those
         /// rows reveals nothing about other namespaces.
         static let ownRows = 1_000
@@ -88,14 +88,14 @@ extension StoreReader {
         _ query: RecallQuery, _ view: RecallView, pool wanted: Int, rareWordsSuffice: Bool, now: String
     ) throws(StoreError) -> [RecallCandidate] {
         let filter = RowFilter(query, now: now, directory: view.directory)
-        let constraint = askedTime(query, now: now)
-        var downweighted = constraint == nil ? [] : AskedTime.relativeWords(in: query.context)
-        let foreign = query.isMultilingual ? OtherLanguages.tellingWords(of: query.context) : nil
+        let constraint = timeConstraint(query, now: now)
+        var downweighted = constraint == nil ? [] : TimeConstraint.relativeWords(in: query.context)
+        let foreign = query.isMultilingual ? NonEnglishQuery.contentWords(of: query.context) : nil
         var query = query
         query.context = foreign ?? query.context
         var fromPeriod: [Int64: RecallCandidate] = [:]
         if case .within(let periods) = constraint {
-            fromPeriod = try candidates(madeIn: periods, query, view, filter, faint: downweighted)
+            fromPeriod = try candidates(createdIn: periods, query, view, filter, downweighted: downweighted)
         }
         // No row is from that period, so the query may be quoting an old memory that says *last week*. Use the full
         // term weights.
@@ -109,7 +109,7 @@ extension StoreReader {
             ? WordScores()
             : try wordScores(
                 query, view, filter, wanted: wanted, rareOnesSuffice: rareWordsSuffice, near: nearest?.map(\.row) ?? [],
-                faint: downweighted)
+                downweighted: downweighted)
         var pool: [Int64: RecallCandidate] = [:]
         for (row, rank) in words.ranks { pool[row, default: RecallCandidate(row: row, score: 0)].parts.textRank = rank }
         for hit in nearest ?? [] {
@@ -118,42 +118,42 @@ extension StoreReader {
         pool.merge(fromPeriod) { found, _ in found }
         let background = (query.ranking == .default ? neighbours ?? [] : []).prefix(Bounds.pool)
         let scoring = DefaultScoring(
-            fullRank: max(words.ranks.values.max() ?? 0, Weights.goodMatch * words.everyWord, Weights.rankMin),
+            fullRank: max(words.ranks.values.max() ?? 0, Weights.goodMatch * words.allTermsScore, Weights.rankMin),
             view: view, filter: filter, query: query,
-            meaningShare: foreign == nil ? Weights.meaning : Weights.meaningOfOtherLanguages,
-            shared: SharedMeaning(of: background, view, isMultilingual: query.isMultilingual))
+            semanticWeight: foreign == nil ? Weights.semantic : Weights.semanticForNonEnglish,
+            centroidCorrection: CentroidCorrection(of: background, view, isMultilingual: query.isMultilingual))
         let ranked = try scoring.ranked(pool) { (reply, turn) throws(StoreError) in
             try isReply(reply, to: turn, query, now: now)
         }
         guard let constraint else { return ranked }
-        return try weighed(ranked, by: constraint, in: query.context, view, filter)
+        return try applyingTimeBonus(ranked, by: constraint, in: query.context, view, filter)
     }
 
     /// Whether `reply` is a likely reply to `turn`. The turn must pass the SQL conditions, so that a row hidden from
     /// the caller cannot pull in the row after it.
     private func isReply(_ reply: Int64, to turn: Int64, _ query: RecallQuery, now: String) throws(StoreError) -> Bool {
         guard let turn = try verified([RecallCandidate(row: turn, score: 0)], query, now: now).hits.first?.memory,
-            Turns.asks(turn), let reply = try memoryIfPresent(row: reply)
+            ConversationTurns.containsQuestion(turn), let reply = try memoryIfPresent(row: reply)
         else { return false }
-        return Turns.isLikelyReply(reply, to: turn)
+        return ConversationTurns.isLikelyReply(reply, to: turn)
     }
 
     /// Computes BM25 scores for the best rows that contain any query term, and for the semantic candidates in `near`.
     /// - Parameter downweighted: terms that get a lower weight than their IDF.
     func wordScores(
         _ query: RecallQuery, _ view: RecallView, _ filter: RowFilter, wanted: Int, rareOnesSuffice: Bool,
-        near: [Int64], faint: Set<String> = []
+        near: [Int64], downweighted: Set<String> = []
     ) throws(StoreError) -> WordScores {
-        let share = view.share(filter)
+        let share = view.selectivity(filter)
         let rowsMax = Int(Double(Bounds.walk) / (1 + Double(Bounds.scoreCost) * share))
-        let terms = RecallTerms(query.context, cutter)
+        let terms = RecallTerms(query.context, segmenter)
         var counted = try counted(terms, view.directory)
-        for (offset, term) in terms.terms.enumerated() where faint.contains(term.word) {
+        for (offset, term) in terms.terms.enumerated() where downweighted.contains(term.word) {
             counted[offset].weight *= Weights.relativeWord
         }
         let phrases = counted.sorted { $0.rows < $1.rows }.filter { !$0.forms.isEmpty }
         guard share > 0, !phrases.isEmpty else { return WordScores() }
-        let rare = rareOnes(phrases, rowsMax: rowsMax)
+        let rare = rareTerms(phrases, rowsMax: rowsMax)
         var found = try ranks(rare, view, filter, wanted: wanted)
         var byAll = rare.count == phrases.count ? found : nil
         // Without a query vector, only the remaining terms can distinguish an old row from the many others that contain
@@ -161,7 +161,7 @@ extension StoreReader {
         let isCrowded =
             Double(phrases[0].rows) * share > Double(Bounds.scored) || (byAll == nil && found.count >= wanted)
         if query.vector == nil, isCrowded, phrases.count > 1 {
-            let together = wordsToMeet(phrases, view, share: share)
+            let together = conjunctionTerms(phrases, view, share: share)
             found.merge(try ranks(together, joinedBy: "AND", view, filter, wanted: wanted), uniquingKeysWith: max)
         }
         // The rare terms may occur only in rows that are filtered out. With a query vector one match is enough, because
@@ -180,21 +180,21 @@ extension StoreReader {
             scores.ranks.merge(try textRanks(phrases, of: unranked)) { ranked, _ in ranked }
             scores.ranks.merge(found, uniquingKeysWith: max)
         }
-        scores.everyWord = everyWord(counted)
+        scores.allTermsScore = allTermsScore(counted)
         return scores
     }
 
     /// Chooses the rarest terms for an AND query: at least two, and enough that few rows are expected to contain them
     /// all.
     /// - Parameter words: sorted by ascending document frequency.
-    private func wordsToMeet(_ words: [CountedTerm], _ view: RecallView, share: Double) -> [CountedTerm] {
+    private func conjunctionTerms(_ words: [CountedTerm], _ view: RecallView, share: Double) -> [CountedTerm] {
         let total = Double(view.directory.count)
         var expectedRows = total * share
         let tooCommon = words.prefix { word in
             expectedRows *= Double(word.rows) / total
             return expectedRows > Double(Bounds.pool / 2)
         }
-        return Array(words.prefix(min(max(2, tooCommon.count + 1), Bounds.wordsToMeet)))
+        return Array(words.prefix(min(max(2, tooCommon.count + 1), Bounds.conjunctionTermsMax)))
     }
 
     /// Returns the best-scoring rows that match the terms and pass the filter. If there are very many, only the newest
@@ -210,17 +210,17 @@ extension StoreReader {
         defer { statement.reset() }
         try statement.bind(1, words.map { "(\($0.query))" }.joined(separator: " \(join) "))
         let length = try ownRows()?.averageLength
-        return try database.rowTest.with({ view.directory.packed($0).map(filter.passes) ?? false }) {
+        return try database.rowPredicate.with({ view.directory.packed($0).map(filter.passes) ?? false }) {
             () throws(StoreError) in
-            try database.wordRank.with(words.map(\.ranked), cutter, averageLength: length) {
+            try database.wordRank.with(words.map(\.ranked), segmenter, averageLength: length) {
                 () throws(StoreError) in
-                if let settled = settledRows { database.wordRank.knownLength = { settled[$0]?.length } }
+                if let settled = snapshotRowCache { database.wordRank.knownLength = { settled[$0]?.length } }
                 var best = BestRows(countMax: wanted)
                 var left = max(wanted, Bounds.scored)
                 while left > 0, try statement.step() {
                     left -= 1
                     best.add(statement.int64(0), statement.double(1))
-                    database.wordRank.rankOfNoInterest = best.least
+                    database.wordRank.pruningThreshold = best.least
                 }
                 return best.scores
             }
@@ -233,7 +233,8 @@ extension StoreReader {
         let byIndex = try database.statement("SELECT word_rank(memories_fts) FROM memories_fts WHERE rowid = ?1")
         let texts = try database.statement("SELECT title, content, tags FROM memories WHERE row = ?1")
         let length = try ownRows()?.averageLength
-        return try database.wordRank.with(words.map(\.ranked), cutter, averageLength: length) { () throws(StoreError) in
+        return try database.wordRank.with(words.map(\.ranked), segmenter, averageLength: length) {
+            () throws(StoreError) in
             var ranks: [Int64: Double] = [:]
             for row in rows where ranks[row] == nil && database.wordRank.readingCost < Bounds.textBytes {
                 let readsColumns = database.wordRank.readsColumns
@@ -249,13 +250,13 @@ extension StoreReader {
     }
 
     /// Returns the BM25 score of an average-length row that contains every term once.
-    private func everyWord(_ counted: [CountedTerm]) -> Double {
+    private func allTermsScore(_ counted: [CountedTerm]) -> Double {
         counted.reduce(0) { $0 + $1.weight * ($1.forms.isEmpty ? Weights.unknownWord : 1) }
     }
 
     /// Returns the rarest term, and as many of the next rarest as fit within `rowsMax` postings in total.
     /// - Parameter words: sorted by ascending document frequency.
-    private func rareOnes(_ words: [CountedTerm], rowsMax: Int) -> [CountedTerm] {
+    private func rareTerms(_ words: [CountedTerm], rowsMax: Int) -> [CountedTerm] {
         var total = 0
         let count = words.prefix { word in
             total += word.rows
@@ -271,7 +272,7 @@ extension StoreReader {
         var known = Set(terms.terms.flatMap { $0.forms + [$0.word] })
         var left = RecallTerms.termsMax - counted.count
         for (offset, term) in terms.terms.enumerated() where counted[offset].forms.isEmpty {
-            let parts = RecallTerms.parts(of: term, countMax: left, &known, cutter)
+            let parts = RecallTerms.parts(of: term, countMax: left, &known, segmenter)
             left -= parts.count
             for part in parts {
                 let part = try count(part, directory, within: reach)
@@ -287,16 +288,16 @@ extension StoreReader {
     /// Returns the index token for a form, or nil if the form has several tokens and needs a phrase query.
     private func indexed(_ form: String) -> String? {
         if form.utf8.allSatisfy({ ($0 >= 0x61 && $0 <= 0x7A) || ($0 >= 0x30 && $0 <= 0x39) }) { return form }
-        guard let words = cutter?.words(of: form), words.count == 1 else { return nil }
+        guard let words = segmenter?.words(of: form), words.count == 1 else { return nil }
         return String(decoding: words[0], as: UTF8.self)
     }
 
     private func count(_ term: RecallTerms.Term, _ directory: RowDirectory) throws(StoreError) -> CountedTerm {
-        let store = WordCounts.StoreSize(rows: directory.count, rowsEver: Int(rowsEver))
+        let store = DocumentFrequencyCache.StoreSize(rows: directory.count, allocatedRowCount: Int(allocatedRowCount))
         var rows = 0
         var present: [String] = []
         for form in term.forms {
-            let count = try index.wordCounts.rows(of: form, in: store) { () throws(StoreError) in
+            let count = try index.documentFrequencies.rows(of: form, in: store) { () throws(StoreError) in
                 if let word = indexed(form) { return try rowCount(ofWord: word) }
                 return try rowCount(of: "\"\(form)\"", in: directory)
             }
@@ -308,7 +309,7 @@ extension StoreReader {
         var counted = CountedTerm(forms: present, rows: rows)
         if present.count > 1 {
             // Count with a query instead of summing, because one row often contains several forms.
-            counted.rows = try index.wordCounts.rows(of: counted.query, in: store) { () throws(StoreError) in
+            counted.rows = try index.documentFrequencies.rows(of: counted.query, in: store) { () throws(StoreError) in
                 try rowCount(of: counted.query, in: directory)
             }
         }
@@ -325,7 +326,7 @@ extension StoreReader {
         guard let reach, let total = reach.namespaceRows(directory), total < directory.count else { return counted }
         let own =
             counted.forms.isEmpty
-            ? 0 : try rowsInReach(matching: counted.query, directory, reach, limit: Bounds.ownRows)
+            ? 0 : try countReadableRows(matching: counted.query, directory, reach, limit: Bounds.ownRows)
         if own == 0 { counted.forms = [] }
         let rows = own < Bounds.ownRows ? own : max(own, counted.rows * total / directory.count)
         counted.weight = Self.weight(ofWordIn: rows, of: total)
@@ -356,7 +357,7 @@ struct WordScores {
     var ranks: [Int64: Double] = [:]
     /// The score of an average-length row that contains every term. Unlike the best score, it does not depend on which
     /// rows matched.
-    var everyWord = 0.0
+    var allTermsScore = 0.0
 }
 
 /// Collects the top-scoring rows, preferring the newer row on a tie. Rows must be added in descending row order.

@@ -10,20 +10,22 @@ extension StoreReader {
     func addPassages(to hits: inout [RecallHit], _ query: RecallQuery, _ view: RecallView) throws(StoreError) {
         let long = hits.indices.filter { hits[$0].memory.content.utf8.count > Passages.shortBytesMax }
         guard !long.isEmpty else { return }
-        let terms = PassageTerms(query.ranking == .vector ? "" : query.context, database.cutter)
+        let terms = PassageTerms(query.ranking == .vector ? "" : query.context, database.segmenter)
         let rowByID = try database.statement("SELECT row FROM memories WHERE \(ApplyStatements.exactID)")
         var bytesLeft = Self.passageBytesMax
         for hitIndex in long {
             let memory = hits[hitIndex].memory
             let passages = Passages(title: memory.title, content: memory.content)
             var scores = [Double](repeating: 0, count: passages.count)
-            if bytesLeft > 0 { scores = terms.matches(in: passages).map { (1 - Weights.meaning) * $0 * $0 } }
+            if bytesLeft > 0 { scores = terms.matches(in: passages).map { (1 - Weights.semantic) * $0 * $0 } }
             bytesLeft -= memory.content.utf8.count
             if let vector = query.vector, let row = try rows(rowByID, [.text(memory.id)]).first {
                 let cosines = Dictionary(uniqueKeysWithValues: zip(passages.embedded, view.cosines(row, vector)))
                 // A passage without a vector gets the lowest similarity of any passage that has one.
                 let least = cosines.values.min() ?? 0
-                for passage in scores.indices { scores[passage] += Weights.meaning * Double(cosines[passage] ?? least) }
+                for passage in scores.indices {
+                    scores[passage] += Weights.semantic * Double(cosines[passage] ?? least)
+                }
             }
             // On a tie, the first passage wins.
             let best = scores.indices.max { scores[$0] < scores[$1] } ?? 0
@@ -34,17 +36,17 @@ extension StoreReader {
 
 /// The terms of a query, prepared for matching against passages.
 private struct PassageTerms {
-    private let cutter: WordCutter
+    private let segmenter: TextSegmenter
     /// An id for each distinct token in any form of any term.
     private var numbers: [[UInt8]: Int] = [:]
     /// A prefilter keyed by the first byte and length of those tokens. It rules out most tokens of a text without a
     /// dictionary lookup.
-    private var outlines = [Bool](repeating: false, count: 1 << 12)
+    private var prefilter = [Bool](repeating: false, count: 1 << 12)
     /// The token ids, by term and then by form.
     private var terms: [[[Int]]] = []
 
-    init(_ query: String, _ cutter: WordCutter) {
-        self.cutter = cutter
+    init(_ query: String, _ cutter: TextSegmenter) {
+        self.segmenter = cutter
         for term in RecallTerms(query, cutter).terms {
             var forms: [[Int]] = []
             for form in term.forms { forms.append(cutter.words(of: form).map { number(for: $0) }) }
@@ -55,11 +57,13 @@ private struct PassageTerms {
     private mutating func number(for word: [UInt8]) -> Int {
         let number = numbers[word] ?? numbers.count
         numbers[word] = number
-        outlines[word.withUnsafeBytes(Self.outline)] = true
+        prefilter[word.withUnsafeBytes(Self.prefilterIndex)] = true
         return number
     }
 
-    private static func outline(_ word: UnsafeRawBufferPointer) -> Int { Int(word.first ?? 0) << 4 | word.count & 15 }
+    private static func prefilterIndex(_ word: UnsafeRawBufferPointer) -> Int {
+        Int(word.first ?? 0) << 4 | word.count & 15
+    }
 
     /// Returns the weighted fraction of the query's terms that each passage contains, from 0 to 1. A term weighs less
     /// the more passages contain it.
@@ -83,8 +87,8 @@ private struct PassageTerms {
         var passage = passage
         var found = Set<Int>()
         passage.withUTF8 { bytes in
-            _ = cutter.cut(UnsafeRawBufferPointer(bytes), for: .text) { word, _ in
-                if outlines[Self.outline(word)], let number = numbers[Array(word)] { found.insert(number) }
+            _ = segmenter.tokenize(UnsafeRawBufferPointer(bytes), for: .document) { word, _ in
+                if prefilter[Self.prefilterIndex(word)], let number = numbers[Array(word)] { found.insert(number) }
                 return 0
             }
         }

@@ -30,16 +30,16 @@ extension StoreReader {
         var parts = QueryParts()
         parts.requireLive(now: now)
         parts.requireFields(
-            namespace: query.namespace.map(spelled), tier: query.tier, minPriority: query.minPriority,
+            namespace: query.namespace.map(storedSpelling), tier: query.tier, minPriority: query.minPriority,
             since: query.since,
             until: query.until, tag: query.tag, agentID: query.agentID)
         var wanted = RecallQuery(
-            context: query.text, namespace: query.namespace.map(spelled), limit: query.limit,
+            context: query.text, namespace: query.namespace.map(storedSpelling), limit: query.limit,
             tags: query.tag.map { [$0] } ?? [], since: query.since, until: query.until,
-            asAgent: position ?? query.asAgent.map(spelled))
+            asAgent: viewingNamespace ?? query.asAgent.map(storedSpelling))
         wanted.reach = .exact
         wanted.namespaces = namespaces
-        parts.requireVisible(from: Sight(position: wanted.asAgent, namespaces: namespaces))
+        parts.requireVisible(from: VisibilityScope(viewingNamespace: wanted.asAgent, namespaces: namespaces))
         let match = fullTextQuery(query.text, join: .all)
         return try bestMatches(match, parts, wanted: wanted, by: .search, now: now).map(\.row)
     }
@@ -47,9 +47,9 @@ extension StoreReader {
     /// The best live rows that pass every condition, in order, as many as the limit and the token budget allow.
     public func recall(_ query: RecallQuery, now: String) throws(StoreError) -> RecallResult {
         var query = query
-        query.namespace = query.namespace.map(spelled)
+        query.namespace = query.namespace.map(storedSpelling)
         query.namespaces = namespaces
-        query.asAgent = position ?? query.asAgent.map(spelled)
+        query.asAgent = viewingNamespace ?? query.asAgent.map(storedSpelling)
         if query.ranking == .keyword { query.vector = nil }
         let late = query.vector == nil ? LateVectors() : query.late
         let (view, wantedTexts) = try view(late, for: query, hasPassages: query.ranking != .compat, now: now)
@@ -96,7 +96,7 @@ extension StoreReader {
         for tag in query.tags {
             parts.requireTag(tag)
         }
-        parts.requireVisible(from: Sight(position: query.asAgent, namespaces: namespaces))
+        parts.requireVisible(from: VisibilityScope(viewingNamespace: query.asAgent, namespaces: namespaces))
         return parts
     }
 

@@ -18,19 +18,19 @@ extension StoreReader {
 
     /// Returns the ids of the namespace's rows whose text shares words with `title`, including expired rows.
     public func similarTitles(title: String, namespace: String, limit: Int = 5) throws(StoreError) -> [String] {
-        guard reaches(namespace) else { return [] }
+        guard canRead(namespace) else { return [] }
         var own = QueryParts()
-        own.require("memories.namespace = ?", .text(spelled(namespace)))
-        own.requireVisible(from: Sight(position: position))
+        own.require("memories.namespace = ?", .text(storedSpelling(namespace)))
+        own.requireVisible(from: VisibilityScope(viewingNamespace: viewingNamespace))
         let match = fullTextQuery(title, join: .any, isLoose: true)
         // The results of the other two strategies depend on other namespaces' content, which a restricted key must not
         // learn about.
         guard namespaces == nil else {
-            return try bestInReach(match, title: title, in: spelled(namespace), among: own, limit: limit)
+            return try bestInReach(match, title: title, in: storedSpelling(namespace), among: own, limit: limit)
         }
-        return rowsEver <= StoreReader.exactRowsMax
+        return allocatedRowCount <= StoreReader.exactRowsMax
             ? try bestByRank(match, among: own, limit: limit)
-            : try bestOfRecent(match, title: title, in: spelled(namespace), among: own, limit: limit)
+            : try bestOfRecent(match, title: title, in: storedSpelling(namespace), among: own, limit: limit)
     }
 
     private func bestByRank(_ match: String, among own: QueryParts, limit: Int) throws(StoreError) -> [String] {
@@ -89,7 +89,7 @@ extension StoreReader {
         var passed = 0
         while read < Self.recentMatchesMax, passed < Self.passedMatchesMax, try matches.step() {
             let row = matches.int64(0)
-            guard let packed = directory.packed(row), reaches(directory.namespaces[Int(packed.namespace) - 1].name)
+            guard let packed = directory.packed(row), canRead(directory.namespaces[Int(packed.namespace) - 1].name)
             else {
                 passed += 1
                 continue
@@ -109,7 +109,8 @@ extension StoreReader {
     private func bestIDs(
         of indexed: [Int64: Int], title: String, _ wanted: TitleWords, in namespace: String, limit: Int
     ) throws(StoreError) -> [String] {
-        let newest = uncommitted?.matches(of: title, in: namespace, limit: Self.recentMatchesMax, database.cutter) ?? []
+        let newest =
+            uncommitted?.matches(of: title, in: namespace, limit: Self.recentMatchesMax, database.segmenter) ?? []
         var shared = indexed
         for match in newest { shared[match.row] = wanted.sharedCount(with: match.title) }
         let best = shared.sorted { ($0.value, $0.key) > ($1.value, $1.key) }.prefix(Int(StoreReader.limit(limit)))

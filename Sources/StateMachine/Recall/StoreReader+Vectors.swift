@@ -29,7 +29,7 @@ extension StoreReader {
     public func nearest(
         _ vector: [Float], late: LateVectors = LateVectors(), namespace: String?, now: String
     ) throws(StoreError) -> NearestResult {
-        var query = RecallQuery(context: "", namespace: namespace, limit: 1, asAgent: position)
+        var query = RecallQuery(context: "", namespace: namespace, limit: 1, asAgent: viewingNamespace)
         query.reach = .exact
         query.namespaces = namespaces
         let (view, wantedTexts) = try view(late, for: query, hasPassages: false, now: now)

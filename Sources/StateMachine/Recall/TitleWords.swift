@@ -32,7 +32,7 @@ struct TitleWords {
     }
 
     /// The lowercase mapping for Latin, Greek and Cyrillic, indexed by code point.
-    private static let smallLetters: [UInt32] = (0..<0x530 as Range<UInt32>).map {
+    private static let lowercaseMap: [UInt32] = (0..<0x530 as Range<UInt32>).map {
         Unicode.Scalar($0)?.properties.lowercaseMapping.unicodeScalars.first?.value ?? $0
     }
 
@@ -50,7 +50,7 @@ struct TitleWords {
             case 0x61...0x7A, 0x30...0x39: letter = scalar.value
             case 0x41...0x5A: letter = scalar.value | 0x20
             case 0..<0xC0, 0x2000..<0x2070, 0x3000..<0x3040: break
-            case 0xC0..<0x530: letter = smallLetters[Int(scalar.value)]
+            case 0xC0..<0x530: letter = lowercaseMap[Int(scalar.value)]
             case 0x0E00..<0x0F00, 0x3040..<0xD7B0: paired = scalar.value
             default: letter = scalar.value
             }

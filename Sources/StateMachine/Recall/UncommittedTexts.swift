@@ -22,11 +22,11 @@ final class UncommittedTexts: Sendable {
 
     private let texts = Mutex([Text]())
 
-    func add(_ written: [(row: Int64, memory: Memory)], _ segmenter: WordCutter) {
+    func add(_ written: [(row: Int64, memory: Memory)], _ segmenter: TextSegmenter) {
         let added = written.map { row, memory in
             var text = Text(
                 match: Match(row: row, id: memory.id, title: memory.title), namespace: memory.namespace,
-                hashes: Self.hashes(of: [memory.title, memory.content] + memory.tags, for: .text, segmenter))
+                hashes: Self.hashes(of: [memory.title, memory.content] + memory.tags, for: .document, segmenter))
             for (lane, mask) in text.hashes.lazy.map(Self.bits) { text.filter[lane] |= mask }
             return text
         }
@@ -34,8 +34,8 @@ final class UncommittedTexts: Sendable {
     }
 
     /// Returns the namespace's newest rows whose title, content or tags contain a token of `title`.
-    func matches(of title: String, in namespace: String, limit: Int, _ segmenter: WordCutter) -> [Match] {
-        let hashes = Self.hashes(of: [title], for: .question, segmenter).prefix(FullTextQuery.wordsMax)
+    func matches(of title: String, in namespace: String, limit: Int, _ segmenter: TextSegmenter) -> [Match] {
+        let hashes = Self.hashes(of: [title], for: .query, segmenter).prefix(FullTextQuery.wordsMax)
         let wanted = hashes.map { (hash: $0, bits: Self.bits($0)) }
         return texts.withLock { texts in
             var found: [Match] = []
@@ -53,13 +53,14 @@ final class UncommittedTexts: Sendable {
     }
 
     /// Returns the FNV-1a hash of each token, normalized as in the full-text index.
-    private static func hashes(of texts: [String], for purpose: WordCutter.Purpose, _ segmenter: WordCutter) -> [UInt64]
-    {
+    private static func hashes(
+        of texts: [String], for purpose: TextSegmenter.Purpose, _ segmenter: TextSegmenter
+    ) -> [UInt64] {
         var hashes: [UInt64] = []
         hashes.reserveCapacity(texts.reduce(0) { $0 + $1.utf8.count } / 6)
         for var text in texts {
             text.withUTF8 { bytes in
-                _ = segmenter.cut(UnsafeRawBufferPointer(bytes), for: purpose) { word, _ in
+                _ = segmenter.tokenize(UnsafeRawBufferPointer(bytes), for: purpose) { word, _ in
                     hashes.append(word.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 })
                     return 0
                 }

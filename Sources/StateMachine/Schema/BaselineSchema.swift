@@ -3,20 +3,20 @@
 /// A new store has schema 2, and the entry that raises the cluster to feature level 2 adds the tables of schema 3. That
 /// step is part of the digest, so neither its position in the log nor these definitions may change.
 enum BaselineSchema {
-    static let foundingVersion: Int64 = 2
+    static let initialVersion: Int64 = 2
     static let version: Int64 = 3
 
     static func version(for featureLevel: UInt16) -> Int64 {
-        featureLevel >= FeatureLevel.baseline ? version : foundingVersion
+        featureLevel >= FeatureLevel.baseline ? version : initialVersion
     }
 
     static func featureLevel(of schemaVersion: Int64) -> UInt16 {
-        schemaVersion >= version ? FeatureLevel.baseline : FeatureLevel.founding
+        schemaVersion >= version ? FeatureLevel.baseline : FeatureLevel.initial
     }
 
     /// Small columns come first: filters and scores are read without touching the overflow pages of content.
     /// `agent_id` and `scope` are computed when a row is written, from its metadata, for filters.
-    static let foundingDefinitions = [
+    static let initialDefinitions = [
         """
         CREATE TABLE meta (
             one INTEGER PRIMARY KEY CHECK (one = 1), schema_version INTEGER NOT NULL,

@@ -7,13 +7,13 @@ extension Table {
     /// The key that owns each subscription. The subscription is removed when that key expires or is revoked.
     static let keySubscriptions = Table(26, "key_subscriptions", key: ["subscription_id"], ["key_id"])
     /// The `Credential` of each log entry that has rows in the change stream.
-    static let askers = Table(27, "askers", key: ["entry_index"], ["credential"])
+    static let entryCredentials = Table(27, "askers", key: ["entry_index"], ["credential"])
     /// The public keys of agents that sign.
     static let signers = Table(28, "signers", key: ["name"], ["public_key", "revoked"])
     static let linkSignatures = Table(
         29, "link_signatures", key: ["source_id", "target_id", "relation"], ["signer", "signature"])
 
-    static let ofKeys = [accessKeys, keyMode, keySubscriptions, askers, signers, linkSignatures]
+    static let ofKeys = [accessKeys, keyMode, keySubscriptions, entryCredentials, signers, linkSignatures]
 
     static let keyDefinitions = [
         "CREATE TABLE access_keys (id INTEGER PRIMARY KEY, body BLOB NOT NULL)",
@@ -34,6 +34,6 @@ extension Table {
 extension ApplyContext {
     func addKeyTables() throws(StoreError) {
         for definition in Table.keyDefinitions { try database.execute(definition) }
-        try setSchemaVersion(meta.hasWords ? Schema.keysAndWordsVersion : Schema.keysVersion)
+        try setSchemaVersion(meta.hasWordIndex ? Schema.keysAndWordsVersion : Schema.keysVersion)
     }
 }

@@ -5,7 +5,7 @@
 enum Migration {
     /// The schema that commands of a feature level need.
     static func schemaVersion(featureLevel: UInt16) -> Int64 {
-        if featureLevel >= FeatureLevel.changes { return Schema.changesVersion }
+        if featureLevel >= FeatureLevel.changeStream { return Schema.changesVersion }
         return BaselineSchema.version(for: featureLevel)
     }
 

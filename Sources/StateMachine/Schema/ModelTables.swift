@@ -31,7 +31,7 @@ extension Table {
 extension ApplyContext {
     func addModelTables() throws(StoreError) {
         for definition in Table.modelDefinitions { try database.execute(definition) }
-        try setSchemaVersion(meta.hasWords ? Schema.modelsAndWordsVersion : Schema.modelsVersion)
+        try setSchemaVersion(meta.hasWordIndex ? Schema.modelsAndWordsVersion : Schema.modelsVersion)
     }
 
     func writeModelChoice() throws(StoreError) {

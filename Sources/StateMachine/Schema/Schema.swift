@@ -5,7 +5,7 @@
 enum Schema {
     /// The lowest supported version. The version is stored in `meta`, and a database outside `versionMin...version` is
     /// refused. A new store starts at this version and is migrated by the log (`Migration`).
-    static let versionMin = BaselineSchema.foundingVersion
+    static let versionMin = BaselineSchema.initialVersion
     /// This version adds the tables of feature level 3.
     static let changesVersion: Int64 = 4
     /// This version adds the word index for all scripts, and has all rows in the format of feature level 3
@@ -13,8 +13,8 @@ enum Schema {
     static let wordsVersion: Int64 = 5
     /// The tables of feature level 4 can be added while rows are still being migrated, so they take version 4 to 6, or
     /// 5 to 7.
-    static let rulesVersion: Int64 = 6
-    static let rulesAndWordsVersion: Int64 = 7
+    static let level4Version: Int64 = 6
+    static let level4AndWordsVersion: Int64 = 7
     /// The tables of feature level 5 take version 6 to 8, or 7 to 9.
     static let keysVersion: Int64 = 8
     static let keysAndWordsVersion: Int64 = 9
@@ -22,9 +22,9 @@ enum Schema {
     static let modelsVersion: Int64 = 10
     static let modelsAndWordsVersion: Int64 = 11
     /// The tables of feature level 8 take version 10 to 12, or 11 to 13.
-    static let integrityVersion: Int64 = 12
-    static let integrityAndWordsVersion: Int64 = 13
-    static let version = integrityAndWordsVersion
+    static let level8Version: Int64 = 12
+    static let level8AndWordsVersion: Int64 = 13
+    static let version = level8AndWordsVersion
     /// The SQLite page size. An FTS5 leaf (4050 bytes) fills one page; twice the size measured no faster and writes
     /// more per commit.
     static let pageBytes = 4096
@@ -39,7 +39,7 @@ enum Schema {
         try database.execute("PRAGMA page_size = \(pageBytes)")
         try database.execute("PRAGMA journal_mode = WAL")
         try database.execute("BEGIN IMMEDIATE")
-        for definition in BaselineSchema.foundingDefinitions { try database.execute(definition) }
+        for definition in BaselineSchema.initialDefinitions { try database.execute(definition) }
         try database.execute(mergingSQL("memories_fts"))
         let insert = try database.statement("INSERT INTO meta VALUES (1, ?, 0, 0, 0, ?, 1, ?, ?, ?)")
         try insert.bind(1, versionMin)
@@ -111,27 +111,27 @@ struct Meta: Hashable {
     }
 
     /// Whether the tables of feature level 3, including the change stream, exist.
-    var hasChanges: Bool { schemaVersion >= Schema.changesVersion }
+    var hasChangeStream: Bool { schemaVersion >= Schema.changesVersion }
     /// Whether the full-text index is the word index for all scripts. From `wordsVersion` on, the odd versions have it.
-    var hasWords: Bool { schemaVersion >= Schema.wordsVersion && !schemaVersion.isMultiple(of: 2) }
+    var hasWordIndex: Bool { schemaVersion >= Schema.wordsVersion && !schemaVersion.isMultiple(of: 2) }
     /// Whether the apply rules of feature level 4 (`FeatureLevel.policyEnforcement`) are in force.
-    var hasRules: Bool { schemaVersion >= Schema.rulesVersion }
+    var hasLevel4Rules: Bool { schemaVersion >= Schema.level4Version }
     var hasKeys: Bool { schemaVersion >= Schema.keysVersion }
     var hasModels: Bool { schemaVersion >= Schema.modelsVersion }
     /// Whether the apply rules of feature level 8 (`FeatureLevel.mergeAndAuthFixes`) are in force.
-    var hasIntegrityRules: Bool { schemaVersion >= Schema.integrityVersion }
+    var hasLevel8Rules: Bool { schemaVersion >= Schema.level8Version }
     /// Whether the apply rules of feature level 3 are in force. They preserve TTLs, version conditions and policies in
     /// cases where v0.6.3 and lower levels lose them (docs/internals/state-machine.md). Earlier log entries must still
     /// replay to
     /// the same rows.
-    var keepsPromises: Bool { hasChanges }
+    var hasLevel3Rules: Bool { hasChangeStream }
     /// The highest feature level whose commands can be applied with this schema.
     var featureLevel: UInt16 {
-        if hasIntegrityRules { return FeatureLevel.integrity }
-        if hasModels { return FeatureLevel.models }
-        if hasKeys { return FeatureLevel.keys }
-        if hasRules { return FeatureLevel.rules }
-        return hasChanges ? FeatureLevel.changes : BaselineSchema.featureLevel(of: schemaVersion)
+        if hasLevel8Rules { return FeatureLevel.mergeAndAuthFixes }
+        if hasModels { return FeatureLevel.embeddingModels }
+        if hasKeys { return FeatureLevel.accessKeys }
+        if hasLevel4Rules { return FeatureLevel.policyEnforcement }
+        return hasChangeStream ? FeatureLevel.changeStream : BaselineSchema.featureLevel(of: schemaVersion)
     }
 
     private static func readConfiguration(_ database: Database) throws(StoreError) -> StoredConfiguration? {

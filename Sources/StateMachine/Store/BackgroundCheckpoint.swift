@@ -24,7 +24,7 @@ final class BackgroundCheckpoint {
                 outcome = .success(try Self.checkpoint(database))
             } catch {
                 // A full disk is not reported here: no data was lost, and the apply queue will detect it on its own.
-                outcome = error.isWantOfRoom ? .success(()) : .failure(error)
+                outcome = error.isDiskFull ? .success(()) : .failure(error)
             }
             result.withLock { $0 = outcome }
         }

@@ -16,13 +16,13 @@ final class Database {
     /// An object that must outlive the connection. It is released after the deinit has closed the connection.
     private let owner: AnyObject?
     /// The predicate behind the SQL function `row_passes`.
-    let rowTest = RowTest()
+    let rowPredicate = RowPredicate()
     /// The state of the FTS5 ranking function `word_rank`.
     let wordRank = WordRank()
     /// The state of the FTS5 functions `own_rank` and `may_lead`.
-    let ownRank = OwnRank()
+    let scopedRank = ScopedRank()
     /// The tokenizer of the full-text index on this connection.
-    let cutter = WordCutter()
+    let segmenter = TextSegmenter()
     private var statements: [String: Statement] = [:]
     /// The schema version that this connection sees, set by callers after reading `meta`. Changing it clears the
     /// statement cache, because statements are prepared for one schema.
@@ -69,8 +69,8 @@ final class Database {
     private func configure(mode: Mode, cacheBytes: Int) throws(StoreError) {
         sqlite3_busy_timeout(handle, Self.busyMilliseconds)
         try setCheckpointsOnClose(false)
-        guard rowTest.register(handle) == SQLITE_OK, wordRank.register(handle) == SQLITE_OK,
-            ownRank.register(handle) == SQLITE_OK, WordTokenizer.register(handle, cutter) == SQLITE_OK
+        guard rowPredicate.register(handle) == SQLITE_OK, wordRank.register(handle) == SQLITE_OK,
+            scopedRank.register(handle) == SQLITE_OK, WordTokenizer.register(handle, segmenter) == SQLITE_OK
         else {
             throw Database.error(handle, doing: "configure \(path)")
         }
@@ -99,10 +99,10 @@ final class Database {
     }
 
     /// The number of page reads that have failed checksum verification on this thread.
-    static var changedPageCount: Int64 { mneme_page_sums_changed_page().count }
+    static var checksumFailureCount: Int64 { mneme_page_sums_changed_page().count }
 
     /// An error message that identifies the last page to fail checksum verification on this thread.
-    static var changedPageText: String {
+    static var checksumFailureMessage: String {
         let page = mneme_page_sums_changed_page()
         let unit = page.is_in_write_ahead_file != 0 ? "frame" : "page"
         return "page checksum mismatch: \(unit) \(page.number) at byte \(page.offset)"
@@ -114,8 +114,8 @@ final class Database {
         let code = sqlite3_extended_errcode(handle)
         var message = sqlite3_errmsg(handle).map { String(cString: $0) } ?? "unknown error"
         var suffix = ""
-        if code == StoreError.changedPage {
-            message = changedPageText
+        if code == StoreError.checksumMismatch {
+            message = checksumFailureMessage
             if mneme_page_sums_changed_page().is_in_write_ahead_file != 0 { suffix = "-wal" }
         }
         // For file-level errors, the message includes the file's path and the free disk space.

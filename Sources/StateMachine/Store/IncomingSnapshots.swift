@@ -80,7 +80,8 @@ extension StoreDirectory {
     private func readIncoming(_ identifier: UInt64) throws(StoreError) -> IncomingState? {
         let path = incomingStatePath(identifier)
         do {
-            let text = try CheckedLine.decode(try files.read(path, bytesMax: 512), path: path, what: "a snapshot")
+            let text = try ChecksummedLine.decode(
+                try files.read(path, bytesMax: 512), path: path, expected: "a snapshot")
             return IncomingState(identifier: identifier, text: text)
         } catch {
             // A corrupt or unreadable state file only means that the snapshot is transferred again.
@@ -90,7 +91,7 @@ extension StoreDirectory {
 
     func writeIncoming(_ state: IncomingState) throws(StoreError) {
         try files.replace(
-            incomingStatePath(state.identifier), with: CheckedLine.encode(state.text), directory: path)
+            incomingStatePath(state.identifier), with: ChecksummedLine.encode(state.text), directory: path)
     }
 
     /// Looks for a partial download of `content`, renames it to `identifier`, and removes all other incoming files.
@@ -155,12 +156,12 @@ extension MemoryStore {
         let path = incomingSnapshotPath(identifier: identifier)
         if let total = state?.content.sizeBytes {
             // Check the free space for every chunk, because other programs may be using up the disk.
-            try files.requireRoom(
+            try files.requireFreeSpace(
                 total - min(total, offset), marginBytes: options.snapshotMarginBytes + directory.growth.pendingBytes,
                 in: directory.path,
                 doing: "receive a snapshot of \(total) bytes")
         }
-        try files.writePiece(path, atBytes: offset, bytes)
+        try files.writeChunk(path, atBytes: offset, bytes)
         guard var current = state, current.identifier == identifier else { return }
         let end = offset + UInt64(bytes.count)
         if end >= current.syncedBytes + options.incomingSyncBytes || end == current.content.sizeBytes {

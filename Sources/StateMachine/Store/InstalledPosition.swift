@@ -14,7 +14,7 @@ struct InstalledPosition: Hashable, Sendable {
         let path = generationPath + "/" + name
         guard try files.exists(path) else { return InstalledPosition() }
         let what = "an index and a term"
-        let text = try CheckedLine.decode(try files.read(path, bytesMax: 128), path: path, what: what)
+        let text = try ChecksummedLine.decode(try files.read(path, bytesMax: 128), path: path, expected: what)
         let numbers = text.split(separator: " ").map { UInt64($0) }
         guard numbers.count == 2, let index = numbers[0], let term = numbers[1] else {
             throw StoreError(doing: "read \(path)", message: "does not contain \(what)")
@@ -24,7 +24,7 @@ struct InstalledPosition: Hashable, Sendable {
 
     func write(generationPath: String, files: any StoreFiles) throws(StoreError) {
         let path = generationPath + "/" + Self.name
-        let line = CheckedLine.encode("\(index) \(term)")
+        let line = ChecksummedLine.encode("\(index) \(term)")
         try files.replace(path, with: line, directory: generationPath)
     }
 }

@@ -20,21 +20,21 @@ extension MemoryStore {
         _ batch: [LogCommand], mayEndEarly: Bool = false, mayStayOpen: Bool = false
     ) throws(StoreError) -> [[UInt8]] {
         if batch.isEmpty { return [] }
-        return try turn.take { () throws(StoreError) in
-            try writing("apply") { (writer) throws(StoreError) in
+        return try writerLock.withLock { () throws(StoreError) in
+            try withWriter("apply") { (writer) throws(StoreError) in
                 let light = mayStayOpen ? lightCommands(of: batch, writer) : []
                 let isLight = light.count == batch.count
                 // Commit acknowledged entries first, so that a large batch can neither delay them nor roll them back.
-                if !isLight || !writer.isInTransaction { try commitAnswered(writer) }
+                if !isLight || !writer.isInTransaction { try commitAcknowledged(writer) }
                 let context = writer.context
-                context.writtenTexts = isLight && (writer.isInTransaction || hasAmpleRoom) ? [] : nil
+                context.writtenTexts = isLight && (writer.isInTransaction || hasAmpleDiskSpace) ? [] : nil
                 let outcomes = try writer.apply(batch, decoded: light, mayEndEarly: mayEndEarly)
                 let texts = context.writtenTexts.take()
-                if !turn.takeWasRead(), let texts, !writer.isTransactionLarge,
+                if !writerLock.takeWasRead(), let texts, !writer.isTransactionLarge,
                     uncommitted.count + outcomes.count < options.openEntriesMax
                 {
                     uncommitted += batch.prefix(outcomes.count)
-                    uncommittedTexts.withLock { $0 }.add(texts, writer.database.cutter)
+                    uncommittedTexts.withLock { $0 }.add(texts, writer.database.segmenter)
                 } else {
                     try commit(writer)
                     try checkpointIfDue(writer)
@@ -46,15 +46,15 @@ extension MemoryStore {
     }
 
     /// Whether there are acknowledged entries that are not yet committed to SQLite. Thread-safe.
-    public var hasOpenTransaction: Bool { turn.isBehind }
+    public var hasOpenTransaction: Bool { writerLock.hasUncommittedEntries }
 
     /// Commits the transaction that `apply` left open.
     /// - Throws: the same errors as `apply`. After a disk-full error the entries are retained, and the call may be
     ///   retried.
     public func endTransaction() throws(StoreError) {
-        try turn.take { () throws(StoreError) in
-            try writing("end a transaction") { (writer) throws(StoreError) in
-                try commitAnswered(writer)
+        try writerLock.withLock { () throws(StoreError) in
+            try withWriter("end a transaction") { (writer) throws(StoreError) in
+                try commitAcknowledged(writer)
                 try checkpointIfDue(writer)
             }
         }
@@ -64,7 +64,7 @@ extension MemoryStore {
     /// - Returns: the index and term that now survive a power loss. They are those of the last applied entry, unless
     ///   the open transaction could not be committed because the disk is full.
     public func checkpoint() throws(StoreError) -> (index: UInt64, term: UInt64) {
-        try turn.take { () throws(StoreError) in
+        try writerLock.withLock { () throws(StoreError) in
             let writer = try committedWriter("checkpoint")
             try checkpoint(writer)
             let applied = writer.context.meta.applied
@@ -73,27 +73,27 @@ extension MemoryStore {
     }
 
     /// Commits any open transaction and runs `body` on the write connection. Call it only on the apply queue.
-    func examine<Result>(_ body: (Database) throws(StoreError) -> Result) throws(StoreError) -> Result {
-        try turn.take { () throws(StoreError) in
-            try writing("inspect the store", commitAnswered)
+    func withWriteConnection<Result>(_ body: (Database) throws(StoreError) -> Result) throws(StoreError) -> Result {
+        try writerLock.withLock { () throws(StoreError) in
+            try withWriter("inspect the store", commitAcknowledged)
             return try body(try openWriter("inspect the store").database)
         }
     }
 
     /// Blocks until every entry through `index` is visible to other connections, committing if necessary. Thread-safe.
     func commitForRead(through index: UInt64) throws(StoreError) {
-        try turn.take(unlessCommitted: index) { () throws(StoreError) in
+        try writerLock.withLock(unlessCommitted: index) { () throws(StoreError) in
             // After a rollback, leave the retry to the apply queue, because each attempt costs a new connection and a
             // sync.
             if writer?.isInTransaction == false {
                 throw StoreError(
                     doing: "read", message: "acknowledged entries cannot be committed until disk space is freed",
-                    isWantOfRoom: true)
+                    isDiskFull: true)
             }
-            do throws(StoreError) { try writing("read", commitAnswered) } catch {
+            do throws(StoreError) { try withWriter("read", commitAcknowledged) } catch {
                 if writer == nil, failure == nil {
                     failure = error
-                    failure?.isWantOfRoom = false
+                    failure?.isDiskFull = false
                 }
                 throw error
             }
@@ -105,30 +105,30 @@ extension MemoryStore {
     /// Commits the open transaction and returns the writer. If the disk is full, the writer's state does not include
     /// the acknowledged entries that could not be committed.
     func committedWriter(_ doing: String) throws(StoreError) -> Writer {
-        do throws(StoreError) { try writing(doing, commitAnswered) } catch {
-            guard error.isWantOfRoom, writer != nil else { throw error }
+        do throws(StoreError) { try withWriter(doing, commitAcknowledged) } catch {
+            guard error.isDiskFull, writer != nil else { throw error }
         }
         return try openWriter(doing)
     }
 
-    func noteCommitted(through index: UInt64) {
+    func recordCommit(through index: UInt64) {
         if !uncommitted.isEmpty {
             uncommitted.removeAll(keepingCapacity: true)
             uncommittedTexts.withLock { $0 = UncommittedTexts() }
         }
-        turn.noteCommitted(index)
+        writerLock.recordCommit(index)
     }
 
     /// Runs `body` with the writer, and discards the writer if `body` throws. A new writer is opened only after a
     /// disk-full error.
-    func writing<Result>(
+    func withWriter<Result>(
         _ doing: String, _ body: (Writer) throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
         let writer = try openWriter(doing)
         writer.context.publishedKeys = keys
         do { return try body(writer) } catch {
             self.writer = nil
-            if error.isWantOfRoom { try resume(after: writer) }
+            if error.isDiskFull { try resume(after: writer) }
             throw error
         }
     }
@@ -157,9 +157,9 @@ extension MemoryStore {
 
     /// Whether there is enough free disk space to defer commits. A node cannot serve reads while a deferred commit does
     /// not fit on the disk, so it commits immediately when space is low.
-    var hasAmpleRoom: Bool { room().freeBytes.map { $0 >= options.walCheckpointBytes } ?? true }
+    var hasAmpleDiskSpace: Bool { diskStatus().freeBytes.map { $0 >= options.walCheckpointBytes } ?? true }
 
-    func commitAnswered(_ writer: Writer) throws(StoreError) {
+    func commitAcknowledged(_ writer: Writer) throws(StoreError) {
         guard !uncommitted.isEmpty else { return }
         if !writer.isInTransaction {
             _ = try writer.apply(uncommitted)
@@ -175,7 +175,7 @@ extension MemoryStore {
         try writer.commit()
         let applied = writer.context.meta.applied.index
         index.apply(writer.context.takeChanges(), appliedIndex: applied, durableIndex: writer.durableIndex)
-        noteCommitted(through: applied)
+        recordCommit(through: applied)
     }
 
     /// Opens a new writer at the last commit after a disk-full error. It checkpoints so that the next transaction can
@@ -184,7 +184,7 @@ extension MemoryStore {
         let fresh = try failed.successor(options: options)
         // Do not resume if the failed batch was committed after all, because it cannot be applied a second time.
         let found = fresh.context.meta.applied.index
-        guard found == turn.committedIndex, found + UInt64(uncommitted.count) == applied().index else { return }
+        guard found == writerLock.committedIndex, found + UInt64(uncommitted.count) == applied().index else { return }
         writer = fresh
         try checkpoint(fresh)
         // Rolled-back frames still occupy the WAL file. Truncate an oversized file, because the Raft log needs the
@@ -219,10 +219,10 @@ extension MemoryStore {
             try writer.restartWriteAheadFile(walBytes: bytes) {
                 pool.hasLoans && pool.pins.isEmpty && outgoing?.isPinned != true
             }
-            pool.pins.noteCheckpoint(walBytes: bytes)
+            pool.pins.recordCheckpoint(walBytes: bytes)
         }
-        let problem = writer.problem ?? files.pageSumsProblem(writer.database.path)
+        let problem = writer.problem ?? files.pageChecksumProblem(writer.database.path)
         diskProblem.withLock { $0 = problem }
-        index.noteDurable(writer.durableIndex)
+        index.recordDurable(writer.durableIndex)
     }
 }

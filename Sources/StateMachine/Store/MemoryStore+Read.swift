@@ -6,7 +6,7 @@ extension MemoryStore {
     public func read<Result>(
         until interruption: ReadInterruption? = nil, _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
-        if let answered = turn.announceRead() { try commitForRead(through: answered) }
+        if let answered = writerLock.announceRead() { try commitForRead(through: answered) }
         return try read(with: try pool.borrow(), until: interruption, body)
     }
 
@@ -16,7 +16,7 @@ extension MemoryStore {
     public func readIfIdle<Result>(
         _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result? {
-        guard turn.announceRead() == nil, let loan = try pool.borrowIdle() else { return nil }
+        guard writerLock.announceRead() == nil, let loan = try pool.borrowIdle() else { return nil }
         return try read(with: loan, until: nil, body)
     }
 
@@ -38,7 +38,7 @@ extension MemoryStore {
         with loan: ReaderPool.Loan, until interruption: ReadInterruption?,
         _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
-        defer { pool.giveBack(loan) }
+        defer { pool.checkIn(loan) }
         let database = loan.reader.database
         try database.statement("BEGIN").run()
         do {

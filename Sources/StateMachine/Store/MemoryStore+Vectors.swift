@@ -5,7 +5,7 @@
 extension MemoryStore {
     /// Chooses the models whose vectors are loaded into memory at startup.
     /// - Parameter stored: the tags of the models for which the store has vectors.
-    public typealias ModelChooser = (_ standing: ModelStanding, _ stored: [String]) -> [VectorModel]
+    public typealias ModelChooser = (_ standing: ModelState, _ stored: [String]) -> [VectorModel]
 
     /// Returns the path of the model's index file, or nil if this store does not persist vector indexes.
     static func vectorPath(_ generation: Generation, model: VectorModel) throws(StoreError) -> String? {
@@ -45,17 +45,18 @@ extension MemoryStore {
         var sources: [RecallContents.Source] = []
         for (model, vectors) in index.state.withLock({ $0.models.map { ($0.model, $0.vectors.index) } }) {
             let path = try Self.vectorPath(fresh.generation, model: model)
-            sources.append(.init(model: model, path: path, kept: .init(index: vectors, coveredIndex: appliedBefore)))
+            sources.append(
+                .init(model: model, path: path, existing: .init(index: vectors, coveredIndex: appliedBefore)))
         }
         let contents = try RecallContents(fresh.database, sources, appliedIndex: fresh.context.meta.applied.index)
-        return Self.recallIndex(contents, keeper: keeper)
+        return Self.recallIndex(contents, indexingJob: indexingJob)
     }
 
-    static func recallIndex(_ contents: RecallContents, keeper: VectorKeeper?) -> RecallIndex {
-        guard let keeper else { return RecallIndex(contents) }
-        let signal = keeper.signal
+    static func recallIndex(_ contents: RecallContents, indexingJob: VectorIndexingJob?) -> RecallIndex {
+        guard let indexingJob else { return RecallIndex(contents) }
+        let signal = indexingJob.signal
         let index = RecallIndex(contents) { signal.notify() }
-        keeper.serve(index)
+        indexingJob.serve(index)
         return index
     }
 
@@ -64,7 +65,7 @@ extension MemoryStore {
     /// Keeps the vectors of exactly these models in memory from now on. A newly added model can be searched once
     /// `loadVectors` has read its stored vectors. Thread-safe; waits for the batch that is being applied.
     public func keepVectors(of models: [VectorModel]) throws(StoreError) {
-        let stale = try turn.take { () throws(StoreError) -> [ModelVectors] in
+        let stale = try writerLock.withLock { () throws(StoreError) -> [ModelVectors] in
             let generation = try openWriter("select the vector models").generation
             let before = index.state.withLock { $0.models.map(\.model) }
             var added: [ModelVectors] = []
@@ -85,7 +86,7 @@ extension MemoryStore {
     /// - Returns: whether any model was still being loaded.
     public func loadVectors(rowsMax: Int64 = 256) throws(StoreError) -> Bool {
         guard index.state.withLock({ $0.models.contains { $0.loadedRow != nil } }) else { return false }
-        try turn.take { () throws(StoreError) in
+        try writerLock.withLock { () throws(StoreError) in
             // Changes of an open transaction may be read here. They are delivered again on commit, with the same
             // result.
             let writer = try openWriter("load vectors")
@@ -103,7 +104,7 @@ extension MemoryStore {
                 for (row, passages) in found
                 where state.directory.packed(row) != nil && !state.models[modelIndex].vectors.has(row) {
                     state.models[modelIndex].set(row, passages)
-                    state.models[modelIndex].lacksNothing(row)
+                    state.models[modelIndex].clearUnembedded(row)
                 }
                 state.models[modelIndex].loadedRow = isLast ? nil : last
             }
@@ -113,7 +114,7 @@ extension MemoryStore {
     }
 
     /// Whether all stored vectors of a model are in memory. Thread-safe.
-    public func hasVectors(of model: String? = nil) -> Bool { index.state.withLock { $0.place(of: model) != nil } }
+    public func hasVectors(of model: String? = nil) -> Bool { index.state.withLock { $0.modelIndex(of: model) != nil } }
 
     // MARK: the embedding backlog
 
@@ -131,13 +132,13 @@ extension MemoryStore {
     }
 
     /// Queues those of `rows` that have no vector. Use `StoreReader.allRows` to check every row.
-    public func noticeWithoutVector(_ rows: [Int64], of model: String? = nil) {
-        index.notice(rows: rows, withFewerThan: 1, of: model)
+    public func enqueueRowsWithoutVector(_ rows: [Int64], of model: String? = nil) {
+        index.enqueue(rows: rows, withFewerThan: 1, of: model)
     }
 
     /// Queues those of the long memories in `rows` that have at most one vector, so that their passages are embedded.
-    public func noticeWithoutPassages(_ rows: [Int64], of model: String) {
-        index.notice(rows: rows, withFewerThan: 2, of: model)
+    public func enqueueRowsWithoutPassages(_ rows: [Int64], of model: String) {
+        index.enqueue(rows: rows, withFewerThan: 2, of: model)
     }
 
     // MARK: reports
@@ -159,21 +160,21 @@ extension MemoryStore {
     /// Blocks until the vector indexing job has made enough progress, or has ended.
     /// - Parameter until: the condition to wait for, evaluated initially and after each step of the job.
     public func waitForVectors(_ until: (VectorReport) throws -> Bool) rethrows {
-        guard let keeper else { return }
+        guard let indexingJob else { return }
         while true {
-            let seen = keeper.progress.count
-            if try until(vectorReport()) || keeper.progress.hasEnded { return }
-            keeper.progress.wait(beyond: seen)
+            let seen = indexingJob.progress.count
+            if try until(vectorReport()) || indexingJob.progress.hasEnded { return }
+            indexingJob.progress.wait(beyond: seen)
         }
     }
 
     /// Returns a pending log message about the vector index, such as why its file was not used or could not be written.
     /// Each message is returned once.
-    public func takeVectorNote() -> String? {
-        let note = vectorNote.withLock { note in
+    public func takeVectorWarning() -> String? {
+        let note = vectorWarning.withLock { note in
             defer { note = nil }
             return note
         }
-        return note ?? keeper?.takeTrouble()
+        return note ?? indexingJob?.takeWarning()
     }
 }

@@ -14,18 +14,18 @@ public final class MemoryStore: @unchecked Sendable {
     private let appliedState: Mutex<AppliedState>
     private let level: Mutex<UInt16>
     private let migrating: Mutex<Bool>
-    private let peers: Watched<PeerStanding>
-    private let time: Watched<AgreedTime>
-    private let models: Mutex<ModelStanding>
+    private let peers: ObservedValue<PeerProgress>
+    private let time: ObservedValue<AgreedTime>
+    private let models: Mutex<ModelState>
     private let recent = Mutex(RecentDigests())
     let keys = PublishedKeys()
     /// nil if no vectors are kept in memory, or if the store is single-threaded.
-    let keeper: VectorKeeper?
-    let vectorNote: Mutex<String?>
+    let indexingJob: VectorIndexingJob?
+    let vectorWarning: Mutex<String?>
     private let installedPosition: Mutex<InstalledPosition>
     /// The most recently started incoming snapshot.
     let incoming = Mutex<IncomingState?>(nil)
-    let turn: WriterTurn
+    let writerLock: WriterLock
     var writer: Writer?
     /// Entries that were acknowledged but are not yet committed to SQLite. They are reapplied after a disk-full
     /// rollback.
@@ -43,22 +43,22 @@ public final class MemoryStore: @unchecked Sendable {
 
     private init(
         directory: StoreDirectory, options: StoreOptions, writer: Writer, installed: InstalledPosition,
-        contents: RecallContents, keeper: VectorKeeper?
+        contents: RecallContents, indexingJob: VectorIndexingJob?
     ) {
-        let index = MemoryStore.recallIndex(contents, keeper: keeper)
-        self.keeper = keeper
-        self.vectorNote = Mutex(contents.note)
+        let index = MemoryStore.recallIndex(contents, indexingJob: indexingJob)
+        self.indexingJob = indexingJob
+        self.vectorWarning = Mutex(contents.warning)
         self.installedPosition = Mutex(installed)
         self.directory = directory
         self.options = options
         self.writer = writer
-        self.turn = WriterTurn(committedIndex: writer.context.meta.applied.index)
+        self.writerLock = WriterLock(committedIndex: writer.context.meta.applied.index)
         self.pool = ReaderPool(generation: writer.generation, index: index, options: options)
         self.appliedState = Mutex(writer.context.meta.applied)
         self.level = Mutex(writer.context.meta.featureLevel)
         self.migrating = Mutex(writer.context.isMigrating)
-        self.peers = Watched(writer.context.peerStanding)
-        self.time = Watched(writer.context.agreedTime)
+        self.peers = ObservedValue(writer.context.peerProgress)
+        self.time = ObservedValue(writer.context.agreedTime)
         self.models = Mutex(writer.context.models)
         keys.advance(to: writer.context.keys)
         let applied = writer.context.meta.applied
@@ -79,7 +79,7 @@ public final class MemoryStore: @unchecked Sendable {
             number = current
             // Compute any missing page checksums now. Otherwise those pages would be unprotected until they are first
             // read.
-            try files.takePageSums(directory.databasePath(number))
+            try files.computePageChecksums(directory.databasePath(number))
         } else {
             number = try create(in: directory, options: options)
         }
@@ -94,11 +94,12 @@ public final class MemoryStore: @unchecked Sendable {
         if let chooseModels { models = chooseModels(writer.context.models, try writer.database.storedModels()) }
         let contents = try recallContents(writer, models: models)
         let needsIndexingJob = (chooseModels != nil || !models.isEmpty) && !files.isSingleThreaded
-        let keeper = needsIndexingJob ? VectorKeeper(options: options.vectorKeeper, growth: directory.growth) : nil
+        let keeper =
+            needsIndexingJob ? VectorIndexingJob(options: options.vectorIndexing, growth: directory.growth) : nil
         try keeper?.start()
         return MemoryStore(
             directory: directory, options: options, writer: writer, installed: installed, contents: contents,
-            keeper: keeper)
+            indexingJob: keeper)
     }
 
     private static func create(in directory: StoreDirectory, options: StoreOptions) throws(StoreError) -> UInt64 {
@@ -144,18 +145,18 @@ public final class MemoryStore: @unchecked Sendable {
     public func keyRing() -> KeyRing { keys.ring }
 
     /// The cluster's embedding model, as of the applied index. Thread-safe.
-    public func modelStanding() -> ModelStanding { models.withLock { $0 } }
+    public func modelState() -> ModelState { models.withLock { $0 } }
 
     /// Whether stored rows are still being migrated to the current feature level (`MigrateRowsCommand`). Thread-safe.
     public func isMigrating() -> Bool { migrating.withLock { $0 } }
 
     /// The progress of replication to federation peers, as of the applied index. Thread-safe.
-    public func peerStanding() -> PeerStanding { peers.value }
+    public func peerProgress() -> PeerProgress { peers.value }
 
     /// Registers an observer of the peer replication state.
     /// - Parameter observer: called with the current value, then on the apply queue after each change. It must not
     ///   block.
-    public func observePeers(_ observer: @escaping @Sendable (PeerStanding) -> Void) { peers.observe(observer) }
+    public func observePeers(_ observer: @escaping @Sendable (PeerProgress) -> Void) { peers.observe(observer) }
 
     /// The time agreed between the nodes' clocks, as of the applied index. Thread-safe.
     public func agreedTime() -> AgreedTime { time.value }
@@ -176,7 +177,7 @@ public final class MemoryStore: @unchecked Sendable {
 
     /// Whether `apply` can still be called. It is false after `close` and after a failure that requires reopening the
     /// store. Call it only on the apply queue.
-    public var isUsable: Bool { turn.take { writer != nil } }
+    public var isUsable: Bool { writerLock.withLock { writer != nil } }
 
     func openWriter(_ doing: String) throws(StoreError) -> Writer {
         guard let writer else {
@@ -189,11 +190,11 @@ public final class MemoryStore: @unchecked Sendable {
     /// replayed from the log.
     public func close() {
         pool.close()
-        turn.take { writer = nil }
-        keeper?.stop()
+        writerLock.withLock { writer = nil }
+        indexingJob?.stop()
     }
 
-    deinit { keeper?.stop() }
+    deinit { indexingJob?.stop() }
 
     /// The in-memory recall index. Thread-safe.
     var index: RecallIndex { pool.index }
@@ -202,7 +203,7 @@ public final class MemoryStore: @unchecked Sendable {
     func publish(_ writer: Writer) {
         let context = writer.context
         let applied = context.meta.applied
-        turn.noteAnswered(applied.index)
+        writerLock.recordAcknowledged(applied.index)
         let featureLevel = context.meta.featureLevel
         let digests = context.takeDigests()
         recent.withLock { recent in
@@ -215,7 +216,7 @@ public final class MemoryStore: @unchecked Sendable {
         level.withLock { $0 = featureLevel }
         let isMigrating = context.isMigrating
         migrating.withLock { $0 = isMigrating }
-        peers.publish(context.peerStanding)
+        peers.publish(context.peerProgress)
         time.publish(context.agreedTime)
     }
 
@@ -223,7 +224,7 @@ public final class MemoryStore: @unchecked Sendable {
 
     /// Pins the current state for a snapshot. The returned closure copies it to a file; call it once, on any thread.
     public func prepareSnapshot() throws(StoreError) -> @Sendable () -> Result<StoreSnapshot, StoreError> {
-        let pinned = try turn.take { () throws(StoreError) in
+        let pinned = try writerLock.withLock { () throws(StoreError) in
             let writer = try committedWriter("prepare a snapshot")
             outgoingAttempts += 1
             let applied = writer.context.meta.applied
@@ -256,7 +257,7 @@ public final class MemoryStore: @unchecked Sendable {
     ///   usable if it rejected the snapshot before changing anything. Otherwise (`isUsable` is false) the node must
     ///   stop.
     public func install(snapshotPath: String, index: UInt64, term: UInt64) throws(StoreError) {
-        try turn.take { () throws(StoreError) in
+        try writerLock.withLock { () throws(StoreError) in
             try install(snapshotPath, index: index, term: term, over: try committedWriter("install a snapshot"))
         }
     }
@@ -278,7 +279,7 @@ public final class MemoryStore: @unchecked Sendable {
         } catch {
             // CURRENT may or may not have been switched, so memory and disk may disagree until the store is reopened.
             writer = nil
-            if error.isWantOfRoom, try directory.current() == old.generation.number {
+            if error.isDiskFull, try directory.current() == old.generation.number {
                 try files.removeDirectory(directory.generationPath(next))
                 writer = old
             }
@@ -299,9 +300,9 @@ public final class MemoryStore: @unchecked Sendable {
             throw error
         }
         // The snapshot was synced before it replaced the old state, so its index is durable.
-        self.index.noteDurable(index)
+        self.index.recordDurable(index)
         installedPosition.withLock { $0 = InstalledPosition(index: index, term: term) }
-        noteCommitted(through: index)
+        recordCommit(through: index)
         publish(fresh)
     }
 }

@@ -10,9 +10,9 @@ public struct PosixStoreFiles: StoreFiles {
 
     /// The name of the SQLite VFS that verifies page checksums (`CPageChecksums.h`). Registering it can fail only when
     /// memory is exhausted.
-    private static let withPageSums: String? =
+    private static let checksummingVFS: String? =
         mneme_page_sums_register() == SQLITE_OK ? MNEME_PAGE_SUMS_FILE_SYSTEM : nil
-    public var sqliteFileSystem: String? { Self.withPageSums }
+    public var sqliteFileSystem: String? { Self.checksummingVFS }
     public var isSingleThreaded: Bool { false }
 
     static func failure(_ doing: String, _ code: Int32 = errno) -> StoreError {
@@ -30,7 +30,7 @@ public struct PosixStoreFiles: StoreFiles {
     private static func writeFailure(_ doing: @autoclosure () -> String) -> StoreError {
         let code = errno
         var error = failure(doing(), code)
-        error.isWantOfRoom = code == ENOSPC || code == EDQUOT
+        error.isDiskFull = code == ENOSPC || code == EDQUOT
         return error
     }
 
@@ -45,7 +45,7 @@ public struct PosixStoreFiles: StoreFiles {
         PosixStoreFiles().freeBytes(path).map { "\($0) bytes" } ?? "unknown"
     }
 
-    public func takePageSums(_ path: String) throws(StoreError) {
+    public func computePageChecksums(_ path: String) throws(StoreError) {
         var lostFrame: UInt32 = 0
         let code = mneme_page_sums_take(path, &lostFrame)
         if code != 0 { throw Self.failure("compute the page checksums of \(path)", code) }
@@ -53,17 +53,17 @@ public struct PosixStoreFiles: StoreFiles {
             throw StoreError(
                 doing: "open \(path)",
                 message: "page checksum mismatch: frame \(lostFrame) in \(path)-wal",
-                sqliteCode: StoreError.changedPage)
+                sqliteCode: StoreError.checksumMismatch)
         }
     }
 
     /// Makes the page checksums of the database at `source` valid for its copy, which has another modification time.
-    public func copyPageSums(from source: String, to target: String) throws(StoreError) {
+    public func copyPageChecksums(from source: String, to target: String) throws(StoreError) {
         let code = mneme_page_sums_copy(source, target)
         if code != 0 { throw Self.failure("write \(target)-sums", code) }
     }
 
-    public func pageSumsProblem(_ path: String) -> String? {
+    public func pageChecksumProblem(_ path: String) -> String? {
         let code = mneme_page_sums_error(path)
         guard code != 0 else { return nil }
         return
@@ -151,7 +151,7 @@ public struct PosixStoreFiles: StoreFiles {
         guard unlink(path) == 0 || errno == ENOENT else { throw Self.failure("remove \(path)") }
     }
 
-    public func readPiece(_ path: String, atBytes offset: UInt64, count: Int) throws(StoreError) -> [UInt8] {
+    public func readChunk(_ path: String, atBytes offset: UInt64, count: Int) throws(StoreError) -> [UInt8] {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { throw Self.failure("open \(path)") }
         defer { close(descriptor) }
@@ -173,7 +173,7 @@ public struct PosixStoreFiles: StoreFiles {
         return bytes
     }
 
-    public func writePiece(_ path: String, atBytes offset: UInt64, _ bytes: [UInt8]) throws(StoreError) {
+    public func writeChunk(_ path: String, atBytes offset: UInt64, _ bytes: [UInt8]) throws(StoreError) {
         let flags = O_WRONLY | O_CREAT | O_CLOEXEC | (offset == 0 ? O_TRUNC : 0)
         let descriptor = open(path, flags, 0o600)
         guard descriptor >= 0 else { throw Self.writeFailure("create \(path)") }

@@ -104,7 +104,7 @@ final class ReaderPool: @unchecked Sendable {
         }
     }
 
-    func giveBack(_ loan: Loan) { finishLoan(loan.reader.isPinned ? nil : loan.reader) }
+    func checkIn(_ loan: Loan) { finishLoan(loan.reader.isPinned ? nil : loan.reader) }
 
     private func finishLoan(_ reader: Reader?) {
         pthread_mutex_lock(mutex)

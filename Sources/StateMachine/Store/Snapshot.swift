@@ -78,7 +78,7 @@ final class PinnedState: @unchecked Sendable {
         }
         do throws(StoreError) {
             try copyPages(from: source, marginBytes: marginBytes)
-            let damage = try findDamage()
+            let damage = try findCorruption()
             try files.syncFile(path)
             if let damage {
                 throw StoreError(doing: "copy a snapshot of \(sourcePath)", message: damage, sqliteCode: SQLITE_CORRUPT)
@@ -105,7 +105,7 @@ final class PinnedState: @unchecked Sendable {
         defer { isReleased.store(true, ordering: .relaxed) }
         let pageBytes = try source.integer("PRAGMA page_size")
         func requireRoom(pages: Int64) throws(StoreError) {
-            try files.requireRoom(
+            try files.requireFreeSpace(
                 UInt64(pages * pageBytes), marginBytes: marginBytes(), in: StoreDirectory.parent(of: path),
                 doing: "copy a snapshot")
         }
@@ -130,7 +130,7 @@ final class PinnedState: @unchecked Sendable {
         }
         let finish = sqlite3_backup_finish(backup)
         guard step == SQLITE_DONE, finish == SQLITE_OK else {
-            let file = step == StoreError.changedPage ? source : target
+            let file = step == StoreError.checksumMismatch ? source : target
             throw Database.error(target.handle, doing: "copy a snapshot to \(path)", file: file.handle)
         }
         try source.execute("COMMIT")
@@ -139,7 +139,7 @@ final class PinnedState: @unchecked Sendable {
     /// Runs `quick_check` on the copy and returns the problem found, if any. A corrupt page without a known checksum is
     /// copied undetected. Every receiver would reject such a snapshot repeatedly, and the node with the corruption
     /// would never find out.
-    private func findDamage() throws(StoreError) -> String? {
+    private func findCorruption() throws(StoreError) -> String? {
         let copy = try Database(path: path, files: files, mode: .readWrite, cacheBytes: 8 << 20)
         // Nothing is written. The checkpoint only removes the empty WAL file on close.
         try copy.setCheckpointsOnClose(true)
@@ -187,7 +187,7 @@ struct SnapshotInstall {
         try installed.write(generationPath: directory.generationPath(number), files: directory.files)
         // Compute the page checksums now. A page without one could be corrupted undetected and spread to every node in
         // the next snapshot.
-        try directory.files.takePageSums(directory.databasePath(number))
+        try directory.files.computePageChecksums(directory.databasePath(number))
         try reached(.fileMoved)
         try directory.files.syncDirectory(directory.generationPath(number))
         try reached(.fileSynced)

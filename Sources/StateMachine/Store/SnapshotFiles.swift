@@ -15,14 +15,14 @@ extension MemoryStore {
 
     /// Returns the disk space that will be free after the next checkpoint, and any problem that the last checkpoint
     /// had. Thread-safe.
-    public func room() -> (freeBytes: UInt64?, problem: String?) {
+    public func diskStatus() -> (freeBytes: UInt64?, problem: String?) {
         let free = files.freeBytes(directory.path).map { $0 - min($0, directory.growth.pendingBytes) }
         return (free, diskProblem.withLock { $0 })
     }
 
     /// Reads exactly `count` bytes of a snapshot file that this store created.
     public func readSnapshot(path: String, atBytes offset: UInt64, count: Int) throws(StoreError) -> [UInt8] {
-        try files.readPiece(path, atBytes: offset, count: count)
+        try files.readChunk(path, atBytes: offset, count: count)
     }
 
     /// Returns the SHA-256 of all bytes received so far for an incoming snapshot.

@@ -21,12 +21,12 @@ struct StateDigest {
 
     /// The number of bytes buffered before they are hashed. The buffer is bounded because one entry may change any
     /// number of rows.
-    private static let gatheredBytesMax = 64 << 10
+    private static let bufferedBytesMax = 64 << 10
 
     private let hash = SHA256Digest()
     private var effects = ByteWriter(capacity: 4096)
     /// The total number of bytes hashed for all entries.
-    private(set) var takenBytes = 0
+    private(set) var hashedBytes = 0
 
     init() {}
 
@@ -40,14 +40,14 @@ struct StateDigest {
 
     mutating func finish() -> [UInt8] {
         hash.add(effects.bytes)
-        takenBytes += effects.bytes.count
+        hashedBytes += effects.bytes.count
         return hash.finish()
     }
 
     private mutating func hashIfLarge() {
-        guard effects.bytes.count >= Self.gatheredBytesMax else { return }
+        guard effects.bytes.count >= Self.bufferedBytesMax else { return }
         hash.add(effects.bytes)
-        takenBytes += effects.bytes.count
+        hashedBytes += effects.bytes.count
         effects.removeAll()
     }
 

@@ -56,7 +56,8 @@ struct StoreDirectory: Sendable {
     func current() throws(StoreError) -> UInt64? {
         guard try files.exists(currentPath) else { return nil }
         let what = "a generation number"
-        let text = try CheckedLine.decode(try files.read(currentPath, bytesMax: 64), path: currentPath, what: what)
+        let text = try ChecksummedLine.decode(
+            try files.read(currentPath, bytesMax: 64), path: currentPath, expected: what)
         guard let number = UInt64(text) else {
             throw StoreError(doing: "read \(currentPath)", message: "does not contain \(what)")
         }
@@ -69,7 +70,7 @@ struct StoreDirectory: Sendable {
 
     /// Atomically makes a generation the active one. This is the commit point of a snapshot install.
     func setCurrent(_ number: UInt64) throws(StoreError) {
-        try files.replace(currentPath, with: CheckedLine.encode("\(number)"), directory: path)
+        try files.replace(currentPath, with: ChecksummedLine.encode("\(number)"), directory: path)
     }
 
     func generations() throws(StoreError) -> [UInt64] {

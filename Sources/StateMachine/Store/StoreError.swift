@@ -11,13 +11,13 @@ public struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
     public var sqliteCode: Int32
     /// Whether a write failed because the disk is full. A failed sync never counts as this, because it may have lost
     /// data.
-    public var isWantOfRoom: Bool
+    public var isDiskFull: Bool
 
-    public init(doing: String, message: String, sqliteCode: Int32 = 0, isWantOfRoom: Bool = false) {
+    public init(doing: String, message: String, sqliteCode: Int32 = 0, isDiskFull: Bool = false) {
         self.doing = doing
         self.message = message
         self.sqliteCode = sqliteCode
-        self.isWantOfRoom = isWantOfRoom || sqliteCode == SQLITE_FULL || sqliteCode == StoreError.sharedMemorySize
+        self.isDiskFull = isDiskFull || sqliteCode == SQLITE_FULL || sqliteCode == StoreError.sharedMemorySize
     }
 
     public var description: String {
@@ -26,19 +26,19 @@ public struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// Whether the database is corrupt on disk, so that no result from this store can be trusted. An error that FTS5
     /// raises for a query (SQLITE_CORRUPT_VTAB) does not count.
-    public var isDamage: Bool {
-        if sqliteCode == StoreError.changedPage { return true }
+    public var isCorruption: Bool {
+        if sqliteCode == StoreError.checksumMismatch { return true }
         return [SQLITE_CORRUPT, SQLITE_NOTADB].contains(sqliteCode & 0xff) && sqliteCode != StoreError.virtualTable
     }
     // These are SQLITE_IOERR_DATA (a page checksum mismatch) and SQLITE_CORRUPT_VTAB. Swift does not import macros that
     // contain arithmetic.
-    static let changedPage = SQLITE_IOERR | 32 << 8
+    static let checksumMismatch = SQLITE_IOERR | 32 << 8
     private static let virtualTable = SQLITE_CORRUPT | 1 << 8
     /// SQLITE_IOERR_SHMSIZE: the WAL index (the `-shm` file) could not grow.
     private static let sharedMemorySize = SQLITE_IOERR | 19 << 8
 
     /// Returns this error with the enclosing operation prefixed to `doing`.
     func within(_ outer: String) -> StoreError {
-        StoreError(doing: "\(outer): \(doing)", message: message, sqliteCode: sqliteCode, isWantOfRoom: isWantOfRoom)
+        StoreError(doing: "\(outer): \(doing)", message: message, sqliteCode: sqliteCode, isDiskFull: isDiskFull)
     }
 }

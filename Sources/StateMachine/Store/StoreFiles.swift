@@ -11,10 +11,10 @@ public protocol StoreFiles: Sendable {
     /// Returns the bytes available to this user on the file system of `path`, or nil if that is unknown.
     func freeBytes(_ path: String) -> UInt64?
     /// Computes and stores the missing page checksums of a closed database, if this implementation keeps checksums.
-    func takePageSums(_ path: String) throws(StoreError)
+    func computePageChecksums(_ path: String) throws(StoreError)
     /// Returns why the last write of this database's page checksums failed, or nil if it succeeded or no checksums are
     /// kept.
-    func pageSumsProblem(_ path: String) -> String?
+    func pageChecksumProblem(_ path: String) -> String?
 
     /// Creates a directory. It is not an error if the directory already exists.
     func makeDirectory(_ path: String) throws(StoreError)
@@ -34,14 +34,15 @@ public protocol StoreFiles: Sendable {
     /// Removes a file. It is not an error if the file does not exist.
     func remove(_ path: String) throws(StoreError)
     /// Reads exactly `count` bytes at `offset`, or throws.
-    func readPiece(_ path: String, atBytes offset: UInt64, count: Int) throws(StoreError) -> [UInt8]
+    func readChunk(_ path: String, atBytes offset: UInt64, count: Int) throws(StoreError) -> [UInt8]
     /// Writes bytes at `offset` without syncing. Offset 0 truncates the file first.
-    func writePiece(_ path: String, atBytes offset: UInt64, _ bytes: [UInt8]) throws(StoreError)
+    func writeChunk(_ path: String, atBytes offset: UInt64, _ bytes: [UInt8]) throws(StoreError)
 }
 
 extension StoreFiles {
     /// Throws a disk-full error unless `bytes` more fit in `directory` with `marginBytes` left free.
-    func requireRoom(_ bytes: UInt64, marginBytes: UInt64, in directory: String, doing: String) throws(StoreError) {
+    func requireFreeSpace(_ bytes: UInt64, marginBytes: UInt64, in directory: String, doing: String) throws(StoreError)
+    {
         guard let free = freeBytes(directory), free < marginBytes || free - marginBytes < bytes else { return }
         throw StoreError(
             doing: doing,
@@ -50,13 +51,13 @@ extension StoreFiles {
                 the disk of \(directory) is too full: \(bytes) bytes are needed and \(marginBytes) must stay free, but \
                 only \(free) are free
                 """,
-            isWantOfRoom: true)
+            isDiskFull: true)
     }
 
     /// Atomically and durably replaces the content of a file. A power loss leaves either the old or the new content.
     func replace(_ path: String, with bytes: [UInt8], directory: String) throws(StoreError) {
         let temporary = path + ".tmp"
-        try writePiece(temporary, atBytes: 0, bytes)
+        try writeChunk(temporary, atBytes: 0, bytes)
         try syncFile(temporary)
         try move(temporary, to: path)
         try syncDirectory(directory)
@@ -67,7 +68,7 @@ extension StoreFiles {
         guard size <= UInt64(bytesMax) else {
             throw StoreError(doing: "read \(path)", message: "the file is longer than \(bytesMax) bytes")
         }
-        return try readPiece(path, atBytes: 0, count: Int(size))
+        return try readChunk(path, atBytes: 0, count: Int(size))
     }
 
     /// Returns the SHA-256 of a file, which is read in chunks.
@@ -77,7 +78,7 @@ extension StoreFiles {
         var offset: UInt64 = 0
         while offset < size {
             let count = min(size - offset, 1 << 18)
-            hash.add(try readPiece(path, atBytes: offset, count: Int(count)))
+            hash.add(try readChunk(path, atBytes: offset, count: Int(count)))
             offset += count
         }
         return hash.finish()

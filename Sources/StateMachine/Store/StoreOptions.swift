@@ -31,12 +31,12 @@ public struct StoreOptions: Hashable, Sendable {
     public var eagerRowsMax = StoreReader.exactRowsMax
     /// An idle store merges its full-text index once a fifth of its memories, and at least this many, have been
     /// removed.
-    public var tidyRowsMin: Int64 = 1_000
+    public var mergeRowsMin: Int64 = 1_000
     /// An idle store runs `VACUUM` when at least this fraction of the database file is free.
-    public var compactionFreeShare = 0.5
+    public var vacuumFreeFraction = 0.5
     /// `VACUUM` runs only if at least the lower bound of bytes is free and at most the upper bound is in use, because
     /// it blocks writes and builds its copy in memory.
-    public var compactionBytes: ClosedRange<Int64> = (16 << 20)...(128 << 20)
+    public var vacuumBytes: ClosedRange<Int64> = (16 << 20)...(128 << 20)
     /// An incoming snapshot is synced each time this many bytes have arrived, so at most this much is resent after a
     /// restart.
     public var incomingSyncBytes: UInt64 = 16 << 20
@@ -44,13 +44,13 @@ public struct StoreOptions: Hashable, Sendable {
     public var snapshotMarginBytes: UInt64 = 0
     /// The vector index file is written only if it leaves this much disk space free.
     public var vectorMarginBytes: Int {
-        get { vectorKeeper.freeBytesMin }
-        set { vectorKeeper.freeBytesMin = newValue }
+        get { vectorIndexing.freeBytesMin }
+        set { vectorIndexing.freeBytesMin = newValue }
     }
     /// The model whose vectors are kept in memory for recall, or nil for none. It does not affect replicated state.
     public var vectorModel: VectorModel?
     /// Controls when vectors are linked into the HNSW graph and when the index is saved.
-    var vectorKeeper = VectorKeeper.Options()
+    var vectorIndexing = VectorIndexingJob.Options()
 
     public init() {}
 }

@@ -21,8 +21,8 @@ final class Writer {
     /// Why the last checkpoint could not empty the WAL, or nil if there was no problem.
     private(set) var problem: String?
     /// The number of consecutive times that waiting for readers timed out.
-    private var vainWaitCount = 0
-    var tidying = TidyProgress()
+    private var timedOutWaitCount = 0
+    var compaction = CompactionProgress()
 
     init(generation: Generation, options: StoreOptions) throws(StoreError) {
         self.generation = generation
@@ -147,7 +147,7 @@ final class Writer {
         if background.isFinished || bytesWritten >= 2 * checkpointBytes {
             try checkpoint()
         } else if bytesWritten >= checkpointBytes && !background.isRunning {
-            if try hasRoomToMove() { try background.start(generation) } else { try checkpoint() }
+            if try hasSpaceForCheckpoint() { try background.start(generation) } else { try checkpoint() }
         }
     }
 
@@ -160,7 +160,7 @@ final class Writer {
         var frames: Int32 = 0
         var moved: Int32 = 0
         var code = SQLITE_FULL
-        if try hasRoomToMove() {
+        if try hasSpaceForCheckpoint() {
             code = sqlite3_wal_checkpoint_v2(database.handle, "main", SQLITE_CHECKPOINT_PASSIVE, &frames, &moved)
         }
         guard code == SQLITE_OK || code == SQLITE_FULL else {
@@ -178,7 +178,7 @@ final class Writer {
 
     /// Whether the disk has enough space to finish a checkpoint. An incomplete one would only use up space that the WAL
     /// needs.
-    private func hasRoomToMove() throws(StoreError) -> Bool {
+    private func hasSpaceForCheckpoint() throws(StoreError) -> Bool {
         let bytes = try measure()
         guard let free = database.files.freeBytes(database.path), free < bytes else { return true }
         return try database.files.size(database.path) + free >= bytes
@@ -192,7 +192,7 @@ final class Writer {
     ///   - isWorthWaiting: whether the blocking readers may be short reads.
     func restartWriteAheadFile(walBytes: Int64, isWorthWaiting: () -> Bool) throws(StoreError) {
         guard walBytes >= 2 * checkpointBytes else {
-            vainWaitCount = 0
+            timedOutWaitCount = 0
             return
         }
         // The next write would shrink the file, but no write can succeed if the file has filled the disk, so truncate
@@ -201,8 +201,8 @@ final class Writer {
         let mode = isOversized ? SQLITE_CHECKPOINT_TRUNCATE : SQLITE_CHECKPOINT_RESTART
         // The first wait is up to one second. After a timeout, the next wait is twice as long and is postponed until
         // the WAL has doubled.
-        let isDue = walBytes >> vainWaitCount >= 2 * checkpointBytes
-        var triesLeft = isDue ? 200 << min(vainWaitCount, 3) : 0
+        let isDue = walBytes >> timedOutWaitCount >= 2 * checkpointBytes
+        var triesLeft = isDue ? 200 << min(timedOutWaitCount, 3) : 0
         defer { sqlite3_busy_timeout(database.handle, Database.busyMilliseconds) }
         var code = SQLITE_BUSY
         var isWaiting = true
@@ -215,14 +215,14 @@ final class Writer {
             code = sqlite3_wal_checkpoint_v2(database.handle, "main", mode, nil, nil)
         }
         if code == SQLITE_OK {
-            vainWaitCount = 0
+            timedOutWaitCount = 0
             if isOversized { try database.files.syncFile(database.path + "-wal") }
             return
         }
         guard code & 0xff == SQLITE_BUSY || code == SQLITE_FULL else {
             throw Database.error(database.handle, doing: "checkpoint \(database.path)")
         }
-        if isDue, triesLeft < 0 { vainWaitCount += 1 }
+        if isDue, triesLeft < 0 { timedOutWaitCount += 1 }
         if walBytes > 8 * checkpointBytes {
             problem =
                 """

@@ -85,7 +85,7 @@ struct CandidatePool {
     }
 
     /// Clears all expanded flags, so that the pool can seed the search of another layer.
-    mutating func forgetExpansions() {
+    mutating func clearExpandedFlags() {
         for index in 0..<count { words[index] &= ~1 }
     }
 

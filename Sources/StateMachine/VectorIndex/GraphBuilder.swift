@@ -21,7 +21,7 @@ struct GraphBuilder {
         var pool = scratch.emptyPool(limit: storage.parameters.constructionBreadth)
         _ = pool.insert(walk.descend(from: entry, to: min(level, entry.level)))
         for layer in stride(from: min(level, entry.level), through: 0, by: -1) {
-            pool.forgetExpansions()
+            pool.clearExpandedFlags()
             walk.search(layer: layer, pool: &pool)
             link(slot, layer: layer, candidates: pool)
         }

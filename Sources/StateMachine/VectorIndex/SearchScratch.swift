@@ -89,7 +89,7 @@ final class SearchScratch {
 }
 
 /// A pool of idle scratch buffers. Each is either in the pool or owned by the one thread that took it.
-final class ScratchStore: Sendable {
+final class SearchScratchPool: Sendable {
     private static let keptMax = 16
     private let idle = Guarded<[SearchScratch]>([])
     private let dimension: Int
@@ -100,7 +100,7 @@ final class ScratchStore: Sendable {
         idle.withLock { $0.popLast() } ?? SearchScratch(dimension: dimension)
     }
 
-    func giveBack(_ scratch: SearchScratch) {
+    func checkIn(_ scratch: SearchScratch) {
         idle.withLock { if $0.count < Self.keptMax { $0.append(scratch) } }
     }
 }

@@ -72,7 +72,7 @@ extension VectorIndex {
                 try storage.quantizer.check(buffer)
                 guard search.wanted > 0 else { return [] }
                 let scratch = scratches.take()
-                defer { scratches.giveBack(scratch) }
+                defer { scratches.checkIn(scratch) }
                 scratch.queryScale = storage.quantizer.encodeQuery(buffer, code: scratch.code)
                 scratch.querySum = kernels.queryOfCode(scratch.code, parameters.dimension, scratch.query)
                 return run(search, buffer, scratch)
@@ -157,7 +157,8 @@ extension VectorIndex {
         guard let entry = view.entry, view.mode == .walk || scanCost > walkCost else { return false }
         let walk = GraphWalk(storage: storage, kernels: kernels, scratch: scratch, limit: view.linked)
         let start = walk.descend(from: entry, to: 0)
-        var pool = scratch.emptyPool(limit: max(breadth, min(Int(Double(breadth) / max(share, 1e-3)), Self.lookedMax)))
+        var pool = scratch.emptyPool(
+            limit: max(breadth, min(Int(Double(breadth) / max(share, 1e-3)), Self.poolSizeMax)))
         _ = pool.insert(start)
         walk.search(layer: 0, pool: &pool)
         if let passes {
@@ -176,7 +177,7 @@ extension VectorIndex {
     }
 
     /// Maximum pool size. A larger sorted pool costs more to maintain than the heap of a filtered search.
-    private static let lookedMax = 2_000
+    private static let poolSizeMax = 2_000
 
     func rank(_ query: UnsafeBufferPointer<Float>, _ best: CandidatePool, wanted: Int) -> [VectorMatch] {
         for index in 0..<best.count {

@@ -29,7 +29,7 @@ public final class VectorIndex: Sendable {
     public let parameters: VectorIndexParameters
     let storage: SlotStorage
     let kernels: VectorKernels
-    let scratches: ScratchStore
+    let scratches: SearchScratchPool
     let registry: Guarded<Registry>
     let linker: Guarded<Linker>
     /// The number of slots ever appended.
@@ -51,7 +51,7 @@ public final class VectorIndex: Sendable {
         self.parameters = parameters
         self.kernels = kernels
         storage = try SlotStorage(parameters: parameters)
-        scratches = ScratchStore(dimension: parameters.dimension)
+        scratches = SearchScratchPool(dimension: parameters.dimension)
         registry = Guarded(Registry())
         linker = Guarded(Linker(scratch: SearchScratch(dimension: parameters.dimension)))
     }

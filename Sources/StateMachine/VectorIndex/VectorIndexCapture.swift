@@ -72,7 +72,7 @@ public final class VectorIndexCapture: Sendable {
             removed: removed, upperLists: index.upperLists.load(ordering: .relaxed),
             entryWord: index.entry.load(ordering: .acquiring),
             coveredIndex: coveredIndex)
-        header.placeSections()
+        header.layOutSections()
         let descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw VectorIndexFile.failure("create \(path)") }
         defer { close(descriptor) }

@@ -75,7 +75,7 @@ extension VectorIndexFile.Header {
         coveredIndex = take(UInt64.self)
         guard count <= slotsMax else { throw .full(slots: slotsMax) }
         guard linked <= count, removed <= count else { throw .damaged("the header's counts are inconsistent") }
-        placeSections()
+        layOutSections()
         for index in sections.indices {
             let isInPlace = take(UInt64.self) == sections[index].offset && take(UInt64.self) == sections[index].bytes
             sections[index].checksum = UInt32(truncatingIfNeeded: take(UInt64.self))

@@ -25,7 +25,7 @@ public enum VectorIndexFile {
         case vectors
     }
 
-    struct SectionPlace: Equatable {
+    struct SectionExtent: Equatable {
         var offset: Int
         var bytes: Int
         var checksum: UInt32 = 0
@@ -39,7 +39,7 @@ public enum VectorIndexFile {
         var upperLists: Int
         var entryWord: UInt64
         var coveredIndex: UInt64
-        var sections: [SectionPlace] = []
+        var sections: [SectionExtent] = []
 
         /// Returns the size that the section must have, given the header's counts.
         func bytes(of section: Section) -> Int {
@@ -54,10 +54,10 @@ public enum VectorIndexFile {
             }
         }
 
-        mutating func placeSections() {
+        mutating func layOutSections() {
             var offset = VectorIndexFile.alignment
             sections = Section.allCases.map { section in
-                let extent = SectionPlace(offset: offset, bytes: bytes(of: section))
+                let extent = SectionExtent(offset: offset, bytes: bytes(of: section))
                 offset += VectorIndexFile.padded(extent.bytes)
                 return extent
             }

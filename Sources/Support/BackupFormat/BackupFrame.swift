@@ -15,7 +15,7 @@ public struct BackupFrame: Sendable {
     /// The bytes after the database: padding, the checksum list and the end-of-archive marker.
     public let tail: [UInt8]
     /// The size of the whole backup.
-    public let wholeBytes: Int
+    public let totalBytes: Int
 
     /// Builds the frame for a new backup with this manifest.
     public init(_ manifest: BackupManifest) {
@@ -34,7 +34,7 @@ public struct BackupFrame: Sendable {
         let sums = "\(manifestSHA256)  \(Self.manifestName)\n\(manifest.stateSHA256)  \(Self.stateName)\n"
         head = member(Self.manifestName, written) + header(Self.stateName, manifest.stateBytes)
         tail = TarHeader.padding(after: manifest.stateBytes) + member("SHA256SUMS", Array(sums.utf8)) + TarHeader.end
-        wholeBytes = head.count + manifest.stateBytes + tail.count
+        totalBytes = head.count + manifest.stateBytes + tail.count
     }
 }
 

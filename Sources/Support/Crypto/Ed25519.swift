@@ -37,7 +37,7 @@ public enum Ed25519 {
     /// Returns false for a point of small order, such as an all-zero placeholder, for which signatures can be forged,
     /// and for a non-canonical encoding that RFC 8032 forbids. libcrypto accepts both, and replicas must not depend on
     /// every version doing so.
-    public static func isSound(publicKey: [UInt8]) -> Bool {
+    public static func isAcceptable(publicKey: [UInt8]) -> Bool {
         guard publicKey.count == keyBytes else { return false }
         // With the sign bit of x cleared, the bytes are y in little-endian order.
         var y = publicKey
@@ -52,7 +52,7 @@ public enum Ed25519 {
     public static func isValid(
         _ signature: [UInt8], of message: [UInt8], by publicKey: [UInt8]
     ) throws(Unavailable) -> Bool {
-        guard signature.count == signatureBytes, isSound(publicKey: publicKey) else { return false }
+        guard signature.count == signatureBytes, isAcceptable(publicKey: publicKey) else { return false }
         return try using(EVP_PKEY_new_raw_public_key(NID_ED25519, nil, publicKey, keyBytes)) { key, context -> Bool? in
             guard EVP_DigestVerifyInit(context, nil, nil, nil, key) == 1 else { return nil }
             return EVP_DigestVerify(context, signature, signatureBytes, message, message.count) == 1

@@ -24,7 +24,7 @@ final class ExchangeHandler: ChannelInboundHandler {
     private var waiting = CircularBuffer<Exchange>()
     private var context: ChannelHandlerContext?
     private var failure: ExchangeError?
-    private var isPrivate = false
+    private var isEncrypted = false
 
     init(limits: HTTPConnection.Limits) {
         self.limits = limits
@@ -53,7 +53,7 @@ final class ExchangeHandler: ChannelInboundHandler {
         if let timeout {
             exchange.timeout = context.eventLoop.assumeIsolated().scheduleTask(in: timeout) { [weak self] in
                 // The response may still arrive, so the connection cannot be reused.
-                self?.end(.timedOut(afterMilliseconds: timeout.nanoseconds / 1_000_000))
+                self?.failAndClose(.timedOut(afterMilliseconds: timeout.nanoseconds / 1_000_000))
             }
         }
         if current == nil {
@@ -65,7 +65,7 @@ final class ExchangeHandler: ChannelInboundHandler {
 
     private func send(_ exchange: Exchange, context: ChannelHandlerContext) {
         current = exchange
-        do { try codec.write(exchange.request, context: context) } catch { end(error) }
+        do { try codec.write(exchange.request, context: context) } catch { failAndClose(error) }
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -78,7 +78,7 @@ final class ExchangeHandler: ChannelInboundHandler {
                 complete(with: response, keepsAlive: keepsAlive, context: context)
             }
         } catch {
-            end(error)
+            failAndClose(error)
         }
     }
 
@@ -109,7 +109,7 @@ final class ExchangeHandler: ChannelInboundHandler {
         guard let exchange = current.take() else { return }
         exchange.timeout?.cancel()
         if !keepsAlive {
-            end(.closed(afterSending: false))
+            failAndClose(.closed(afterSending: false))
         } else if let next = waiting.popFirst() {
             // Send the next request before the caller processes this response.
             send(next, context: context)
@@ -123,21 +123,21 @@ final class ExchangeHandler: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        if let failure = ClientCodec.failure(for: error) { return end(failure) }
+        if let failure = ClientCodec.failure(for: error) { return failAndClose(failure) }
         // Many servers close without a TLS close_notify alert. Treat that as an ordinary closed connection.
         guard let error = error as? any SecurityFailure, !error.isTruncation else {
-            return end(.closed(afterSending: true))
+            return failAndClose(.closed(afterSending: true))
         }
-        end(!isPrivate || error.refusesCertificate ? .tlsRefused("\(error)") : .tlsFailed("\(error)"))
+        failAndClose(!isEncrypted || error.refusesCertificate ? .tlsRefused("\(error)") : .tlsFailed("\(error)"))
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        if event is any SecuredEvent { isPrivate = true }
+        if event is any SecuredEvent { isEncrypted = true }
         context.fireUserInboundEventTriggered(event)
     }
 
     /// Fails all requests and closes the connection.
-    private func end(_ error: ExchangeError) {
+    private func failAndClose(_ error: ExchangeError) {
         failAll(error)
         context?.close(promise: nil)
     }

@@ -5,7 +5,7 @@ import NIOHTTP1
 /// consumed.
 package struct StreamedResponse: Sendable {
     /// The part of the response that arrived since the previous call of `next`.
-    package struct Piece: Sendable {
+    package struct Chunk: Sendable {
         /// The status and headers, with the body bytes received since the last chunk. It is nil until the head arrives.
         package var response: HTTPResponse?
         package var isLast = false
@@ -31,7 +31,7 @@ package struct StreamedResponse: Sendable {
 
     /// Returns the next chunk, which is empty if no data arrives within `wait`. Calls must not overlap.
     /// - Throws: `ExchangeError`, including when the connection closes before the response is complete.
-    package func next(within wait: TimeAmount) async throws -> Piece {
+    package func next(within wait: TimeAmount) async throws -> Chunk {
         try await eventLoop.flatSubmit { handler.value.next(within: wait, on: eventLoop) }.get()
     }
 }
@@ -39,29 +39,29 @@ package struct StreamedResponse: Sendable {
 private final class StreamHandler: ChannelDuplexHandler {
     typealias InboundIn = HTTPClientResponsePart
     typealias OutboundIn = HTTPClientRequestPart
-    typealias Piece = StreamedResponse.Piece
+    typealias Chunk = StreamedResponse.Chunk
 
     private static let heldBytesMax = 1 << 20
 
     /// The data that has arrived but has not been consumed yet.
-    private var held = Piece()
+    private var held = Chunk()
     private var failure: ExchangeError?
-    private var waiter: (promise: EventLoopPromise<Piece>, timer: Scheduled<Void>)?
+    private var waiter: (promise: EventLoopPromise<Chunk>, timer: Scheduled<Void>)?
     /// Set while a socket read is deferred because the buffer is full.
-    private var withheld: ChannelHandlerContext?
+    private var deferredRead: ChannelHandlerContext?
 
     private var heldBytes: Int { held.response?.body.readableBytes ?? 0 }
 
-    func next(within wait: TimeAmount, on loop: any EventLoop) -> EventLoopFuture<Piece> {
-        let promise = loop.makePromise(of: Piece.self)
-        waiter = (promise, loop.assumeIsolated().scheduleTask(in: wait) { self.deliver(evenNothing: true) })
+    func next(within wait: TimeAmount, on loop: any EventLoop) -> EventLoopFuture<Chunk> {
+        let promise = loop.makePromise(of: Chunk.self)
+        waiter = (promise, loop.assumeIsolated().scheduleTask(in: wait) { self.deliver(evenIfEmpty: true) })
         deliver()
-        withheld.take()?.read()
+        deferredRead.take()?.read()
         return promise.futureResult
     }
 
     func read(context: ChannelHandlerContext) {
-        if heldBytes < Self.heldBytesMax { context.read() } else { withheld = context }
+        if heldBytes < Self.heldBytesMax { context.read() } else { deferredRead = context }
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -87,15 +87,15 @@ private final class StreamHandler: ChannelDuplexHandler {
 
     func channelInactive(context: ChannelHandlerContext) {
         failure = failure ?? .closed(afterSending: true)
-        withheld = nil
+        deferredRead = nil
         deliver()
         context.fireChannelInactive()
     }
 
     /// Body bytes that arrived before a failure are delivered first.
-    private func deliver(evenNothing: Bool = false) {
+    private func deliver(evenIfEmpty: Bool = false) {
         let hasData = held.isLast || heldBytes > 0
-        guard hasData || failure != nil || evenNothing, let (promise, timer) = waiter.take() else { return }
+        guard hasData || failure != nil || evenIfEmpty, let (promise, timer) = waiter.take() else { return }
         timer.cancel()
         if let failure, !hasData { return promise.fail(failure) }
         let chunk = held

@@ -68,7 +68,7 @@ final class ConnectionSet: ChannelDuplexHandler {
         hold(0, for: connection)
         members[ObjectIdentifier(connection)] = nil
         if isAcceptWithheld, let listener { read(context: listener) }
-        tellIfEnded()
+        notifyIfEnded()
     }
 
     private func scheduleSweep() {
@@ -89,13 +89,13 @@ final class ConnectionSet: ChannelDuplexHandler {
         let key = ObjectIdentifier(connection)
         if !holdings.isEmpty { heldBytes -= holdings.removeValue(forKey: key) ?? 0 }
         guard bytes > ServerConnection.smallBytesMax else { return true }
-        if heldBytes + bytes > options.heldBytesMax { closeStalled(untilRoomFor: bytes) }
+        if heldBytes + bytes > options.heldBytesMax { closeStalled(toFit: bytes) }
         holdings[key] = bytes
         heldBytes += bytes
         return heldBytes <= options.heldBytesMax || holdings.count == 1
     }
 
-    private func closeStalled(untilRoomFor bytes: Int) {
+    private func closeStalled(toFit bytes: Int) {
         let limit = NIODeadline.now() - .milliseconds(options.stallMilliseconds)
         let stalled = holdings.keys.compactMap { members[$0] }.filter { $0.waitsForClient && $0.lastProgress < limit }
         for connection in stalled.sorted(by: { $0.lastProgress < $1.lastProgress })
@@ -112,18 +112,18 @@ final class ConnectionSet: ChannelDuplexHandler {
         listener?.close(promise: nil)
         for connection in members.values { connection.presence.end() }
         for connection in members.values where !isGraceful || connection.isIdle { connection.close() }
-        tellIfEnded()
+        notifyIfEnded()
     }
 
     /// Succeeds when the listener and all connections are closed.
     func ended() -> EventLoopFuture<Void> {
         let promise = loop.makePromise(of: Void.self)
         waiters.append(promise)
-        tellIfEnded()
+        notifyIfEnded()
         return promise.futureResult
     }
 
-    private func tellIfEnded() {
+    private func notifyIfEnded() {
         guard isStopping, listener == nil, members.isEmpty else { return }
         timer?.cancel()
         while let waiter = waiters.popLast() { waiter.succeed() }

@@ -47,7 +47,7 @@ public final class HTTPServer: Sendable {
 
     /// Maps `localhost` to 127.0.0.1. A host name is bound only at its first address, which for `localhost` is often
     /// `::1`. Clients that dial 127.0.0.1 could not connect there, whereas clients that dial `localhost` try both.
-    static func listened(_ host: String) -> String { host.lowercased() == "localhost" ? "127.0.0.1" : host }
+    static func bindHost(_ host: String) -> String { host.lowercased() == "localhost" ? "127.0.0.1" : host }
 
     /// Listens until `stop` has ended all connections. Cancelling the task closes them at once.
     /// - Throws: `HTTPServerError.cannotBind`, with the address, if the socket cannot be bound.
@@ -100,7 +100,7 @@ public final class HTTPServer: Sendable {
                 }.get()
             }
             return try await bootstrap.childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-                .bind(host: Self.listened(host), port: port).get()
+                .bind(host: Self.bindHost(host), port: port).get()
         } catch let error as IOError {
             throw HTTPServerError.cannotBind(host: host, port: port, reason: String(cString: strerror(error.errnoCode)))
         } catch {
@@ -112,7 +112,7 @@ public final class HTTPServer: Sendable {
         let pipeline = channel.pipeline.syncOperations
         if let tls {
             let first: any ChannelHandler = options.allowsPlain ? OptionalTLS(server: tls) : TLSHandler(server: tls)
-            try pipeline.addHandlers(first, TLSFailures(client: channel.remoteAddress, logger: logger))
+            try pipeline.addHandlers(first, TLSFailureLogger(client: channel.remoteAddress, logger: logger))
         }
         // The defaults of these limits have changed between versions of NIO.
         var limits = NIOHTTPDecoderLimitConfiguration()

@@ -17,12 +17,12 @@ struct RequestHead {
         request = APIRequest(method: head.method.rawValue, path: path, rawQuery: query)
         request.client = client
         request.headers.fields.reserveCapacity(head.headers.count)
-        framing.isOldVersion = head.version.minor == 0
+        framing.isHTTP10 = head.version.minor == 0
         framing.hasBody = head.method != .HEAD
         framing.closes = !head.isKeepAlive || head.method == .CONNECT
         var hosts = 0
         for (name, sent) in head.headers {
-            let value = Self.withoutTrailingBlanks(sent)
+            let value = Self.withoutTrailingWhitespace(sent)
             request.headers.fields.append(.init(name: name, value: value))
             if ASCII.equalIgnoringCase(name, "host") {
                 hosts += 1
@@ -30,8 +30,8 @@ struct RequestHead {
                 // The parser has checked the digits, so only a number beyond `Int` fails here.
                 declaredBytes = Int(value) ?? .max
             } else if ASCII.equalIgnoringCase(name, "expect") {
-                expectsContinue = !framing.isOldVersion && ASCII.equalIgnoringCase(value, "100-continue")
-            } else if framing.isOldVersion, ASCII.equalIgnoringCase(name, "transfer-encoding") {
+                expectsContinue = !framing.isHTTP10 && ASCII.equalIgnoringCase(value, "100-continue")
+            } else if framing.isHTTP10, ASCII.equalIgnoringCase(name, "transfer-encoding") {
                 // HTTP/1.0 has no chunked encoding, so a proxy and the parser may disagree on where this request ends.
                 framing.closes = true
             } else if ASCII.equalIgnoringCase(name, "upgrade") {
@@ -39,11 +39,11 @@ struct RequestHead {
                 framing.closes = true
             }
         }
-        hasOneHost = hosts == 1 || (hosts == 0 && framing.isOldVersion)
+        hasOneHost = hosts == 1 || (hosts == 0 && framing.isHTTP10)
     }
 
     /// Trims trailing whitespace. The parser strips only the leading whitespace of a value (RFC 9110, section 5.5).
-    private static func withoutTrailingBlanks(_ value: String) -> String {
+    private static func withoutTrailingWhitespace(_ value: String) -> String {
         var value = value
         while value.utf8.last == 0x20 || value.utf8.last == 0x09 { value.unicodeScalars.removeLast() }
         return value

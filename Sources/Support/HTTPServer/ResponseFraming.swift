@@ -6,11 +6,11 @@ import TextFormats
 ///
 /// A small response becomes one buffer and one system call. NIO's encoder would pass three parts through the pipeline.
 struct ResponseFraming {
-    static let permission = ByteBuffer(staticString: "HTTP/1.1 100 Continue\r\n\r\n")
-    private static let beginning: StaticString = "HTTP/1.1 "
+    static let continueResponse = ByteBuffer(staticString: "HTTP/1.1 100 Continue\r\n\r\n")
+    private static let statusLinePrefix: StaticString = "HTTP/1.1 "
 
     /// Whether the request was HTTP/1.0, which has no chunked encoding and closes the connection by default.
-    var isOldVersion = false
+    var isHTTP10 = false
     var hasBody = true
     /// Whether the connection is closed after this response.
     var closes = false
@@ -18,15 +18,15 @@ struct ResponseFraming {
     private var hasBegun = false
 
     /// Returns the bytes that start every response, or nil if they were already sent.
-    mutating func takeBeginning() -> ByteBuffer? {
+    mutating func takeStatusLinePrefix() -> ByteBuffer? {
         defer { hasBegun = true }
-        return hasBegun ? nil : ByteBuffer(staticString: Self.beginning)
+        return hasBegun ? nil : ByteBuffer(staticString: Self.statusLinePrefix)
     }
 
     /// - Parameter date: The complete `Date` header line.
     mutating func head(of response: APIResponse, date: String, includesBody: Bool) -> ByteBuffer {
         var bytes = ByteBufferAllocator().buffer(capacity: 384 + (includesBody ? response.body.count : 0))
-        if !hasBegun { bytes.writeStaticString(Self.beginning) }
+        if !hasBegun { bytes.writeStaticString(Self.statusLinePrefix) }
         hasBegun = true
         if response.status == 200 {
             bytes.writeStaticString("200 OK\r\n")
@@ -47,7 +47,7 @@ struct ResponseFraming {
         } else if !hasLength {
             writeLength(of: response, to: &bytes)
         }
-        if closes || isOldVersion { Self.write("Connection", closes ? "close" : "keep-alive", to: &bytes) }
+        if closes || isHTTP10 { Self.write("Connection", closes ? "close" : "keep-alive", to: &bytes) }
         bytes.writeString(date)
         bytes.writeStaticString("\r\n")
         if includesBody, hasBody { bytes.writeBytes(response.body) }
@@ -57,7 +57,7 @@ struct ResponseFraming {
     private mutating func writeLength(of response: APIResponse, to bytes: inout ByteBuffer) {
         if response.stream == nil {
             Self.write("Content-Length", String(response.body.count), to: &bytes)
-        } else if isOldVersion {
+        } else if isHTTP10 {
             closes = true
         } else {
             isChunked = true

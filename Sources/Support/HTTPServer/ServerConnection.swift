@@ -16,7 +16,7 @@ final class ServerConnection: ChannelDuplexHandler {
     /// How long the client gets to close first. Closing a socket with unread bytes resets it, which can discard the
     /// response.
     private static let lingerTime = TimeAmount.seconds(2)
-    private static let answersInARowMax = 8
+    private static let consecutiveResponsesMax = 8
 
     private enum Input {
         case head
@@ -48,7 +48,7 @@ final class ServerConnection: ChannelDuplexHandler {
     private var input = Input.head
     private var output = Output.none
     private var queued = CircularBuffer<Arrival>(initialCapacity: 2)
-    private var answersInARow = 0
+    private var consecutiveResponses = 0
     private var isReadWithheld = false
     private var hasInputEnded = false
     private var request = APIRequest(method: "", path: "")
@@ -115,7 +115,7 @@ final class ServerConnection: ChannelDuplexHandler {
         if let tls = event as? TLSEstablished {
             source.isEncrypted = true
             source.certificate = tls.clientFingerprint.map {
-                .init(fingerprint: $0, subject: tls.vouched?.commonName, isListed: tls.isListed)
+                .init(fingerprint: $0, subject: tls.verifiedCertificate?.commonName, isListed: tls.isListed)
             }
         }
         guard case ChannelEvent.inputClosed = event else { return }
@@ -134,7 +134,7 @@ final class ServerConnection: ChannelDuplexHandler {
     /// Every response starts with the same bytes, so those are sent early. A disconnected client resets the connection,
     /// which cancels its reads of the store.
     private func probeClient() {
-        guard hasInputEnded, output == .working, let context, let bytes = framing.takeBeginning() else { return }
+        guard hasInputEnded, output == .working, let context, let bytes = framing.takeStatusLinePrefix() else { return }
         context.writeAndFlush(wrapOutboundOut(bytes), promise: nil)
     }
 
@@ -175,7 +175,7 @@ final class ServerConnection: ChannelDuplexHandler {
             request.bodyExceedsLimit = true
             dispatch()
         } else if parsed.expectsContinue {
-            context?.writeAndFlush(wrapOutboundOut(ResponseFraming.permission), promise: nil)
+            context?.writeAndFlush(wrapOutboundOut(ResponseFraming.continueResponse), promise: nil)
         }
     }
 
@@ -192,7 +192,7 @@ final class ServerConnection: ChannelDuplexHandler {
         } else {
             input = .discardedBody
             request.body = []
-            send(.outOfRoom)
+            send(.overMemoryBudget)
         }
     }
 
@@ -230,7 +230,9 @@ final class ServerConnection: ChannelDuplexHandler {
     private func send(_ response: APIResponse) {
         guard let context else { return }
         // Only a GET may be refused at this point. A write has already happened, so its client must get the response.
-        guard set.hold(response.body.count, for: self) || request.method != "GET" else { return send(.outOfRoom) }
+        guard set.hold(response.body.count, for: self) || request.method != "GET" else {
+            return send(.overMemoryBudget)
+        }
         if set.isStopping { framing.closes = true }
         let isWhole = response.stream == nil && response.body.count <= Self.smallBytesMax
         let bytes = framing.head(of: response, date: set.dates.line(), includesBody: isWhole)
@@ -242,7 +244,7 @@ final class ServerConnection: ChannelDuplexHandler {
         let path = request.path
         let connection = NIOLoopBound(self, eventLoop: loop)
         let writer = BodyWriter { chunk in
-            try await loop.flatSubmit { connection.value.sendPiece(chunk, of: response.body.count, on: loop) }.get()
+            try await loop.flatSubmit { connection.value.sendChunk(chunk, of: response.body.count, on: loop) }.get()
         }
         stream = Task.detached(executorPreference: set.executor) {
             do {
@@ -265,7 +267,7 @@ final class ServerConnection: ChannelDuplexHandler {
         _ = channel.setOption(.tcpOption(.init(rawValue: 25)), value: 128 << 10)
     }
 
-    private func sendPiece(
+    private func sendChunk(
         _ chunk: ArraySlice<UInt8>, of wholeBytes: Int, on loop: any EventLoop
     ) -> EventLoopFuture<Void> {
         guard let context else { return loop.makeFailedFuture(ChannelError.ioOnClosedChannel) }
@@ -294,12 +296,12 @@ final class ServerConnection: ChannelDuplexHandler {
     /// Ends the current request once it has been fully read and its response has been sent.
     private func finish() {
         guard let context else { return }
-        answersInARow = queued.isEmpty ? 0 : answersInARow + 1
-        guard answersInARow <= Self.answersInARowMax else {
+        consecutiveResponses = queued.isEmpty ? 0 : consecutiveResponses + 1
+        guard consecutiveResponses <= Self.consecutiveResponsesMax else {
             // The event loop polls no sockets while tasks keep arriving, so a pipelining client must pause now and
             // then.
             output = .working
-            answersInARow = 0
+            consecutiveResponses = 0
             context.eventLoop.assumeIsolated().scheduleTask(in: .microseconds(500)) { self.finish() }
             return
         }
@@ -331,7 +333,7 @@ extension APIResponse {
         """
     )
 
-    static var outOfRoom: APIResponse {
+    static var overMemoryBudget: APIResponse {
         var response = json(503, Array(#"{"error":"too many large requests and answers are in progress"}"#.utf8))
         response.headers["retry-after"] = "1"
         return response

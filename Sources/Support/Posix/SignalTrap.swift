@@ -37,7 +37,7 @@ private final class SignalListener: Sendable {
         /// The most recent signal, kept until the next `run` call begins.
         var signal: Int32?
         /// Whether the signal arrived while no body was running, and has not been delivered to one yet.
-        var isUnheard = false
+        var isUndelivered = false
     }
     static let shared = SignalListener()
     /// How long a signal waits for the next body. If none begins, there is nothing to clean up and the process exits.
@@ -69,14 +69,14 @@ private final class SignalListener: Sendable {
         let (isFirst, bodies) = state.withLock { state -> (Bool, [@Sendable (Int32) -> Void]) in
             guard state.signal == nil else { return (false, []) }
             state.signal = number
-            state.isUnheard = state.bodies.isEmpty
+            state.isUndelivered = state.bodies.isEmpty
             return (true, Array(state.bodies.values))
         }
         guard isFirst else { _exit(128 + number) }
         for body in bodies { body(number) }
         guard bodies.isEmpty else { return }
         DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(Self.graceSeconds)) { [self] in
-            if state.withLock({ $0.isUnheard }) { _exit(128 + number) }
+            if state.withLock({ $0.isUndelivered }) { _exit(128 + number) }
         }
     }
 
@@ -86,8 +86,8 @@ private final class SignalListener: Sendable {
     ) -> (Task<Result, Never>, Int) {
         let (task, number, signal) = state.withLock { state -> (Task<Result, Never>, Int, Int32?) in
             // Clear a signal that was already delivered to an earlier body.
-            if state.bodies.isEmpty, !state.isUnheard { state.signal = nil }
-            state.isUnheard = false
+            if state.bodies.isEmpty, !state.isUndelivered { state.signal = nil }
+            state.isUndelivered = false
             state.begun += 1
             // Start the task under the lock, so that it is registered before any signal that it causes is handled.
             let task = Task { await body() }

@@ -24,7 +24,8 @@ public final class CertificateAuthority {
 
     /// Creates a new CA. Its name is unique, so that one file can hold both an old and a new CA certificate.
     public init(valid: Validity) throws(TLSError) {
-        certificate = try Self.blank(named: Self.namePrefix + String(UInt64.random(in: .min ... .max), radix: 16))
+        certificate = try Self.emptyCertificate(
+            named: Self.namePrefix + String(UInt64.random(in: .min ... .max), radix: 16))
         key = try Self.newKey()
         try Self.check(X509_set_pubkey(certificate.pointer, key))
         let extensions: [Extension] = [
@@ -45,7 +46,7 @@ public final class CertificateAuthority {
 
     deinit { EVP_PKEY_free(key) }
 
-    public var facts: CertificateFacts { CertificateFacts(certificate.pointer) }
+    public var info: CertificateInfo { CertificateInfo(certificate.pointer) }
 
     /// Returns the CA's own certificate and private key.
     public func own() throws(TLSError) -> Issued { try Self.text(certificate, key) }
@@ -66,7 +67,7 @@ public final class CertificateAuthority {
     /// CA file still accept the same certificates.
     /// - Returns: False if Mneme did not create this CA, in which case it is left unchanged.
     public func extend(valid: Validity) throws(TLSError) -> Bool {
-        guard facts.commonName?.hasPrefix(Self.namePrefix) == true else { return false }
+        guard info.commonName?.hasPrefix(Self.namePrefix) == true else { return false }
         try sign(certificate, adding: [], valid: valid)
         return true
     }
@@ -75,14 +76,14 @@ public final class CertificateAuthority {
     public func issue(_ name: String, to holder: Holder, valid: Validity) throws(TLSError) -> Issued {
         var extensions: [Extension] = [(NID_ext_key_usage, holder == .client ? "clientAuth" : "serverAuth,clientAuth")]
         if case .node(let numbers, let hosts) = holder {
-            var names = numbers.map { "URI:\(CertificateFacts.nodePrefix)\($0)" }
+            var names = numbers.map { "URI:\(CertificateInfo.nodePrefix)\($0)" }
             for host in hosts {
                 let name = try Self.alternativeName(host)
                 if !names.contains(name) { names.append(name) }
             }
             extensions.append((NID_subject_alt_name, names.joined(separator: ",")))
         }
-        return try complete(Self.blank(named: name), adding: extensions, valid: valid)
+        return try complete(Self.emptyCertificate(named: name), adding: extensions, valid: valid)
     }
 
     /// Issues a certificate for a new key, with the same names and key usages as the certificate in `file`.
@@ -90,10 +91,10 @@ public final class CertificateAuthority {
         let old = try PEMFile.certificates(file, what: "TLS cert")[0]
         defer { withExtendedLifetime(old) { ERR_clear_error() } }
         // Without this check, anyone who can write that file could get any name signed.
-        guard X509_verify(old.pointer, key) == 1, let name = CertificateFacts(old.pointer).commonName else {
+        guard X509_verify(old.pointer, key) == 1, let name = CertificateInfo(old.pointer).commonName else {
             throw .unusable("TLS cert \(file) was not issued by this CA; renew it with the CA that issued it")
         }
-        let fresh = try Self.blank(named: name)
+        let fresh = try Self.emptyCertificate(named: name)
         for id in [NID_ext_key_usage, NID_subject_alt_name] {
             guard let kept = X509_get_ext(old.pointer, X509_get_ext_by_NID(old.pointer, id, -1)) else { continue }
             try Self.check(X509_add_ext(fresh.pointer, kept, -1))
@@ -144,7 +145,7 @@ public final class CertificateAuthority {
         return "DNS:" + name
     }
 
-    private static func blank(named name: String) throws(TLSError) -> PEMFile.Certificate {
+    private static func emptyCertificate(named name: String) throws(TLSError) -> PEMFile.Certificate {
         guard let pointer = X509_new() else { throw .failed(OpenSSLErrors.take()) }
         let certificate = PEMFile.Certificate(pointer)
         try check(X509_set_version(pointer, Int(X509_VERSION_3)))

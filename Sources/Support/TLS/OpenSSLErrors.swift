@@ -8,7 +8,7 @@ enum OpenSSLErrors {
     /// Returns OpenSSL's message for the oldest queued error, which is the root cause, and clears the queue.
     static func take() -> String {
         defer { ERR_clear_error() }
-        return words(ERR_peek_error())
+        return message(ERR_peek_error())
     }
 
     /// Returns the reason that a call on a connection failed, and clears the queue.
@@ -16,7 +16,7 @@ enum OpenSSLErrors {
     static func take(_ session: TLSSession) -> TLSError {
         defer { ERR_clear_error() }
         let code = ERR_peek_error()
-        guard ERR_GET_LIB(code) == ERR_LIB_SSL else { return .failed(words(code)) }
+        guard ERR_GET_LIB(code) == ERR_LIB_SSL else { return .failed(message(code)) }
         let reason = ERR_GET_REASON(code)
         switch reason {
         case SSL_R_CERTIFICATE_VERIFY_FAILED: return session.verificationError
@@ -26,7 +26,7 @@ enum OpenSSLErrors {
         default: break
         }
         if let alert = alert(reason) { return .refused(alert) }
-        return session.hasHeardTLS ? .failed(words(code)) : .notTLS
+        return session.peerSpeaksTLS ? .failed(message(code)) : .notTLS
     }
 
     /// The texts of `TLSError.refused` that mean that the peer rejected this side's certificate.
@@ -53,7 +53,7 @@ enum OpenSSLErrors {
         }
     }
 
-    private static func words(_ code: UInt) -> String {
+    private static func message(_ code: UInt) -> String {
         guard code != 0 else { return "no reason given" }
         if let reason = ERR_reason_error_string(code) { return String(cString: reason) }
         return "error \(code)"

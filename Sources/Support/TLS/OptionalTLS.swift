@@ -10,16 +10,16 @@ public final class OptionalTLS: ChannelInboundHandler {
 
     private let tls: TLSContext
     /// The first bytes received. Nil once the connection's protocol has been detected.
-    private var beginning: ByteBuffer? = ByteBuffer()
+    private var firstBytes: ByteBuffer? = ByteBuffer()
 
     public init(server tls: TLSContext) { self.tls = tls }
 
     public func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        guard var bytes = beginning else { return context.fireChannelRead(data) }
+        guard var bytes = firstBytes else { return context.fireChannelRead(data) }
         bytes.writeImmutableBuffer(unwrapInboundIn(data))
-        beginning = bytes
+        firstBytes = bytes
         guard let mark = bytes.getInteger(at: bytes.readerIndex, as: UInt16.self) else { return }
-        beginning = nil
+        firstBytes = nil
         do {
             if mark == 0x1603 {
                 try context.pipeline.syncOperations.addHandler(TLSHandler(server: tls), position: .after(self))

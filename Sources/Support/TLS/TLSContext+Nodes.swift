@@ -8,7 +8,7 @@ extension TLSContext {
     /// The node's own certificate is verified here as its peers will verify it, so that a mistake is reported on the
     /// machine that has the file.
     public static func node(_ files: CertificateFiles, number: UInt64, cluster: String) throws(TLSError) -> TLSContext {
-        let context = try TLSContext(TLS_method(), namesAuthority: true, isBetweenNodes: true)
+        let context = try TLSContext(TLS_method(), hasCAFile: true, isBetweenNodes: true)
         guard mneme_tls_forbid_resumption(context.pointer) == 1,
             SSL_CTX_ctrl(context.pointer, SSL_CTRL_SET_MIN_PROTO_VERSION, Int(TLS1_3_VERSION), nil) == 1
         else { throw .failed(OpenSSLErrors.take()) }
@@ -17,12 +17,12 @@ extension TLSContext {
         context.askForCertificate(isRequired: true)
         let name = "TLS cert \(files.certificate)"
         let own = context.certificate
-        if let lapse = own?.lapse { throw .unusable("\(name) \(lapse)") }
+        if let lapse = own?.validityProblem { throw .unusable("\(name) \(lapse)") }
         if let mismatch = own?.mismatch(node: number, cluster: cluster) {
             throw .unusable(
                 """
                 \(name) \(mismatch). It needs the subject alternative name \
-                URI:\(CertificateFacts.nodePrefix)\(number); `mneme certs create --nodes \(number)=HOST` creates such \
+                URI:\(CertificateInfo.nodePrefix)\(number); `mneme certs create --nodes \(number)=HOST` creates such \
                 a certificate
                 """
             )
@@ -31,16 +31,17 @@ extension TLSContext {
             let code = context.verify(SSL_CTX_get0_certificate(context.pointer), context.ownChain, for: purpose).code
             guard code != X509_V_OK else { continue }
             let hint = code == X509_V_ERR_INVALID_PURPOSE ? "; a node needs both serverAuth and clientAuth" : ""
-            throw .unusable("\(name) cannot be verified with the CA \(files.authority): \(words(code))\(hint)")
+            throw .unusable(
+                "\(name) cannot be verified with the CA \(files.authority): \(verificationMessage(code))\(hint)")
         }
         return context
     }
 
     /// The certificate that this side presents. Nil for a client without one.
-    public var certificate: CertificateFacts? { SSL_CTX_get0_certificate(pointer).map { CertificateFacts($0) } }
+    public var certificate: CertificateInfo? { SSL_CTX_get0_certificate(pointer).map { CertificateInfo($0) } }
 
     /// The certificate that expires first in the chain from this side's own certificate to its CA.
-    public var firstToExpire: CertificateFacts? {
+    public var firstToExpire: CertificateInfo? {
         guard let own = SSL_CTX_get0_certificate(pointer) else { return nil }
         return verify(own, ownChain, for: nil).chain.min { $0.notAfter < $1.notAfter } ?? certificate
     }
@@ -56,7 +57,7 @@ extension TLSContext {
     /// - Returns: OpenSSL's result code, and as much of the chain as could be built.
     func verify(
         _ certificate: OpaquePointer?, _ intermediates: OpaquePointer?, for purpose: Int32?
-    ) -> (code: Int32, chain: [CertificateFacts]) {
+    ) -> (code: Int32, chain: [CertificateInfo]) {
         let check = X509_STORE_CTX_new()
         defer {
             X509_STORE_CTX_free(check)
@@ -76,11 +77,11 @@ extension TLSContext {
         let stack = X509_STORE_CTX_get0_chain(check)
         let chain = (0..<max(0, OPENSSL_sk_num(stack))).compactMap { OpaquePointer(OPENSSL_sk_value(stack, $0)) }
         let code = isGood ? X509_V_OK : max(X509_V_ERR_UNSPECIFIED, X509_STORE_CTX_get_error(check))
-        return (code, chain.map { CertificateFacts($0) })
+        return (code, chain.map { CertificateInfo($0) })
     }
 
     /// Describes an OpenSSL verification error code.
-    static func words(_ code: Int32) -> String {
+    static func verificationMessage(_ code: Int32) -> String {
         switch code {
         case X509_V_ERR_CERT_HAS_EXPIRED: "it or its CA certificate has expired"
         case X509_V_ERR_CERT_NOT_YET_VALID: "it or its CA certificate is not valid yet"

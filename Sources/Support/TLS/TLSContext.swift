@@ -11,7 +11,7 @@ public final class TLSContext: Sendable {
     nonisolated(unsafe) let pointer: OpaquePointer
     let allowlist: CertificateAllowlist?
     /// Whether the user gave a CA file. If so, an empty system trust store may be intentional.
-    let namesAuthority: Bool
+    let hasCAFile: Bool
     let isBetweenNodes: Bool
     /// The newest context that `ReloadingContext` has built from the same file paths.
     let successor = Mutex<TLSContext?>(nil)
@@ -20,13 +20,13 @@ public final class TLSContext: Sendable {
     public var current: TLSContext { successor.withLock { $0 } ?? self }
 
     init(
-        _ method: OpaquePointer?, allowlist: CertificateAllowlist? = nil, namesAuthority: Bool = false,
+        _ method: OpaquePointer?, allowlist: CertificateAllowlist? = nil, hasCAFile: Bool = false,
         isBetweenNodes: Bool = false
     ) throws(TLSError) {
         guard let pointer = SSL_CTX_new(method) else { throw .failed(OpenSSLErrors.take()) }
         self.pointer = pointer
         self.allowlist = allowlist
-        self.namesAuthority = namesAuthority
+        self.hasCAFile = hasCAFile
         self.isBetweenNodes = isBetweenNodes
         guard mneme_tls_set_common(pointer) == 1 else { throw .failed(OpenSSLErrors.take()) }
     }
@@ -39,35 +39,35 @@ public final class TLSContext: Sendable {
     ///   - allowlist: The client certificates to accept, regardless of their issuer.
     ///   - authorityFile: The CAs that verify client certificates. Without an allowlist, other certificates are
     ///     refused.
-    ///   - requiresCertificate: With `authorityFile`, also refuses a client that presents no certificate.
+    ///   - requiresCertificate: With `caFile`, also refuses a client that presents no certificate.
     public static func server(
         certificateFile: String, keyFile: String, allowlist: CertificateAllowlist?, authorityFile: String? = nil,
         requiresCertificate: Bool = false
     ) throws(TLSError) -> TLSContext {
-        let context = try TLSContext(TLS_server_method(), allowlist: allowlist, namesAuthority: authorityFile != nil)
+        let context = try TLSContext(TLS_server_method(), allowlist: allowlist, hasCAFile: authorityFile != nil)
         // A resumed session would skip the allowlist, and session tickets break clients that only write and close.
         guard mneme_tls_forbid_resumption(context.pointer) == 1 else { throw .failed(OpenSSLErrors.take()) }
         try context.use(certificateFile: certificateFile, keyFile: keyFile)
         if let authorityFile { try context.trust(authorityFile) }
         // With an allowlist, do not advertise CAs, because a listed certificate may come from any CA.
-        if let authorityFile, allowlist == nil { try context.announce(authorityFile) }
+        if let authorityFile, allowlist == nil { try context.advertiseCAs(authorityFile) }
         if allowlist != nil || authorityFile != nil {
             context.askForCertificate(isRequired: allowlist != nil || requiresCertificate)
         }
         return context
     }
 
-    /// Creates a client context that trusts the system's CAs and those in `authorityFile`.
+    /// Creates a client context that trusts the system's CAs and those in `caFile`.
     /// - Parameters:
     ///   - authorityFile: A PEM file with CA certificates. It may also contain a server's self-signed certificate.
     ///   - certificateFile: The client certificate to present on request. It requires `keyFile`.
     ///   - verifiesServer: If false, any server certificate is accepted.
-    ///   - trustsSystem: If false, only `authorityFile` is trusted.
+    ///   - trustsSystem: If false, only `caFile` is trusted.
     public static func client(
         authorityFile: String?, certificateFile: String?, keyFile: String?, verifiesServer: Bool = true,
         trustsSystem: Bool = true
     ) throws(TLSError) -> TLSContext {
-        let context = try TLSContext(TLS_client_method(), namesAuthority: authorityFile != nil)
+        let context = try TLSContext(TLS_client_method(), hasCAFile: authorityFile != nil)
         SSL_CTX_set_verify(context.pointer, verifiesServer ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nil)
         // An empty system trust store is not an error, because the file may contain the only CA that is needed.
         if trustsSystem { SSL_CTX_set_default_verify_paths(context.pointer) }
@@ -87,12 +87,12 @@ public final class TLSContext: Sendable {
     func askForCertificate(isRequired: Bool) {
         X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(pointer), UInt(X509_V_FLAG_PARTIAL_CHAIN))
         SSL_CTX_set_verify(pointer, SSL_VERIFY_PEER | (isRequired ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nil)
-        SSL_CTX_set_cert_verify_callback(pointer, { store, _ in TLSSession.admits(store) ? 1 : 0 }, nil)
+        SSL_CTX_set_cert_verify_callback(pointer, { store, _ in TLSSession.verifyPeer(store) ? 1 : 0 }, nil)
     }
 
     /// Advertises the accepted CAs to clients. Go and Java choose their certificate by these names, and otherwise
     /// present their first one, whatever its purpose.
-    private func announce(_ authorityFile: String) throws(TLSError) {
+    private func advertiseCAs(_ authorityFile: String) throws(TLSError) {
         let authorities = try PEMFile.certificates(authorityFile, what: "TLS CA cert")
         defer { withExtendedLifetime(authorities) {} }
         // The names of a whole CA bundle would bloat every handshake, and some would lead clients to the wrong

@@ -8,5 +8,5 @@ public struct TLSEstablished: Sendable {
     /// Whether that certificate is on the allowlist.
     public var isListed: Bool
     /// That certificate, if it was verified with a trusted CA.
-    public var vouched: CertificateFacts?
+    public var verifiedCertificate: CertificateInfo?
 }

@@ -17,7 +17,7 @@ public final class TLSHandler: ChannelDuplexHandler {
     /// How long a peer may take to receive the closing alert and close its side.
     static let closingTimeout = TimeAmount.seconds(2)
     /// Encrypted bytes are written to the channel in chunks of about this size.
-    private static let portionBytes = 256 << 10
+    private static let chunkBytes = 256 << 10
 
     private enum Phase {
         case waiting
@@ -25,8 +25,8 @@ public final class TLSHandler: ChannelDuplexHandler {
         case open
         /// The closing alert is being sent or was sent. The socket stays open until the peer closes it, because closing
         /// with unread bytes resets the connection and can discard the alert.
-        case leaving
-        case over
+        case closing
+        case closed
     }
 
     private let tls: TLSContext
@@ -35,21 +35,21 @@ public final class TLSHandler: ChannelDuplexHandler {
     private var dialsNode = false
     private var phase = Phase.waiting
     private var session: TLSSession?
-    private var writes = WaitingWrites()
+    private var writes = PendingWrites()
     private var isEncrypting = false
     /// The current timer: the handshake timeout, then the next check of the peer's certificate, then the closing
     /// timeout.
     private var deadline: Scheduled<Void>?
     /// Whether the peer has finished sending, or this side has closed its input.
     private var inputEnded = false
-    private var inputEndWasTold = false
+    private var hasFiredInputClosed = false
     private var outputEnded = false
     /// Whether the closing alert was written to the channel.
-    private var lastWordIsOut = false
+    private var hasSentClosingAlert = false
     /// The promises of pending requests to close the output, such as those made during the handshake.
-    private var endOfOutput: [EventLoopPromise<Void>] = []
+    private var outputClosePromises: [EventLoopPromise<Void>] = []
     private var wantsEndOfOutput = false
-    private var closing: [EventLoopPromise<Void>] = []
+    private var closePromises: [EventLoopPromise<Void>] = []
 
     public init(server tls: TLSContext, handshakeTimeout: TimeAmount = TLSHandler.handshakeTimeout) {
         self.tls = tls
@@ -95,19 +95,19 @@ public final class TLSHandler: ChannelDuplexHandler {
             guard self.phase == .handshaking else { return }
             self.drop(context, .handshakeTimeout(milliseconds: limit.nanoseconds / 1_000_000))
         }
-        shakeHands(context)
+        continueHandshake(context)
         // The handshake needs input even if the handlers above have not asked to read yet.
         if phase == .handshaking { context.read() }
     }
 
-    private func shakeHands(_ context: ChannelHandlerContext) {
+    private func continueHandshake(_ context: ChannelHandlerContext) {
         while phase == .handshaking, let session {
             switch session.handshake() {
             case .needsBytes: return sendOutput(of: session, context)
             case .done:
                 phase = .open
                 deadline?.cancel()
-                if session.shown != nil { watchPeer(context) }
+                if session.peerCertificate != nil { schedulePeerCheck(context) }
                 encrypt(context)
                 sendOutput(of: session, context)
                 context.fireUserInboundEventTriggered(session.established)
@@ -120,11 +120,11 @@ public final class TLSHandler: ChannelDuplexHandler {
 
     /// Rechecks the peer's certificate every second. A peer that is removed from the allowlist, or whose CA is no
     /// longer trusted, must not keep access through an open connection.
-    private func watchPeer(_ context: ChannelHandlerContext) {
+    private func schedulePeerCheck(_ context: ChannelHandlerContext) {
         deadline = context.eventLoop.assumeIsolated().scheduleTask(in: .seconds(1)) {
             guard self.phase == .open, let session = self.session else { return }
-            if session.isStillAdmitted(by: self.tls.current) { return self.watchPeer(context) }
-            self.drop(context, .withdrawn(name: session.shown?.commonName ?? "?"))
+            if session.isStillAccepted(by: self.tls.current) { return self.schedulePeerCheck(context) }
+            self.drop(context, .withdrawn(name: session.peerCertificate?.commonName ?? "?"))
         }
     }
 
@@ -135,7 +135,7 @@ public final class TLSHandler: ChannelDuplexHandler {
         guard phase == .handshaking || (phase == .open && !inputEnded), let session else { return }
         let received = Self.unwrapInboundIn(data)
         session.feed(received)
-        if phase == .handshaking { shakeHands(context) }
+        if phase == .handshaking { continueHandshake(context) }
         if phase == .open, !inputEnded { deliver(from: session, context, expectedBytes: received.readableBytes) }
     }
 
@@ -157,14 +157,14 @@ public final class TLSHandler: ChannelDuplexHandler {
     }
 
     public func channelReadComplete(context: ChannelHandlerContext) {
-        if phase == .handshaking || phase == .leaving { context.read() }
+        if phase == .handshaking || phase == .closing { context.read() }
         context.fireChannelReadComplete()
     }
 
     // MARK: Writing
 
     public func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
-        if phase == .leaving || phase == .over {
+        if phase == .closing || phase == .closed {
             promise?.fail(ChannelError.ioOnClosedChannel)
         } else if outputEnded || wantsEndOfOutput {
             promise?.fail(ChannelError.outputClosed)
@@ -197,11 +197,11 @@ public final class TLSHandler: ChannelDuplexHandler {
             }
             let isStuck = isBlocked || failure != nil
             if isStuck || write.bytes.readableBytes > 0 {
-                writes.bringBack(write)
+                writes.putBack(write)
             } else if let promise = write.promise {
                 promises.append(promise)
             }
-            if isStuck || !writes.hasFlushed || session.outputBytes >= Self.portionBytes {
+            if isStuck || !writes.hasFlushed || session.outputBytes >= Self.chunkBytes {
                 let promise = promises.isEmpty ? nil : context.eventLoop.combined(exchange(&promises, with: []))
                 context.writeAndFlush(Self.wrapOutboundOut(session.takeOutput() ?? ByteBuffer()), promise: promise)
             }
@@ -219,27 +219,27 @@ public final class TLSHandler: ChannelDuplexHandler {
 
     public func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
         switch (mode, phase) {
-        case (_, .over): context.close(mode: mode, promise: promise)
+        case (_, .closed): context.close(mode: mode, promise: promise)
         case (.output, .waiting), (.output, .handshaking):
             wantsEndOfOutput = true
-            if let promise { endOfOutput.append(promise) }
+            if let promise { outputClosePromises.append(promise) }
         case (.output, .open) where !outputEnded:
-            if let promise { endOfOutput.append(promise) }
+            if let promise { outputClosePromises.append(promise) }
             endOutput(context)
         case (.output, _): promise?.fail(ChannelError.outputClosed)
         case (.input, .open):
             inputEnded = true
             context.close(mode: .input, promise: promise)
         case (.all, .open) where !tls.isBetweenNodes:
-            if let promise { closing.append(promise) }
+            if let promise { closePromises.append(promise) }
             encrypt(context)
-            leave(context, ChannelError.ioOnClosedChannel)
-        case (_, .leaving): if let promise { closing.append(promise) }
+            beginClosing(context, ChannelError.ioOnClosedChannel)
+        case (_, .closing): if let promise { closePromises.append(promise) }
         // A handshake cannot finish without input, so close completely. Connections between nodes also skip the TLS
         // shutdown: their frames are length-prefixed, and waiting for an unresponsive peer would delay the next dial.
         case (_, .waiting), (_, .handshaking), (.all, .open):
-            phase = .over
-            abandon(ChannelError.ioOnClosedChannel)
+            phase = .closed
+            failPendingWrites(ChannelError.ioOnClosedChannel)
             context.close(promise: promise)
         }
     }
@@ -248,11 +248,11 @@ public final class TLSHandler: ChannelDuplexHandler {
     private func endOutput(_ context: ChannelHandlerContext) {
         encrypt(context)
         guard phase == .open, !outputEnded, let session else { return }
-        let promise = context.eventLoop.combined(endOfOutput) ?? context.eventLoop.makePromise()
-        endOfOutput = []
+        let promise = context.eventLoop.combined(outputClosePromises) ?? context.eventLoop.makePromise()
+        outputClosePromises = []
         if inputEnded {
-            closing.append(promise)
-            return leave(context, ChannelError.outputClosed)
+            closePromises.append(promise)
+            return beginClosing(context, ChannelError.outputClosed)
         }
         outputEnded = true
         for promise in writes.abandon() { promise.fail(ChannelError.outputClosed) }
@@ -274,64 +274,66 @@ public final class TLSHandler: ChannelDuplexHandler {
         // A channel that does not support this option closes in both directions.
         let goesOn = (try? context.channel.syncOptions?.getOption(.allowRemoteHalfClosure)) ?? false
         if goesOn {
-            inputEndWasTold = true
+            hasFiredInputClosed = true
             context.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
         }
-        if phase == .open, !goesOn || outputEnded { leave(context, ChannelError.ioOnClosedChannel) }
+        if phase == .open, !goesOn || outputEnded { beginClosing(context, ChannelError.ioOnClosedChannel) }
     }
 
     /// Sends the closing alert, either an error alert or `close_notify`, and waits for the peer to close the socket.
     /// - Parameter failure: The error to report up the pipeline. OpenSSL has already queued the alert for the peer.
-    private func leave(_ context: ChannelHandlerContext, _ reason: any Error, after failure: TLSError? = nil) {
-        guard phase != .leaving, phase != .over else { return }
-        phase = .leaving
+    private func beginClosing(_ context: ChannelHandlerContext, _ reason: any Error, after failure: TLSError? = nil) {
+        guard phase != .closing, phase != .closed else { return }
+        phase = .closing
         deadline?.cancel()
-        abandon(reason)
+        failPendingWrites(reason)
         if let failure {
             // Report the error before the socket can close, because handlers ignore errors after that.
             context.fireErrorCaught(failure)
         } else if !outputEnded {
             session?.end()
         }
-        guard phase == .leaving else { return }
+        guard phase == .closing else { return }
         let bytes = session?.takeOutput() ?? ByteBuffer()
-        deadline = context.eventLoop.assumeIsolated().scheduleTask(in: Self.closingTimeout) { self.hangUp(context) }
+        deadline = context.eventLoop.assumeIsolated().scheduleTask(in: Self.closingTimeout) {
+            self.closeSocket(context)
+        }
         context.writeAndFlush(wrapOutboundOut(bytes)).assumeIsolated().whenComplete { _ in
-            guard self.phase == .leaving else { return }
-            self.lastWordIsOut = true
-            if self.inputEnded { return self.hangUp(context) }
-            context.close(mode: .output).assumeIsolated().whenFailure { _ in self.hangUp(context) }
+            guard self.phase == .closing else { return }
+            self.hasSentClosingAlert = true
+            if self.inputEnded { return self.closeSocket(context) }
+            context.close(mode: .output).assumeIsolated().whenFailure { _ in self.closeSocket(context) }
             context.read()
         }
     }
 
-    private func hangUp(_ context: ChannelHandlerContext) {
-        guard phase == .leaving else { return }
-        phase = .over
+    private func closeSocket(_ context: ChannelHandlerContext) {
+        guard phase == .closing else { return }
+        phase = .closed
         deadline?.cancel()
-        let promise = context.eventLoop.combined(closing)
-        closing = []
+        let promise = context.eventLoop.combined(closePromises)
+        closePromises = []
         context.close(promise: promise)
     }
 
     /// Handles a fatal OpenSSL error: sends the alert to the peer and the error up the pipeline.
     private func fail(_ context: ChannelHandlerContext, _ error: TLSError) {
-        leave(context, error, after: error)
+        beginClosing(context, error, after: error)
     }
 
     /// Reports the error and closes the socket without sending an alert.
     private func drop(_ context: ChannelHandlerContext, _ error: TLSError) {
-        phase = .over
-        abandon(error)
+        phase = .closed
+        failPendingWrites(error)
         context.fireErrorCaught(error)
         context.close(promise: nil)
     }
 
     /// Fails the promises of all pending writes.
-    private func abandon(_ reason: any Error) {
-        if phase == .over { deadline?.cancel() }
-        let promises = writes.abandon() + endOfOutput
-        endOfOutput = []
+    private func failPendingWrites(_ reason: any Error) {
+        if phase == .closed { deadline?.cancel() }
+        let promises = writes.abandon() + outputClosePromises
+        outputClosePromises = []
         for promise in promises { promise.fail(reason) }
     }
 
@@ -341,21 +343,21 @@ public final class TLSHandler: ChannelDuplexHandler {
         guard case ChannelEvent.inputClosed = event else { return context.fireUserInboundEventTriggered(event) }
         switch phase {
         case .handshaking: drop(context, .closedInHandshake)
-        case .leaving:
+        case .closing:
             inputEnded = true
-            return lastWordIsOut ? hangUp(context) : ()
+            return hasSentClosingAlert ? closeSocket(context) : ()
         default: break
         }
         if phase == .open, !inputEnded {
             inputEnded = true
             context.fireErrorCaught(TLSError.truncated)
         }
-        if !inputEndWasTold { context.fireUserInboundEventTriggered(event) }
+        if !hasFiredInputClosed { context.fireUserInboundEventTriggered(event) }
     }
 
     public func errorCaught(context: ChannelHandlerContext, error: any Error) {
         // While closing, the handlers above have either closed the channel or already received the original error.
-        if phase != .leaving { context.fireErrorCaught(error) }
+        if phase != .closing { context.fireErrorCaught(error) }
     }
 
     public func channelInactive(context: ChannelHandlerContext) {
@@ -369,11 +371,11 @@ public final class TLSHandler: ChannelDuplexHandler {
     public func handlerRemoved(context: ChannelHandlerContext) { finish(ChannelError.ioOnClosedChannel) }
 
     private func finish(_ reason: any Error) {
-        phase = .over
+        phase = .closed
         session = nil
-        abandon(reason)
-        let promises = closing
-        closing = []
+        failPendingWrites(reason)
+        let promises = closePromises
+        closePromises = []
         for promise in promises { promise.succeed() }
     }
 }

@@ -25,11 +25,11 @@ final class TLSSession {
     /// The host that the server's certificate must match. Nil on a server and between nodes.
     private let host: String?
     /// The certificate that a client or another node presented.
-    private(set) var shown: CertificateFacts?
-    private var isVouched = false
+    private(set) var peerCertificate: CertificateInfo?
+    private var isVerifiedByCA = false
     /// Whether the first byte received was a valid start of a TLS connection.
-    private(set) var hasHeardTLS = false
-    private var hasHeard = false
+    private(set) var peerSpeaksTLS = false
+    private var hasReceivedBytes = false
 
     /// - Parameter host: Nil for a server, and when `dialsNode` is true.
     init(_ context: TLSContext, host: String?, dialsNode: Bool = false) throws(TLSError) {
@@ -73,10 +73,10 @@ final class TLSSession {
     /// Buffers bytes from the peer for the next handshake step or read.
     func feed(_ bytes: ByteBuffer) {
         guard bytes.readableBytes > 0 else { return }
-        if !hasHeard, let first = bytes.getInteger(at: bytes.readerIndex, as: UInt8.self) {
-            hasHeard = true
+        if !hasReceivedBytes, let first = bytes.getInteger(at: bytes.readerIndex, as: UInt8.self) {
+            hasReceivedBytes = true
             // The record type is handshake (0x16) or alert (0x15).
-            hasHeardTLS = first == 0x16 || first == 0x15
+            peerSpeaksTLS = first == 0x16 || first == 0x15
         }
         CipherBuffers.append(bytes, to: &buffers.pointee.received)
     }
@@ -140,18 +140,20 @@ final class TLSSession {
     // MARK: Peer verification
 
     /// OpenSSL's callback during a handshake. Returns whether the certificate of a client or another node is accepted.
-    static func admits(_ store: OpaquePointer?) -> Bool {
+    static func verifyPeer(_ store: OpaquePointer?) -> Bool {
         guard let connection = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()),
             let owner = SSL_get_ex_data(OpaquePointer(connection), 0),
             let certificate = X509_STORE_CTX_get0_cert(store)
         else { return false }
         let session = Unmanaged<TLSSession>.fromOpaque(owner).takeUnretainedValue()
-        let shown = CertificateFacts(certificate)
-        session.shown = shown
-        session.isVouched = session.context.namesAuthority && X509_verify_cert(store) == 1
+        let shown = CertificateInfo(certificate)
+        session.peerCertificate = shown
+        session.isVerifiedByCA = session.context.hasCAFile && X509_verify_cert(store) == 1
         // Errors left by the verification would be mistaken for a handshake failure.
         ERR_clear_error()
-        guard let isListed = session.context.allowlist?.contains(shown.fingerprint) else { return session.isVouched }
+        guard let isListed = session.context.allowlist?.contains(shown.fingerprint) else {
+            return session.isVerifiedByCA
+        }
         X509_STORE_CTX_set_error(store, isListed ? X509_V_OK : X509_V_ERR_CERT_REJECTED)
         return isListed
     }
@@ -159,17 +161,17 @@ final class TLSSession {
     /// The result of the completed handshake.
     var established: TLSEstablished {
         TLSEstablished(
-            version: version, clientFingerprint: shown?.fingerprint, isListed: context.allowlist != nil,
-            vouched: isVouched ? shown : nil)
+            version: version, clientFingerprint: peerCertificate?.fingerprint, isListed: context.allowlist != nil,
+            verifiedCertificate: isVerifiedByCA ? peerCertificate : nil)
     }
 
     /// Whether a reloaded context still accepts the peer. Validity dates are ignored, so that a peer that renewed its
     /// certificate in time keeps the connection that it opened with the old one.
-    func isStillAdmitted(by newer: TLSContext) -> Bool {
-        guard newer !== context, let shown = self.shown else { return true }
+    func isStillAccepted(by newer: TLSContext) -> Bool {
+        guard newer !== context, let shown = self.peerCertificate else { return true }
         context = newer
         guard newer.allowlist?.contains(shown.fingerprint) ?? true else { return false }
-        return !isVouched
+        return !isVerifiedByCA
             || newer.verify(SSL_get0_peer_certificate(pointer), SSL_get_peer_cert_chain(pointer), for: nil).code
                 == X509_V_OK
     }
@@ -179,10 +181,12 @@ final class TLSSession {
         let result = SSL_get_verify_result(pointer)
         guard let host else {
             guard context.allowlist != nil else {
-                let reason = shown?.lapse.map { "it \($0)" } ?? TLSContext.words(Int32(truncatingIfNeeded: result))
-                return .notVouched(name: shown?.commonName ?? "?", reason: reason)
+                let reason =
+                    peerCertificate?.validityProblem.map { "it \($0)" }
+                    ?? TLSContext.verificationMessage(Int32(truncatingIfNeeded: result))
+                return .notVouched(name: peerCertificate?.commonName ?? "?", reason: reason)
             }
-            let digits = (shown?.fingerprint ?? []).prefix(6).map { byte in
+            let digits = (peerCertificate?.fingerprint ?? []).prefix(6).map { byte in
                 let text = String(byte, radix: 16)
                 return text.count == 1 ? "0" + text : text
             }
@@ -195,8 +199,8 @@ final class TLSSession {
         case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT: return .selfSigned
         case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT,
             X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY, X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-            let locations = SystemAuthorities.places
-            return context.namesAuthority || !locations.areMissing
+            let locations = SystemTrustStore.current
+            return context.hasCAFile || !locations.areMissing
                 ? .unknownAuthority : .noAuthorities(file: locations.file, directories: locations.directories)
         default: return .untrusted(String(cString: X509_verify_cert_error_string(result)))
         }

@@ -57,7 +57,7 @@ public enum Timestamp {
     }
 
     /// Converts a timestamp to the stored form. Returns nil if the text is not RFC 3339.
-    public static func normal(_ text: String) -> String? { instant(text).map { self.text($0) } }
+    public static func normalized(_ text: String) -> String? { instant(text).map { self.text($0) } }
 
     /// Parses the same syntax as `parse`, without clamping to the range of `Int64` nanoseconds.
     public static func instant(_ text: String) -> Instant? {

@@ -23,7 +23,7 @@ public struct WrittenTime: Hashable, Sendable {
     ///   - zone: The zone for a time without an offset. The default is UTC.
     ///   - spaceMayBePlus: Whether a space before the offset may stand for a plus, as in an unescaped URL query.
     /// - Returns: Nil if the text is not a time, or is ambiguous.
-    public init?(_ text: String, zone: Zone = { _ in 0 }, hasFormBlanks: Bool = false) {
+    public init?(_ text: String, zone: Zone = { _ in 0 }, spaceMayBePlus: Bool = false) {
         guard text.utf8.count <= WrittenTime.bytesMax else { return nil }
         // Fast path: programs nearly always send RFC 3339.
         if let instant = Timestamp.instant(text) {
@@ -31,7 +31,7 @@ public struct WrittenTime: Hashable, Sendable {
             end = instant
             return
         }
-        var words = TimeWords(text, hasFormBlanks: hasFormBlanks)
+        var words = TimestampScanner(text, spaceMayBePlus: spaceMayBePlus)
         if let instant = words.secondsSince1970() {
             self.instant = instant
             end = instant

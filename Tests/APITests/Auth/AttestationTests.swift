@@ -11,7 +11,7 @@ struct AttestationTests {
     private let node: KeyedNode
 
     init() async throws {
-        node = try await KeyedNode.closed()
+        node = try await KeyedNode.withRootKey()
         for agent in ["a", "b"] { await node.grant(agent, "write:**") }
         await node.expect(
             201, "POST /api/v2/signers", "{'public_key':'\(hexadecimal(try Ed25519.publicKey(of: Self.secret)))'}",
@@ -72,7 +72,7 @@ struct AttestationTests {
 
     @Test func `import and sync keep a valid signature and do not attest altered content`() async throws {
         let id = await node.store(in: "n", ",'signature':\(try signature())", by: "a")
-        let rows = try #require(await node.ask("GET memories", by: "root").text.splitOnce("\"memories\":")?.after)
+        let rows = try #require(await node.call("GET memories", by: "root").text.splitOnce("\"memories\":")?.after)
         for route in ["POST import", "POST sync/push"] {
             for content in ["c", "forged"] {
                 let other = try await AttestationTests()
@@ -82,10 +82,10 @@ struct AttestationTests {
                 expectSame(await other.node.expect(200, "GET /api/v2/audit?id=\(id)", by: "root")["count"], 1)
             }
         }
-        let early = try KeyedNode(ahead: LocalService(featureLevel: FeatureLevel.rules))
+        let early = try KeyedNode(ahead: LocalService(featureLevel: FeatureLevel.policyEnforcement))
         await early.store(503, in: "n", ",'signature':\(try signature())", by: nil)
         await early.expect(200, "POST import", "{'memories':" + rows, by: nil)
-        try early.service.raise(to: FeatureLevel.keys)
+        try early.service.raise(to: FeatureLevel.accessKeys)
         expectSame(await early.expect(200, "GET memories/\(id)", by: nil)["attested"], nil)
     }
 
@@ -127,7 +127,7 @@ struct AttestationTests {
             "POST consolidate": "{'ids':['\(id)','\(below)'],'title':'s','summary':'s','namespace':'n'}",
         ]
         for (line, body) in requests {
-            #expect(await node.ask(line, body, by: "a").text.contains("only signed"), "\(line)")
+            #expect(await node.call(line, body, by: "a").text.contains("only signed"), "\(line)")
         }
         let copy = await node.rpc(
             "tools/call", "'name':'memory_promote','arguments':{'id':'\(below)','to_namespace':'n'}", by: "a")

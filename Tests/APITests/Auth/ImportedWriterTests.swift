@@ -8,7 +8,7 @@ import Testing
 struct ImportedWriterTests {
     @Test(arguments: [false, true])
     func `an import that changes the text records the importer in updated_by`(isRenamed: Bool) async throws {
-        let node = try await KeyedNode.closed()
+        let node = try await KeyedNode.withRootKey()
         await node.grant("a", "write:ops")
         let row = KeyedNode.row("m", in: "ops", ",'metadata':{'agent_id':'root'}")
         await node.expect(200, "POST import", "{'memories':[\(row)]}", by: "root")

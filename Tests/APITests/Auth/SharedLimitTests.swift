@@ -33,25 +33,25 @@ struct SharedLimitTests {
         await node.expect(200, "POST import", body, by: "root")
         await subscribe(201, "red")
         await subscribe(400, "blue")
-        try node.service.raise(to: FeatureLevel.integrity)
+        try node.service.raise(to: FeatureLevel.mergeAndAuthFixes)
         await subscribe(400, "red")
         await subscribe(201, "blue")
         await subscribe(400, "red")
     }
 
-    @Test(arguments: [7, FeatureLevel.integrity], [false, true])
+    @Test(arguments: [7, FeatureLevel.mergeAndAuthFixes], [false, true])
     func `an agent's writes evict its own idempotency keys first`(level: UInt16, isLimitedByBytes: Bool) async throws {
         var options = StoreOptions()
         if isLimitedByBytes { options.outcomeBytesMax = 400 } else { options.outcomeRowsMax = 8 }
         let node = try await KeyedNode.withTeams(featureLevel: level, options: options)
         func store(_ key: String, by team: String) async -> String? {
             let body = "{'title':'t','content':'c','namespace':'\(team)'}"
-            return await node.with("Idempotency-Key", key).ask("POST memories", body, by: team).headers["etag"]
+            return await node.with("Idempotency-Key", key).call("POST memories", body, by: team).headers["etag"]
         }
         let first = try #require(await store("first", by: "blue"))
         for number in 0..<20 { _ = await store("k\(number)", by: "red") }
         _ = await store("second", by: "blue")
-        expectSame(await store("first", by: "blue") == first, level == FeatureLevel.integrity)
+        expectSame(await store("first", by: "blue") == first, level == FeatureLevel.mergeAndAuthFixes)
     }
 
     @Test func `an agent's listeners leave slots for others and free their slots when they end`() async throws {
@@ -72,7 +72,8 @@ struct SharedLimitTests {
         options.pinnedReadsMax = 4
         let service = try LocalService(options: options)
         func pin(_ agent: String) throws -> PinnedRead? {
-            try service.store.read { (reader) throws(StoreError) in try reader.confined(to: nil, agentID: agent).pin() }
+            try service.store.read { (reader) throws(StoreError) in try reader.restricted(to: nil, agentID: agent).pin()
+            }
         }
         let red = try (0..<4).compactMap { _ in try pin("red") }
         let blue = try pin("blue")
@@ -87,22 +88,22 @@ struct SharedLimitTests {
         var blue = Subscription.example("blue", namespace: "blue")
         blue.createdBy = "blue"
         subscriptions.append(blue)
-        var queue = WebhookQueue()
-        queue.take(subscriptions, cursors: [:])
+        var queue = WebhookScheduler()
+        queue.setSubscriptions(subscriptions, cursors: [:])
         let changes = [
             Change(number: 1, kind: .stored, id: "a", other: "red"),
             Change(number: 2, kind: .stored, id: "b", other: "blue"),
         ]
-        queue.fill(0, AnnouncementPage(changes: changes, end: 2, removedThrough: nil))
+        queue.fill(0, WebhookEventPage(changes: changes, end: 2, removedThrough: nil))
         let due = queue.next(nowNanoseconds: 0).map(\.subscription.id)
-        #expect(due.count == WebhookQueue.runningMax && due.contains("blue"))
+        #expect(due.count == WebhookScheduler.runningMax && due.contains("blue"))
     }
 
     @Test func `one agent's touches do not crowd out another's, and each names its own agent`() throws {
         let proposed = Mutex([(bytes: [UInt8], done: @Sendable () -> Void)]())
-        let queue = TouchQueue(clock: HandClock()) { bytes, done in proposed.withLock { $0.append((bytes, done)) } }
-        for _ in 0..<30 { queue.add(Array(repeating: "r", count: 1_000), by: Recaller(agentID: "red")) }
-        queue.add(["b"], by: Recaller(agentID: "blue"))
+        let queue = TouchQueue(clock: ManualClock()) { bytes, done in proposed.withLock { $0.append((bytes, done)) } }
+        for _ in 0..<30 { queue.add(Array(repeating: "r", count: 1_000), by: RecallCaller(agentID: "red")) }
+        queue.add(["b"], by: RecallCaller(agentID: "blue"))
         var counts: [String: Int] = [:]
         while let next = proposed.withLock({ $0.popLast() }) {
             let envelope = try CommandCodec.decode(next.bytes)

@@ -161,7 +161,7 @@ struct TwoTeamsTests {
         await old.grant("x", "admin:blue-x")
         await old.expect(201, "POST namespaces", "{'namespace':'blue'}", by: "blue")
         await old.expect(201, "POST namespaces", "{'namespace':'blue-x'\(parent)}", by: "x")
-        try old.service.raise(to: FeatureLevel.integrity)
+        try old.service.raise(to: FeatureLevel.mergeAndAuthFixes)
         await old.expect(201, "POST namespaces", "{'namespace':'blue-x'}", by: "x")
         let path = "GET namespaces/blue-x/standard?inherit=true"
         expectSame(await old.expect(200, path, by: "root")["chain"], ["*", "blue", "blue-x"])

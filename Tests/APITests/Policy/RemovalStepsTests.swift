@@ -6,10 +6,10 @@ import Testing
 
 /// Removals that are too large for one command. In these tests, one step removes three small memories.
 @Suite struct RemovalStepsTests {
-    private let node: RulesNode
-    private var service: LocalService { node.contract.service }
+    private let node: PolicyNode
+    private var service: LocalService { node.fixture.service }
 
-    init() throws { node = RulesNode(try Contract(removalStepBytes: 3 * RemovalStep.rowBytes)) }
+    init() throws { node = PolicyNode(try APIFixture(removalStepBytes: 3 * RemovalStep.rowBytes)) }
 
     /// Sends a request that fails after its second step.
     private func interrupt(_ line: String, _ json: String? = nil) async throws {
@@ -40,7 +40,7 @@ import Testing
     @Test func `a forget removes nothing if the policy denies its last row`() async throws {
         try await node.fill(10, in: "notes", title: "old")
         try await node.store("kept", in: "guarded", by: "sam")
-        try await node.govern("guarded", "'write':'any','delete':'owner'")
+        try await node.setPolicy("guarded", "'write':'any','delete':'owner'")
         try await node.expect(403, "POST forget", "{'pattern':'lantern'}", by: "eve")
         expectSame(try await node.get("memories?namespace=notes").column().count, 10)
     }
@@ -69,7 +69,7 @@ import Testing
         for number in 0..<4 {
             try await node.store("m\(number)", "'ttl_secs':5", text: String(repeating: "x", count: 20_000))
         }
-        node.contract.clock.advance(seconds: 60)
+        node.fixture.clock.advance(seconds: 60)
         let before = service.index
         expectSame(try await node.expect(200, "POST gc")["expired_deleted"]?.integerValue, 4)
         expectSame(service.index - before, 4)

@@ -15,12 +15,12 @@ import Testing
         let (wanted, seed) = (Self.setting("MNEME_RULES_REQUESTS") ?? 4_000, Self.setting("MNEME_RULES_SEED") ?? 1)
         var (count, number, seen) = (0, 0, Set<String>())
         while count < wanted {
-            let node = try RulesNode(isLocal: true)
+            let node = try PolicyNode(isLocal: true)
             // The second scenario runs on a store that still has the first scenario's rows.
             for _ in 0..<2 {
                 number += 1
-                let now = node.contract.clock.nanoseconds / 1_000_000_000
-                var scenario = RulesStory(number: number, seed: UInt64(seed), nowSeconds: now) { request in
+                let now = node.fixture.clock.nanoseconds / 1_000_000_000
+                var scenario = RulesScenario(number: number, seed: UInt64(seed), nowSeconds: now) { request in
                     do { return try await node.send(request) } catch { return nil }
                 }
                 try await scenario.run(steps: 240)

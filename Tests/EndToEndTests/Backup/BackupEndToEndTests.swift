@@ -14,7 +14,7 @@ import Testing
     }
 
     @Test func `a follower's backup under load restores to three nodes with every acknowledged write`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             let ledger = Ledger()
             var (before, index) = ([AcknowledgedMemory](), UInt64(0))
             try await RealCluster.run(nodes: 3, serveArguments: Storage.shortLog) { real in
@@ -49,21 +49,23 @@ import Testing
             let peers = (1...3).map { "--peer \($0)=\(fixture.raft($0))" }.joined(separator: " ")
             for node in 1...3 {
                 try await fixture.expect(
-                    0, "restore --from 'my backup.tar' --data-dir n\(node) --node-id \(node) \(peers) \(Yard.smallLog)")
-                try await fixture.started(node)
+                    0,
+                    "restore --from 'my backup.tar' --data-dir n\(node) --node-id \(node) \(peers) \(ProcessFixture.smallLog)"
+                )
+                try await fixture.startNode(node)
             }
             try await fixture.store(through: 2)
             let endpoints = (1...3).flatMap { fixture.client($0).endpoints }
             let later = (0..<4).flatMap { writer in (0...ledger.all.count).map { "memory \(writer) \($0)" } }
             let report = await ClusterVerifier(endpoints).verify(
                 acknowledged: before, unacknowledgedTitles: Set(later + ["title"]).subtracting(before.map(\.title)))
-            #expect(report.isSound, "\(report.list())")
+            #expect(report.passed, "\(report.list())")
         }
     }
 
     @Test func `a backup right after small writes succeeds at the first try and contains them`() async throws {
-        try await Yard.run { fixture in
-            try await fixture.started(1)
+        try await ProcessFixture.run { fixture in
+            try await fixture.startNode(1)
             try await fixture.store(through: 1)
             let client = fixture.client(1)
             for number in 0..<5 {
@@ -80,8 +82,8 @@ import Testing
     }
 
     @Test func `a backup needs an admin key, and the restored cluster keeps its keys and signers`() async throws {
-        try await Yard.run { fixture in
-            try await fixture.started(1)
+        try await ProcessFixture.run { fixture in
+            try await fixture.startNode(1)
             let old = "--endpoints \(fixture.http(1))"
             try await fixture.expect(0, "keys create --agent ada --may admin --gradually \(old) > admin.key")
             let admin = "--api-key $(cat admin.key)"
@@ -94,12 +96,12 @@ import Testing
                 1, "backup b.tar \(old) --api-key $(cat reader.key)", says: "needs a key with the admin permission")
             try await fixture.expect(0, "keys require \(old) \(admin)")
 
-            let restore = "restore --from - --data-dir n2 --advertise \(fixture.raft(2)) \(Yard.smallLog)"
+            let restore = "restore --from - --data-dir n2 --advertise \(fixture.raft(2)) \(ProcessFixture.smallLog)"
             try await fixture.expect(
                 0,
                 "backup - \(old) \(admin) | \"$0\" \(restore)",
                 before: "", says: "saved to standard output", "has 1 memories")
-            try await fixture.started(2)
+            try await fixture.startNode(2)
             try await fixture.expect(1, "list --endpoints \(fixture.http(2))", says: "API key")
             try await fixture.expect(0, "list --endpoints \(fixture.http(2)) --api-key $(cat reader.key)", says: "Day")
             try await fixture.expect(0, "signers list --endpoints \(fixture.http(2)) \(admin)", says: "ada")
@@ -116,8 +118,8 @@ import Testing
     }
 
     @Test func `tar can read a backup, and a damaged or truncated one is rejected and leaves no files`() async throws {
-        try await Yard.run { fixture in
-            try await fixture.started(1)
+        try await ProcessFixture.run { fixture in
+            try await fixture.startNode(1)
             try await fixture.store(through: 1)
             let node = "--endpoints \(fixture.http(1))"
             let output = try await fixture.expect(0, "backup b.tar \(node)", says: "1 memories")
@@ -147,8 +149,8 @@ import Testing
     }
 
     @Test func `a backup with valid checksums is rejected if a table digest does not match`() async throws {
-        try await Yard.run { fixture in
-            try await fixture.started(1)
+        try await ProcessFixture.run { fixture in
+            try await fixture.startNode(1)
             try await fixture.store(through: 1)
             let output = try JSONValue.parse(
                 await fixture.expect(0, "backup b.tar --json --endpoints \(fixture.http(1))"))
@@ -164,14 +166,14 @@ import Testing
     }
 
     @Test func `a node failure or Ctrl-C during a backup leaves no file, and the next node is tried`() async throws {
-        try await Yard.run { fixture in
-            try await fixture.started(1)
+        try await ProcessFixture.run { fixture in
+            try await fixture.startNode(1)
             try await fixture.expect(0, "backup b.tar --endpoints \(fixture.http(1))")
             let (whole, status) = (try fixture.bytes("b.tar"), try await fixture.client(1).status(of: 0).document)
             var flipped = whole
             flipped[whole.count / 2] ^= 1
-            func canned(_ name: String, _ bytes: [UInt8], hangs: Bool = false) throws -> CannedNode {
-                try CannedNode(
+            func canned(_ name: String, _ bytes: [UInt8], hangs: Bool = false) throws -> StubNode {
+                try StubNode(
                     path: "\(fixture.path)/\(name)", status: status, backup: bytes, declaredBytes: whole.count,
                     hangs: hangs)
             }
@@ -206,11 +208,11 @@ import Testing
 
     @Test(.enabled(if: SmallDisk.isPossible, SmallDisk.reason))
     func `a full disk on the client or the node is reported and leaves no backup file`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             let (own, target) = (try SmallDisk.mountBlocking(mebibytes: 100), try SmallDisk.mountBlocking(mebibytes: 1))
             defer { for disk in [own, target] { #expect(throws: Never.self) { try disk.remove() } } }
             try FileManager.default.createSymbolicLink(atPath: fixture.path + "/n1", withDestinationPath: own.path)
-            let node = try await fixture.started(1)
+            let node = try await fixture.startNode(1)
             try await fixture.client(1).writeLarge(0..<30)
             let from = "--endpoints \(fixture.http(1))"
             try await fixture.expect(
@@ -218,7 +220,7 @@ import Testing
             #expect(try FileManager.default.contentsOfDirectory(atPath: target.path) == [])
             try await fixture.expect(
                 1, "backup b.tar \(from)", before: "ulimit -f 1000; exec", says: "cannot write b.tar")
-            try own.crowd()
+            try own.fill()
             try await fixture.expect(1, "backup b.tar --timeout 2 \(from)", says: "no node provided a backup")
             #expect(try fixture.names() == ["n1"] && node.child.exit == nil)
         }

@@ -5,9 +5,9 @@ import JSON
 import Testing
 
 /// Helpers for the backup and doctor tests: running commands to completion and accessing files.
-extension Yard {
+extension ProcessFixture {
     /// A shell prefix that keeps a command's home and temporary files inside the fixture's directory.
-    static let enclosed = "export HOME=\"$PWD\" XDG_DATA_HOME= XDG_CONFIG_HOME= TMPDIR=\"$PWD\";"
+    static let isolatedEnvironment = "export HOME=\"$PWD\" XDG_DATA_HOME= XDG_CONFIG_HOME= TMPDIR=\"$PWD\";"
     static let smallLog = "--segment-bytes 9437184"
 
     /// Runs a command to completion and checks its exit code and that its output contains each of `parts`.
@@ -16,7 +16,7 @@ extension Yard {
         _ code: Int32, _ words: String, before: String = "exec", says parts: String...,
         sourceLocation: SourceLocation = #_sourceLocation
     ) async throws -> String {
-        let process = try mneme(words, before: "\(Self.enclosed) \(before)")
+        let process = try mneme(words, before: "\(Self.isolatedEnvironment) \(before)")
         try #require(await process.ended() == .code(code), "\(words): \(process.text)", sourceLocation: sourceLocation)
         for part in parts { #expect(process.text.contains(part), "\(process.text)", sourceLocation: sourceLocation) }
         return process.text
@@ -24,7 +24,7 @@ extension Yard {
 
     /// Starts a node and waits until it listens.
     @discardableResult
-    func started(_ node: Int, _ words: String = "") async throws -> Process {
+    func startNode(_ node: Int, _ words: String = "") async throws -> Process {
         let process = try serve(node, words)
         try await until("node \(node) listens") {
             try #require(process.child.exit == nil, "\(process.text)")
@@ -51,7 +51,7 @@ extension Yard {
 }
 
 /// A stub node on a Unix socket. It serves a real node's status and the given bytes as a backup.
-final class CannedNode: Sendable {
+final class StubNode: Sendable {
     let endpoint: String
     private let listener: Int32
 

@@ -6,8 +6,10 @@ import Testing
 /// `mneme doctor` with a running node, a stopped node and no node.
 @Suite(.serialized) struct DoctorEndToEndTests {
     /// Returns the names of the checks that found a problem. Warnings are ignored because they depend on the machine.
-    private func problems(_ fixture: Yard, _ words: String, before: String = "exec") async throws -> [String] {
-        let process = try fixture.mneme("doctor --json \(words)", before: "\(Yard.enclosed) \(before)")
+    private func problems(_ fixture: ProcessFixture, _ words: String, before: String = "exec") async throws -> [String]
+    {
+        let process = try fixture.mneme(
+            "doctor --json \(words)", before: "\(ProcessFixture.isolatedEnvironment) \(before)")
         let exit = await process.ended()
         let findings = try #require(try JSONValue.parse(process.text)["findings"]?.arrayValue)
         let found = findings.filter { $0["level"] == "problem" }
@@ -16,7 +18,7 @@ import Testing
     }
 
     @Test func `without a node, doctor reports whether one could start and creates no files`() async throws {
-        try await Yard.run { fixture in
+        try await ProcessFixture.run { fixture in
             let port = "--port \(fixture.port(1))"
             try await fixture.expect(0, "doctor \(port)", says: "the port is free", "does not exist yet")
             #expect(try fixture.names() == [])
@@ -32,8 +34,8 @@ import Testing
     }
 
     @Test func `doctor diagnoses a running, a stopped and a damaged node`() async throws {
-        try await Yard.run { fixture in
-            let node = try await fixture.started(1, "--raft-port \(fixture.raftPort(1))")
+        try await ProcessFixture.run { fixture in
+            let node = try await fixture.startNode(1, "--raft-port \(fixture.raftPort(1))")
             try await fixture.store(through: 1)
             let own = "--data-dir n1 --port \(fixture.port(1))"
             try await fixture.expect(
@@ -48,7 +50,7 @@ import Testing
             try await fixture.expect(
                 0, "doctor \(own)", says: "stopped", "intact up to index", "the Raft address \(fixture.raft(1)) is free"
             )
-            try await fixture.started(2, "--raft-port \(fixture.raftPort(1))")
+            try await fixture.startNode(2, "--raft-port \(fixture.raftPort(1))")
             #expect(try await problems(fixture, own) == ["port"])
             try await fixture.expect(
                 1, "doctor \(own)", before: "echo junk | dd of=n1/log/meta conv=notrunc status=none;",

@@ -32,18 +32,18 @@ import Testing
     }
 
     /// Runs two Mneme nodes, the second an hour ahead, and one v0.6.3 node, an hour behind.
-    private func withClocks(_ body: (MemoryClient, MemoryClient, FormerPeer) async throws -> Void) async throws {
+    private func withClocks(_ body: (MemoryClient, MemoryClient, LegacyNode) async throws -> Void) async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-clocks")
         let ports = try LoopbackPorts.free(2)
         let urls = ports.map { "http://127.0.0.1:\($0)" }
-        var settings = FormerPeerOptions(port: 0)
+        var settings = LegacyNodeOptions(port: 0)
         settings.quorumWrites = 1
         settings.quorumPeers = urls
         settings.catchupInterval = .seconds(1)
         settings.catchupDelay = .seconds(1)
         settings.clockOffset = .seconds(-3_600)
         settings.hostName = "former"
-        let peer = FormerPeer(settings)
+        let peer = LegacyNode(settings)
         try await peer.start()
         let first = try await Self.start(
             "first", in: directory.path, port: ports[0], peers: [urls[1], peer.url], clockSeconds: 0)
@@ -59,7 +59,7 @@ import Testing
     }
 
     /// Waits until three seconds pass without a new log entry or a push to the peer.
-    private func quiet(_ clients: [MemoryClient], _ peer: FormerPeer) async throws {
+    private func waitUntilIdle(_ clients: [MemoryClient], _ peer: LegacyNode) async throws {
         func traffic() async throws -> [UInt64] {
             var counts = [UInt64(peer.receivedPushes.count)]
             for client in clients { counts.append(try await client.status(of: 0).commitIndex) }
@@ -95,7 +95,7 @@ import Testing
                 }
                 try await group.waitForAll()
             }
-            try await quiet([first, second], peer)
+            try await waitUntilIdle([first, second], peer)
             let (mine, others) = (try await first.allMemories(), try await second.allMemories())
             #expect(mine == others && mine.count == 10)
             // A new write wins in every store immediately, regardless of the clock skew.

@@ -20,11 +20,11 @@ struct Mesh {
         var catchUpSeconds = 30
         var arguments: [String] = []
         /// Adjusts the options of each peer before it starts.
-        var configure: @Sendable (Int, inout FormerPeerOptions) -> Void = { _, _ in }
+        var configure: @Sendable (Int, inout LegacyNodeOptions) -> Void = { _, _ in }
     }
 
     let real: RealCluster
-    let peers: [FormerPeer]
+    let peers: [LegacyNode]
     var client: MemoryClient { real.client }
     var urls: [String] { real.cluster.endpoints.map { "http://\($0)" } }
 
@@ -32,12 +32,12 @@ struct Mesh {
     /// unless a test enables it.
     static func run(_ options: Options, _ body: (Mesh) async throws -> Void) async throws {
         let peers = (0..<options.peers).map { index in
-            var settings = FormerPeerOptions(port: 0)
+            var settings = LegacyNodeOptions(port: 0)
             settings.quorumWrites = options.peerQuorum
             settings.catchupInterval = .zero
             settings.hostName = "peer-\(index)"
             options.configure(index, &settings)
-            return FormerPeer(settings)
+            return LegacyNode(settings)
         }
         for peer in peers { try await peer.start() }
         let arguments = arguments(
@@ -78,7 +78,7 @@ extension Trait where Self == ConditionTrait {
 }
 
 /// Prints a measurement under `make mesh` and does nothing in other runs.
-func measured(_ text: @autoclosure () -> String) {
+func printMeasurement(_ text: @autoclosure () -> String) {
     if ProcessInfo.processInfo.environment["MNEME_MESH"] != nil { print(text()) }
 }
 
@@ -95,7 +95,7 @@ struct TimedReply {
 extension MemoryClient {
     /// Sends a request once and returns the response, whatever its status.
     @discardableResult
-    func ask(
+    func callAPI(
         _ method: String, _ path: String, _ body: JSONValue? = nil, through index: Int = 0, agent: String? = nil
     ) async throws -> TimedReply {
         let start = ContinuousClock.now
@@ -120,7 +120,7 @@ extension MemoryClient {
         var body = more
         body["title"] = .string(title)
         body["content"] = .string(content)
-        let reply = try await ask("POST", "/memories", .object(body), through: index)
+        let reply = try await callAPI("POST", "/memories", .object(body), through: index)
         #expect(reply.status == 201, "\(reply.json.text)", sourceLocation: sourceLocation)
         return reply.id
     }
@@ -130,14 +130,14 @@ extension MemoryClient {
     func push(_ list: String, _ items: [JSONValue]) async throws -> TimedReply {
         var body: JSONObject = JSONObject([("sender_agent_id", "host:elsewhere"), ("memories", [])])
         body[list] = .array(items)
-        let reply = try await ask("POST", "/sync/push", .object(body))
+        let reply = try await callAPI("POST", "/sync/push", .object(body))
         #expect(reply.status == 200, "\(reply.json.text)")
         return reply
     }
 
     /// Returns all live memories by id, as peers read them from `GET /sync/since`.
     func allMemories(through index: Int = 0) async throws -> [String: MeshRow] {
-        let reply = try await ask("GET", "/sync/since?limit=10000", through: index)
+        let reply = try await callAPI("GET", "/sync/since?limit=10000", through: index)
         let rows = (reply.json["memories"]?.arrayValue ?? []).map { MeshRow($0) }
         return Dictionary(rows.map { ($0.id, $0) }) { first, _ in first }
     }
@@ -171,7 +171,7 @@ struct MeshRow: Hashable, CustomStringConvertible {
     }
 }
 
-extension FormerPeer {
+extension LegacyNode {
     var rows: [String: MeshRow] {
         Dictionary(memories.map { ($0.id, MeshRow($0.json)) }) { first, _ in first }
     }
@@ -189,17 +189,17 @@ extension FormerPeer {
     }
 
     /// The received pushes, with one element for each non-empty list in a push.
-    var heard: [HeardPush] {
+    var pushSummaries: [PushSummary] {
         receivedPushes.flatMap { call in
             (call.json.objectValue?.members ?? []).compactMap { member in
                 guard let items = member.value.arrayValue, !items.isEmpty else { return nil }
-                return HeardPush(list: member.key, count: items.count, key: call.header("Idempotency-Key"))
+                return PushSummary(list: member.key, count: items.count, key: call.header("Idempotency-Key"))
             }
         }
     }
 }
 
-struct HeardPush: Hashable {
+struct PushSummary: Hashable {
     var list: String
     var count = 1
     var key: String?

@@ -68,7 +68,7 @@ extension MemoryClient {
     /// Swaps the titles of two memories by three updates.
     func swap(_ first: String, titled firstTitle: String, _ second: String, titled secondTitle: String) async throws {
         for (id, title) in [(first, "spare"), (second, firstTitle), (first, secondTitle)] {
-            #expect(try await ask("PUT", "/memories/\(id)", ["title": .string(title)]).status == 200)
+            #expect(try await callAPI("PUT", "/memories/\(id)", ["title": .string(title)]).status == 200)
         }
     }
 

@@ -13,7 +13,7 @@ import Testing
             var expected: [String: String] = [:]
             for number in 0..<15 {
                 let old = try await client.remember("plan \(number)", "old")
-                #expect(try await client.ask("DELETE", "/memories/\(old)").status == 200)
+                #expect(try await client.callAPI("DELETE", "/memories/\(old)").status == 200)
                 expected[try await client.remember("plan \(number)", "new")] = "new"
             }
             try await pair.settle()
@@ -27,7 +27,8 @@ import Testing
     private static func senders(seenBy client: MemoryClient) async throws -> [String] {
         let body: JSONValue = ["sender_agent_id": "host:test", "memories": [], "dry_run": true]
         let name = "host:" + ProcessInfo.processInfo.hostName
-        let entries = try await client.ask("POST", "/sync/push", body, agent: name).json["receiver_clock"]?["entries"]
+        let entries = try await client.callAPI("POST", "/sync/push", body, agent: name).json["receiver_clock"]?[
+            "entries"]
         return entries?.objectValue?.members.map(\.key) ?? []
     }
 
@@ -39,15 +40,15 @@ import Testing
             try await pair.settle()
             await pair.stop(1)
             try await client.swap(blue, titled: "blue", green, titled: "green")
-            #expect(try await client.ask("PUT", "/memories/\(blue)", ["priority": 2]).status == 200)
+            #expect(try await client.callAPI("PUT", "/memories/\(blue)", ["priority": 2]).status == 200)
             try await pair.start(1)
             try await pair.settle()
             #expect(try await pair[1].allMemories() == client.allMemories())
-            #expect(try await client.ask("DELETE", "/memories/\(green)").status == 200)
+            #expect(try await client.callAPI("DELETE", "/memories/\(green)").status == 200)
             try await pair.settle()
             for index in 0..<2 {
                 #expect(try await pair[index].texts() == [blue: "b"])
-                #expect(try await pair[index].ask("GET", "/memories/\(blue)").json["memory"]?["priority"] == 2)
+                #expect(try await pair[index].callAPI("GET", "/memories/\(blue)").json["memory"]?["priority"] == 2)
             }
         }
     }
@@ -55,13 +56,13 @@ import Testing
     @Test func `an import restores a deleted memory in both stores until it is deleted again`() async throws {
         try await MnemePair.run { pair in
             let id = try await pair[0].remember("plan", "kept")
-            let export = try await pair[0].ask("GET", "/export").json
+            let export = try await pair[0].callAPI("GET", "/export").json
             for (deleter, importer) in [(0, 0), (0, 1), (1, 0)] {
                 try await pair.settle()
-                #expect(try await pair[deleter].ask("DELETE", "/memories/\(id)").status == 200)
+                #expect(try await pair[deleter].callAPI("DELETE", "/memories/\(id)").status == 200)
                 try await pair.settle()
                 #expect(try await pair[1 - deleter].texts().isEmpty)
-                #expect(try await pair[importer].ask("POST", "/import", export).json["created"] == 1)
+                #expect(try await pair[importer].callAPI("POST", "/import", export).json["created"] == 1)
                 try await pair.settle()
                 for index in 0..<2 { #expect(try await pair[index].texts() == [id: "kept"]) }
             }
@@ -69,7 +70,7 @@ import Testing
     }
 
     @Test func `restore warns that peers will undo it, and the steps it suggests work in all stores`() async throws {
-        let legacy = FormerPeer(FormerPeerOptions(port: 0))
+        let legacy = LegacyNode(LegacyNodeOptions(port: 0))
         try await legacy.start()
         try await MnemePair.run { pair in
             let (client, peers, restored) = (pair[0], [pair.url(1), legacy.url], pair.directory + "/restored")
@@ -79,27 +80,27 @@ import Testing
             try await eventually("the v0.6.3 node has both") { legacy.memories.count == 2 }
             try await pair.settle()
             await pair.stop(0)
-            let output = try await RestoreRun.mneme([
+            let output = try await RestoreFixture.mneme([
                 "restore", "--from", pair.directory + "/0", "--data-dir", restored,
             ])
             for part in peers + ["peers will undo", "mneme export", "--on-conflict replace"] {
                 #expect(output.text.contains(part), "\(output.text)")
             }
             try await pair.start(0, peers: peers)
-            _ = try await client.ask("DELETE", "/memories/\(ids[0])")
-            _ = try await client.ask("PUT", "/memories/\(ids[1])", ["content": "mistake"])
+            _ = try await client.callAPI("DELETE", "/memories/\(ids[0])")
+            _ = try await client.callAPI("PUT", "/memories/\(ids[1])", ["content": "mistake"])
             try await pair.settle()
             await pair.stop(0)
 
             try await pair.start(0, data: restored, peers: [])
-            let export = try await client.ask("GET", "/export").json
+            let export = try await client.callAPI("GET", "/export").json
             await pair.stop(0)
             try await pair.start(0, data: restored, peers: peers)
             for address in peers { try await client.forgetPeer(address) }
             try await eventually("the peers have undone the restore") {
                 try await client.texts() == [ids[1]: "mistake"]
             }
-            #expect(try await client.ask("POST", "/import?on_conflict=replace", export).status == 200)
+            #expect(try await client.callAPI("POST", "/import?on_conflict=replace", export).status == 200)
             try await pair.settle()
             let expected = [ids[0]: "right", ids[1]: "right"]
             for index in 0..<2 { #expect(try await pair[index].texts() == expected) }

@@ -8,7 +8,7 @@ import Testing
 /// Write responses while peers are up, slow, down or hanging. They must match v0.6.3 and must never be slower.
 @Suite(.serialized) struct QuorumFederationTests {
     /// The faults injected into the two peers.
-    private enum Trouble: String, CaseIterable {
+    private enum PeerCondition: String, CaseIterable {
         case none
         case slow
         case failing
@@ -17,7 +17,7 @@ import Testing
         case oneFailing
         case oneHanging
 
-        func inject(into peers: [FormerPeer]) {
+        func inject(into peers: [LegacyNode]) {
             let kinds: [PeerFault.Kind?] =
                 switch self {
                 case .none: [nil, nil]
@@ -32,7 +32,7 @@ import Testing
         }
 
         /// The number of peers that accept a write.
-        var takers: Int {
+        var acceptingCount: Int {
             switch self {
             case .none, .slow: 2
             case .failing, .refusing, .hanging: 0
@@ -47,11 +47,11 @@ import Testing
     /// Allows for two attempts 250 ms apart on a machine that is also running a build.
     private static let promptMilliseconds = 850
 
-    private func check(_ reply: TimedReply, _ condition: Trouble, quorum: Int, _ role: String) {
+    private func check(_ reply: TimedReply, _ condition: PeerCondition, quorum: Int, _ role: String) {
         let text: Comment =
             "W=\(quorum), \(condition), \(role): \(reply.status) \(reply.json.text) \(reply.milliseconds) ms"
-        measured("W=\(quorum), \(condition.rawValue), \(role): \(reply.status) after \(reply.milliseconds) ms")
-        guard 1 + condition.takers < quorum else {
+        printMeasurement("W=\(quorum), \(condition.rawValue), \(role): \(reply.status) after \(reply.milliseconds) ms")
+        guard 1 + condition.acceptingCount < quorum else {
             let acks = reply.json["quorum_acks"]?.integerValue ?? 0
             #expect(reply.status == 201 && (quorum...3).contains(acks), text)
             #expect(reply.milliseconds < Self.promptMilliseconds, text)
@@ -59,7 +59,7 @@ import Testing
         }
         #expect(reply.status == 503 && reply.retryAfter == "2", text)
         #expect(reply.json["error"] == "quorum_not_met" && reply.json["committed"] == true, text)
-        #expect(reply.json["got"]?.integerValue == 1 + condition.takers, text)
+        #expect(reply.json["got"]?.integerValue == 1 + condition.acceptingCount, text)
         #expect(reply.json["needed"]?.integerValue == quorum, text)
         #expect(reply.json["reason"] == (condition == .hanging ? "unreachable" : "timeout"), text)
         if condition.hangs {
@@ -87,25 +87,25 @@ import Testing
             let leader = try await mesh.real.leader()
             // Each concurrent request needs its own client, because requests on one connection are sent in sequence.
             let (first, second) = (MemoryClient(endpoints: mesh.client.endpoints), mesh.client)
-            for condition in Trouble.allCases {
+            for condition in PeerCondition.allCases {
                 condition.inject(into: mesh.peers)
-                async let led = first.ask(
+                async let led = first.callAPI(
                     "POST", "/memories", ["title": .string("\(condition) led"), "content": "c"], through: leader)
-                async let followed = second.ask(
+                async let followed = second.callAPI(
                     "POST", "/memories", ["title": .string("\(condition) followed"), "content": "c"],
                     through: (leader + 1) % 3)
                 check(try await led, condition, quorum: quorum, "leader")
                 check(try await followed, condition, quorum: quorum, "follower")
                 for peer in mesh.peers { peer.inject(nil) }
                 // With W = 1, writes do not wait for the peers, so the peers may lag when the next fault is injected.
-                guard quorum > 1, condition.takers < 2 else { continue }
+                guard quorum > 1, condition.acceptingCount < 2 else { continue }
                 try await eventually("the peers have all after \(condition)") {
                     mesh.peers.allSatisfy { $0.memory(title: "\(condition) led") != nil }
                         && mesh.peers.allSatisfy { $0.memory(title: "\(condition) followed") != nil }
                 }
             }
             let all = try await mesh.client.allMemories()
-            #expect(all.count == 2 * Trouble.allCases.count, "every write is stored, whatever its response")
+            #expect(all.count == 2 * PeerCondition.allCases.count, "every write is stored, whatever its response")
             for peer in mesh.peers { try await eventually("a peer has all, W=\(quorum)") { peer.rows == all } }
         }
     }
@@ -118,9 +118,9 @@ import Testing
             for peer in mesh.peers { await peer.stop() }
             for pause in [0, 500, 3_000] {
                 try await Task.sleep(for: .milliseconds(pause))
-                let reply = try await mesh.client.ask("POST", "/memories", ["title": "t", "content": "c"])
+                let reply = try await mesh.client.callAPI("POST", "/memories", ["title": "t", "content": "c"])
                 let text: Comment = "after \(pause) ms: \(reply.status) \(reply.json.text) \(reply.milliseconds) ms"
-                measured("down, and asked \(pause) ms later: \(reply.status) after \(reply.milliseconds) ms")
+                printMeasurement("down, and asked \(pause) ms later: \(reply.status) after \(reply.milliseconds) ms")
                 #expect(reply.status == 503 && reply.json["reason"] == "timeout", text)
                 #expect(reply.milliseconds < Self.promptMilliseconds, text)
             }
@@ -133,7 +133,7 @@ import Testing
         try await Mesh.run(options) { mesh in
             let id = try await mesh.client.remember("M")
             mesh.peers[0].inject(PeerFault(.error))
-            #expect(try await mesh.client.ask("DELETE", "/memories/\(id)").status == 503)
+            #expect(try await mesh.client.callAPI("DELETE", "/memories/\(id)").status == 503)
             #expect(mesh.peers[0].memory(id) != nil)
             mesh.peers[0].inject(nil)
             try await eventually("every peer has the deletion") { mesh.peers.allSatisfy { $0.memory(id) == nil } }
@@ -141,7 +141,7 @@ import Testing
     }
 
     private static func withPeer(
-        timeoutMilliseconds: Int = 1_000, _ body: (MemoryClient, FormerPeer) async throws -> Void
+        timeoutMilliseconds: Int = 1_000, _ body: (MemoryClient, LegacyNode) async throws -> Void
     ) async throws {
         var options = Mesh.Options()
         options.peers = 1
@@ -158,11 +158,11 @@ import Testing
             // Delaying one push makes the next two writes share the following push.
             peer.inject(PeerFault(.hold(.milliseconds(700))))
             let clients = (0..<3).map { _ in MemoryClient(endpoints: client.endpoints) }
-            async let held = clients[0].ask("POST", "/memories", ["title": "other", "content": "c"])
+            async let held = clients[0].callAPI("POST", "/memories", ["title": "other", "content": "c"])
             try await eventually("the first push is under way") { !peer.receivedPushes.isEmpty }
             peer.inject(PeerFault(.rejection))
-            async let first = clients[1].ask("POST", "/memories", ["title": "t", "content": "one"])
-            async let second = clients[2].ask("POST", "/memories", ["title": "t", "content": "two"])
+            async let first = clients[1].callAPI("POST", "/memories", ["title": "t", "content": "one"])
+            async let second = clients[2].callAPI("POST", "/memories", ["title": "t", "content": "two"])
             for reply in try await [first, second] {
                 #expect(reply.status == 503 && reply.json["committed"] == true, "\(reply.json.text)")
             }
@@ -198,8 +198,8 @@ import Testing
             let id = try await client.remember("deleted")
             peer.inject(PeerFault(.slowAnswer(.milliseconds(1_400))))
             // The deletion is pushed alone, and the memory is pushed only after the peer has responded to it.
-            #expect(try await client.ask("DELETE", "/memories/\(id)").status == 503)
-            #expect(try await client.ask("POST", "/memories", ["title": "last", "content": "c"]).status == 503)
+            #expect(try await client.callAPI("DELETE", "/memories/\(id)").status == 503)
+            #expect(try await client.callAPI("POST", "/memories", ["title": "last", "content": "c"]).status == 503)
             try await eventually("the peer has all", within: .seconds(15)) { peer.memories.map(\.title) == ["last"] }
         }
     }
@@ -207,7 +207,7 @@ import Testing
     @Test func `a response whose ids lack the pushed id is not an acknowledgement`() async throws {
         try await Self.withPeer { client, peer in
             peer.inject(PeerFault(.wrongIDs))
-            let reply = try await client.ask("POST", "/memories", ["title": "t", "content": "c"])
+            let reply = try await client.callAPI("POST", "/memories", ["title": "t", "content": "c"])
             #expect(reply.status == 503, "\(reply.json.text)")
         }
     }
@@ -218,7 +218,7 @@ import Testing
         let node = try await SingleNode.start(
             data: directory.path + "/data", output: directory.path + "/node.log",
             ["--port", "\(port)"] + Mesh.arguments(peers: ["http://127.0.0.1:\(port)"], quorum: 2))
-        let reply = try await node.client.ask("POST", "/memories", ["title": "t", "content": "c"])
+        let reply = try await node.client.callAPI("POST", "/memories", ["title": "t", "content": "c"])
         #expect(reply.status == 503 && reply.json["got"] == 1, "\(reply.json.text)")
         let status = try await node.client.send(ClientRequest(method: "GET", target: "/cluster/v1/status")).response
         #expect(status.bodyText.contains("the peer is a node of this cluster"), "\(status.bodyText)")

@@ -13,8 +13,8 @@ import Testing
 @Suite(.serialized) struct ScenarioFederationTests {
     private static func withPeer(
         quorum: Int = 2, catchUpSeconds: Int = 30, arguments: [String] = [],
-        configure: @escaping @Sendable (Int, inout FormerPeerOptions) -> Void = { _, _ in },
-        _ body: (MemoryClient, FormerPeer) async throws -> Void
+        configure: @escaping @Sendable (Int, inout LegacyNodeOptions) -> Void = { _, _ in },
+        _ body: (MemoryClient, LegacyNode) async throws -> Void
     ) async throws {
         var options = Mesh.Options()
         options.peers = 1
@@ -31,7 +31,7 @@ import Testing
             let id = try await client.remember("M")
             try await eventually("both have it") { peer.memory(id) != nil }
             peer.inject(PeerFault(.hold(.milliseconds(300)), times: 1))
-            #expect(try await client.ask("PUT", "/memories/\(id)", ["content": "x"]).status == 200)
+            #expect(try await client.callAPI("PUT", "/memories/\(id)", ["content": "x"]).status == 200)
             #expect(try await peer.call("PUT", "/api/v1/memories/\(id)", ["content": "y"]).status == 200)
             try await eventually("both agree") {
                 try await client.allMemories()[id]?.content == "y" && peer.memory(id)?.content == "y"
@@ -44,7 +44,7 @@ import Testing
             peer.setClockOffset(.seconds(3_600))
             let id = try await peer.remember("M", "from the future")
             try await eventually("it is here") { try await client.allMemories()[id] != nil }
-            #expect(try await client.ask("PUT", "/memories/\(id)", ["content": "now"]).status == 200)
+            #expect(try await client.callAPI("PUT", "/memories/\(id)", ["content": "now"]).status == 200)
             #expect(peer.memory(id)?.content == "now")
         }
     }
@@ -52,10 +52,10 @@ import Testing
     @Test func `S3: v0_6_3 ignores a lowered priority and sends the higher one back`() async throws {
         try await Self.withPeer { client, peer in
             func priority() async throws -> JSONValue? {
-                try await client.ask("GET", "/memories").json["memories"]?.arrayValue?.first?["priority"]
+                try await client.callAPI("GET", "/memories").json["memories"]?.arrayValue?.first?["priority"]
             }
             let id = try await client.remember("M", "text", JSONObject([("priority", 9)]))
-            #expect(try await client.ask("PUT", "/memories/\(id)", ["priority": 1]).status == 200)
+            #expect(try await client.callAPI("PUT", "/memories/\(id)", ["priority": 1]).status == 200)
             #expect(try await priority() == 1 && peer.memory(id)?.priority == 9)
             #expect(try await peer.call("PUT", "/api/v1/memories/\(id)", ["content": "new"]).status == 200)
             try await eventually("the old priority is back") { try await priority() == 9 }
@@ -88,7 +88,7 @@ import Testing
                 try await client.allMemories()[mine]?.content == "theirs"
             }
             #expect(mine != theirs && peer.memories.map(\.id) == [theirs])
-            #expect(try await client.ask("DELETE", "/memories/\(mine)").status == 200)
+            #expect(try await client.callAPI("DELETE", "/memories/\(mine)").status == 200)
             try await eventually("the peer deletes it under its own id", within: .seconds(20)) { peer.memories.isEmpty }
             try await Task.sleep(for: .seconds(2))
             #expect(try await client.allMemories().isEmpty, "two catch-up rounds restore nothing")
@@ -100,7 +100,7 @@ import Testing
             let id = try await client.remember("M")
             try await eventually("both have it") { peer.memory(id) != nil }
             peer.inject(PeerFault(.error))
-            #expect(try await client.ask("DELETE", "/memories/\(id)").status == 200)
+            #expect(try await client.callAPI("DELETE", "/memories/\(id)").status == 200)
             #expect(try await peer.call("PUT", "/api/v1/memories/\(id)", ["content": "again"]).status == 200)
             peer.inject(nil)
             try await eventually("it is gone there too") { peer.memory(id) == nil }
@@ -115,14 +115,14 @@ import Testing
             #expect(reply.json["noop"] == 1)
             #expect(try await client.allMemories().isEmpty)
             try await eventually("the peer receives the deletion") {
-                peer.heard.contains { $0.list == "deletions" }
+                peer.pushSummaries.contains { $0.list == "deletions" }
             }
             // In the other direction, a delayed push reaches the peer after its deletion, and the memory is deleted
             // again.
             peer.inject(PeerFault(.hold(.milliseconds(5_500)), times: 1))
-            #expect(try await client.ask("POST", "/memories", ["title": "M", "content": "c"]).status == 503)
+            #expect(try await client.callAPI("POST", "/memories", ["title": "M", "content": "c"]).status == 503)
             let id = try #require(try await client.allMemories().keys.first)
-            _ = try await client.ask("DELETE", "/memories/\(id)")
+            _ = try await client.callAPI("DELETE", "/memories/\(id)")
             try await eventually("the memory arrives late") { peer.memory(id) != nil }
             await peer.catchUp()
             #expect(try await peer.call("PUT", "/api/v1/memories/\(id)", ["content": "again"]).status == 200)
@@ -135,10 +135,10 @@ import Testing
             let id = try await client.remember("M")
             try await eventually("both have it") { peer.memory(id) != nil }
             peer.inject(PeerFault(.error))
-            #expect(try await client.ask("POST", "/archive", ["ids": [.string(id)]]).status == 200)
+            #expect(try await client.callAPI("POST", "/archive", ["ids": [.string(id)]]).status == 200)
             #expect(try await peer.call("PUT", "/api/v1/memories/\(id)", ["content": "again"]).status == 200)
             try await eventually("it is live here") { try await client.allMemories()[id]?.content == "again" }
-            #expect(try await client.ask("GET", "/archive").json["count"] == 0)
+            #expect(try await client.callAPI("GET", "/archive").json["count"] == 0)
             peer.inject(nil)
             try await client.remember("later")
             try await eventually("the peer has every change") { peer.memory(title: "later") != nil }
@@ -177,15 +177,16 @@ import Testing
     @Test func `S20: changes that v0_6_3 keeps local are pushed if its protocol can express them`() async throws {
         try await Self.withPeer { client, peer in
             let (a, b) = (try await client.remember("a"), try await client.remember("b"))
-            _ = try await client.ask("POST", "/links", ["source_id": .string(a), "target_id": .string(b)])
-            let unlinked = try await client.ask(
+            _ = try await client.callAPI("POST", "/links", ["source_id": .string(a), "target_id": .string(b)])
+            let unlinked = try await client.callAPI(
                 "DELETE", "/links", ["source_id": .string(a), "target_id": .string(b), "relation": "related_to"])
             #expect(unlinked.status == 200 && peer.links.count == 1, "the v0.6.3 protocol cannot remove a link")
-            #expect(try await client.ask("POST", "/forget", ["pattern": "a"]).status == 200)
+            #expect(try await client.callAPI("POST", "/forget", ["pattern": "a"]).status == 200)
             let old = "2020-01-01T00:00:00+00:00"
-            let imported = try await client.ask("POST", "/import", ["memories": [MeshRow.pushed("old", at: old)]])
+            let imported = try await client.callAPI("POST", "/import", ["memories": [MeshRow.pushed("old", at: old)]])
             #expect(imported.status == 200, "\(imported.json.text)")
-            let entity = try await client.ask("POST", "/entities", ["canonical_name": "Ada", "namespace": "people"])
+            let entity = try await client.callAPI(
+                "POST", "/entities", ["canonical_name": "Ada", "namespace": "people"])
             #expect((200..<300).contains(entity.status), "\(entity.json.text)")
             let all = try await client.allMemories()
             try await eventually("the peer has the same memories") { peer.rows == all }
@@ -215,11 +216,11 @@ import Testing
                 "requested_at": "2026-05-20T10:00:00+00:00", "status": "pending", "approvals": [],
             ]
             try await client.push("pendings", [request])
-            #expect(try await client.ask("POST", "/pending/p/approve", agent: "ada").status == 200)
+            #expect(try await client.callAPI("POST", "/pending/p/approve", agent: "ada").status == 200)
             try await client.push("pendings", [request])
             let decision: JSONValue = ["id": "p", "approved": true, "decider": "eve"]
             #expect(try await client.push("pending_decisions", [decision]).json["noop"] == 1)
-            #expect(try await client.ask("POST", "/pending/p/approve", agent: "eve").status != 200)
+            #expect(try await client.callAPI("POST", "/pending/p/approve", agent: "eve").status != 200)
             #expect(try await client.allMemories().count == 1)
         }
     }

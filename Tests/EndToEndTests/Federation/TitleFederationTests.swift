@@ -7,7 +7,7 @@ import Testing
 /// Reusing, renaming and swapping titles with a v0.6.3 peer, which merges by title and keeps no tombstones.
 @Suite(.serialized) struct TitleFederationTests {
     /// Catch-up is off, so that only pushes can bring the peer up to date.
-    private static func withPeer(_ body: (MemoryClient, FormerPeer) async throws -> Void) async throws {
+    private static func withPeer(_ body: (MemoryClient, LegacyNode) async throws -> Void) async throws {
         var options = Mesh.Options()
         options.peers = 1
         options.quorum = 1
@@ -30,7 +30,7 @@ import Testing
             try await client.waitUntilPeersHaveAll()
             #expect(try await client.texts() == expected)
             #expect(peer.rows.mapValues(\.content) == expected)
-            #expect(!peer.heard.contains { $0.list == "memories" }, "its own rows are not sent back")
+            #expect(!peer.pushSummaries.contains { $0.list == "memories" }, "its own rows are not sent back")
         }
     }
 
@@ -57,7 +57,7 @@ import Testing
             try await client.waitUntilPeersHaveAll()
             peer.inject(PeerFault(.error))
             try await client.swap(blue, titled: "blue", green, titled: "green")
-            #expect(try await client.ask("PUT", "/memories/\(red)", ["title": "pink"]).status == 200)
+            #expect(try await client.callAPI("PUT", "/memories/\(red)", ["title": "pink"]).status == 200)
             if isCopied {
                 try await client.forgetPeer(peer.url)
                 try await eventually("the copy has begun") {
@@ -68,7 +68,7 @@ import Testing
             peer.inject(nil)
             try await client.waitUntilPeersHaveAll()
             #expect(try await peer.rows == client.allMemories())
-            #expect(try await client.ask("DELETE", "/memories/\(blue)").status == 200)
+            #expect(try await client.callAPI("DELETE", "/memories/\(blue)").status == 200)
             try await client.waitUntilPeersHaveAll()
             #expect(peer.rows.mapValues(\.content) == [green: "g", red: "r"])
         }
@@ -80,10 +80,11 @@ import Testing
             let id = try await client.remember(
                 "rules", "text", JSONObject([("namespace", "ops"), ("agent_id", "ada"), ("metadata", policy)]))
             #expect(
-                try await client.ask("POST", "/namespaces/ops/standard", ["id": .string(id)], agent: "ada").status
+                try await client.callAPI("POST", "/namespaces/ops/standard", ["id": .string(id)], agent: "ada").status
                     == 201)
             try await client.waitUntilPeersHaveAll()
-            #expect(try await client.ask("PUT", "/memories/\(id)", ["title": "new rules"], agent: "ada").status == 200)
+            #expect(
+                try await client.callAPI("PUT", "/memories/\(id)", ["title": "new rules"], agent: "ada").status == 200)
             try await client.waitUntilPeersHaveAll()
             #expect(peer.memory(id)?.title == "new rules")
             let write: JSONValue = ["title": "t", "content": "c", "namespace": "ops", "agent_id": "stranger"]
@@ -97,7 +98,7 @@ import Testing
             try await client.waitUntilPeersHaveAll()
             try peer.setPeers([])
             peer.inject(PeerFault(.error))
-            #expect(try await client.ask("PUT", "/memories/\(id)", ["title": "new title"]).status == 200)
+            #expect(try await client.callAPI("PUT", "/memories/\(id)", ["title": "new title"]).status == 200)
             #expect(try await peer.call("PUT", "/api/v1/memories/\(id)", ["content": "later"]).status == 200)
             peer.inject(nil)
             try await client.waitUntilPeersHaveAll()
@@ -110,11 +111,11 @@ import Testing
         try await Self.withPeer { client, peer in
             let id = try await client.remember("old title")
             try await client.waitUntilPeersHaveAll()
-            peer.forgetReceived()
+            peer.clearReceived()
             peer.inject(PeerFault(.rejection))
-            #expect(try await client.ask("PUT", "/memories/\(id)", ["title": "new title"]).status == 200)
+            #expect(try await client.callAPI("PUT", "/memories/\(id)", ["title": "new title"]).status == 200)
             try await client.waitUntilPeersHaveAll()
-            #expect(!peer.heard.contains { $0.list == "deletions" })
+            #expect(!peer.pushSummaries.contains { $0.list == "deletions" })
         }
     }
 }

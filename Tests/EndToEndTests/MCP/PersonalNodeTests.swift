@@ -12,13 +12,13 @@ import Testing
 @testable import Import
 
 /// A user with an empty home directory whose path is too long for a Unix socket address.
-struct Person {
+struct TestUser {
     let home: String
     let log: String
 
-    static func run(_ body: (Person) async throws -> Void) async throws {
+    static func run(_ body: (TestUser) async throws -> Void) async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-person")
-        let user = Person(
+        let user = TestUser(
             home: directory.path + "/" + String(repeating: "my höme ", count: 12), log: directory.path + "/log")
         try FileManager.default.createDirectory(atPath: user.home, withIntermediateDirectories: true)
         try await body(user)
@@ -27,7 +27,7 @@ struct Person {
     }
 
     func node(generation: Int = 1, executable: String = RealCluster.executable) -> PersonalNode {
-        PersonalNode(.usual(["HOME": home]), build: .init(generation: generation, executable: executable))
+        PersonalNode(.standard(["HOME": home]), build: .init(generation: generation, executable: executable))
     }
 
     func agent(
@@ -58,7 +58,7 @@ struct Person {
     }
 
     @Test func `a node exits when its data is removed, and restarts even if the recorded build fails`() async throws {
-        try await Person.run { user in
+        try await TestUser.run { user in
             let (agent, directory) = (try user.agent(), user.node().directory.path)
             try await agent.call("store", note)
             let first = try await user.processID()
@@ -70,8 +70,8 @@ struct Person {
     }
 
     @Test func `a symlinked file is imported with its WAL rows, and conflicts are reported`() async throws {
-        try await Person.run { user in
-            let (file, link) = (try FormerFile(path: user.home + "/old.db"), user.home + "/link.db")
+        try await TestUser.run { user in
+            let (file, link) = (try LegacyDatabaseFile(path: user.home + "/old.db"), user.home + "/link.db")
             // While this connection is open, new rows stay in the write-ahead log.
             let holder = try SQLiteFile(file.path, .write)
             try holder.execute("SELECT count(*) FROM memories")
@@ -86,27 +86,27 @@ struct Person {
     }
 
     @Test func `the node runs while an agent is idle, exits after the last one and keeps its data`() async throws {
-        try await Person.run { user in
+        try await TestUser.run { user in
             let agent = try user.agent([RealCluster.executable, "mcp"], ["MNEME_IDLE_SECONDS": "1"])
             try await agent.call("store", note)
             let first = try await user.processID()
             try await Task.sleep(for: .milliseconds(1_600))
             #expect(try await user.processID() == first)
-            #expect(await agent.ended() == .code(0))
+            #expect(await agent.waitForExit() == .code(0))
             try await user.until("the node exits") { access(user.node().directory.endpoint.host, F_OK) != 0 }
             #expect(try await user.agent().call("stats")["total"] == 1)
         }
     }
 
     @Test func `a newer build replaces the node, and older builds then start the newer one`() async throws {
-        try await Person.run { user in
+        try await TestUser.run { user in
             let (agent, newer) = (try user.agent(), user.home + "/newer")
             try await agent.call("store", note)
             let first = try await user.processID()
-            try await user.node(generation: 1).reach(until: .now + .seconds(30))
+            try await user.node(generation: 1).ensureRunning(until: .now + .seconds(30))
             #expect(try await user.processID() == first)
             try FileManager.default.createSymbolicLink(atPath: newer, withDestinationPath: RealCluster.executable)
-            try await user.node(generation: .max, executable: newer).reach(until: .now + .seconds(30))
+            try await user.node(generation: .max, executable: newer).ensureRunning(until: .now + .seconds(30))
             #expect(try await user.processID() != first)
             kill(try await user.processID(), SIGKILL)
             #expect(try await agent.call("stats")["total"] == 1)
@@ -117,7 +117,7 @@ struct Person {
     }
 
     @Test func `a node whose socket file was deleted is replaced by a reachable one`() async throws {
-        try await Person.run { user in
+        try await TestUser.run { user in
             try await user.agent().call("store", note)
             unlink(user.node().directory.endpoint.host)
             #expect(try await user.agent().call("stats")["total"] == 1)
@@ -125,7 +125,7 @@ struct Person {
     }
 
     @Test func `if the node cannot start, tools are still listed and a call returns the reason`() async throws {
-        try await Person.run { user in
+        try await TestUser.run { user in
             let agent = try user.agent([RealCluster.executable, "mcp"], ["MNEME_IDLE_SECONDS": "soon"])
             await agent.send("tools/list")
             #expect(try await agent.receive()["result"]?["tools"]?.arrayValue?.count == 43)
@@ -136,8 +136,8 @@ struct Person {
     }
 
     @Test func `an ai-memory configuration imports its database once and leaves the file unchanged`() async throws {
-        try await Person.run { user in
-            let file = try FormerFile(path: user.home + "/old.db")
+        try await TestUser.run { user in
+            let file = try LegacyDatabaseFile(path: user.home + "/old.db")
             try file.insert("a", "Old", "text", at: "2026-01-01T00:00:00+00:00")
             let before = FileManager.default.contents(atPath: file.path)
             let words = [user.home + "/ai-memory", "--db", "~/old.db", "mcp", "--tier", "Keyword"]
@@ -164,9 +164,9 @@ struct Person {
 
     @Test(.enabled(if: LoopbackPorts.isFree(Endpoint.default.port), "needs the default port to be free"))
     func `without a server, commands and agents share one store`() async throws {
-        try await Person.run { user in
+        try await TestUser.run { user in
             #expect(
-                try await user.agent([RealCluster.executable, "store", "-n", "n", "-T", "t", "-c", "c"]).ended()
+                try await user.agent([RealCluster.executable, "store", "-n", "n", "-T", "t", "-c", "c"]).waitForExit()
                     == .code(0))
             let stats = try await user.agent().call("stats")
             #expect(stats["total"] == 1)

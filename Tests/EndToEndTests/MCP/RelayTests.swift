@@ -12,7 +12,7 @@ import Testing
     }
 
     @Test func `all 43 tools work over stdio and HTTP, on one node and on three`() async throws {
-        try await Person.run { user in
+        try await TestUser.run { user in
             let script = URL(fileURLWithPath: #filePath + "/../../../Integration/MCPSession/session.py").standardized
                 .path
             let session = try ChildProcess(
@@ -26,7 +26,7 @@ import Testing
     }
 
     @Test func `forty pipelined calls are answered in order, even after the input is closed`() async throws {
-        try await Person.run { user in
+        try await TestUser.run { user in
             let agent = try user.agent()
             await agent.send("initialize", ["clientInfo": ["name": "My Editor!"]])
             for _ in 0..<40 { await agent.send("tools/call", Self.store("same")) }
@@ -38,12 +38,12 @@ import Testing
                 #expect(id == 1 || reply.text.contains("ai:My-Editor@"))
             }
             #expect(try await agent.receive()["error"]?["code"] == -32_700)
-            #expect(await agent.ended() == .code(0))
+            #expect(await agent.waitForExit() == .code(0))
         }
     }
 
     @Test func `an idempotency key still applies when its client restarts as a new process`() async throws {
-        try await Person.run { user in
+        try await TestUser.run { user in
             for _ in 0..<2 {
                 let agent = try user.agent()
                 await agent.send("initialize", ["clientInfo": ["name": "editor"]])
@@ -56,7 +56,7 @@ import Testing
     }
 
     @Test func `the session continues after invalid UTF-8 and overlong lines`() async throws {
-        try await Person.run { user in
+        try await TestUser.run { user in
             let agent = try user.agent()
             await agent.send([0x0d, 0x0a, 0x22, 0xff, 0x22, 0x0a] + [UInt8](repeating: 0x78, count: 17 << 20) + [0x0a])
             for _ in 0..<2 { #expect(try await agent.receive()["error"]?["code"] == -32_700) }
@@ -68,7 +68,7 @@ import Testing
     }
 
     @Test func `a client that never reads does not block other clients`() async throws {
-        try await Person.run { user in
+        try await TestUser.run { user in
             let silent = try user.agent()
             let id =
                 try await silent.call("store", ["content": .string(SingleNode.noise(60_000)), "title": "t"])["id"]
@@ -80,7 +80,7 @@ import Testing
     }
 
     @Test func `a cancelled call is never answered, and a ping does not wait for a slow one`() async throws {
-        try await Person.run { user in
+        try await TestUser.run { user in
             let agent = try user.agent([RealCluster.executable, "mcp", "--timeout", "3600"])
             try await agent.call("stats")
             let node = try await user.processID()
@@ -104,7 +104,7 @@ import Testing
 
     @Test func `calls and notifications fail over from a frozen node, or report an unknown outcome`() async throws {
         try await RealCluster.run(nodes: 3) { real in
-            try await Person.run { user in
+            try await TestUser.run { user in
                 let words = [
                     RealCluster.executable, "mcp", "--endpoints",
                     real.client.endpoints.map(\.description).joined(separator: ","),

@@ -22,7 +22,7 @@ enum OrderSearch {
     }
 }
 
-extension Judgement {
+extension CheckResult {
     /// Whether the text of any violation contains `words`.
-    func says(_ words: String) -> Bool { violations.contains { $0.text.contains(words) } }
+    func hasViolation(_ words: String) -> Bool { violations.contains { $0.text.contains(words) } }
 }

@@ -7,7 +7,7 @@ import JSON
 /// indeterminate: they take effect at any later time or never, and their worker continues under a new process number.
 /// The clients do not interpret the operations.
 struct RandomClients {
-    struct Dice: RandomNumberGenerator {
+    struct Generator: RandomNumberGenerator {
         var state: UInt64
         /// SplitMix64.
         mutating func next() -> UInt64 {
@@ -24,7 +24,7 @@ struct RandomClients {
         var key: String?
         var value: JSONValue = .null
     }
-    struct Answer {
+    struct Response {
         var value: JSONValue = .null
         var index: UInt64?
         /// The error for a refused request; nil on success.
@@ -33,11 +33,11 @@ struct RandomClients {
     private struct Pending {
         var process: Int
         var request: Request
-        var response: Answer?
+        var response: Response?
         var hasHappened = false
     }
 
-    var random: Dice
+    var random: Generator
     var clients = 5
     var operations = 80
     var unknownPercent = 8
@@ -46,9 +46,9 @@ struct RandomClients {
     private var now: Int64 = 0
     private var nextProcess = 0
 
-    init(seed: Int) { random = Dice(state: UInt64(seed) &* 7_919 &+ 17) }
+    init(seed: Int) { random = Generator(state: UInt64(seed) &* 7_919 &+ 17) }
 
-    private mutating func note(
+    private mutating func record(
         _ kind: Event.Kind, _ process: Int, _ request: Request, _ value: JSONValue = .null, index: UInt64? = nil,
         error: String? = nil
     ) {
@@ -59,11 +59,11 @@ struct RandomClients {
                 value: value, node: "n\(1 + random.below(3))", error: error, index: index))
     }
 
-    private mutating func noteEnd(_ process: Int, _ request: Request, _ response: Answer?) {
+    private mutating func recordCompletion(_ process: Int, _ request: Request, _ response: Response?) {
         if let response, response.refusal == nil {
-            note(.ok, process, request, response.value, index: response.index)
+            record(.ok, process, request, response.value, index: response.index)
         } else {
-            note(.fail, process, request, error: response?.refusal)
+            record(.fail, process, request, error: response?.refusal)
         }
     }
 
@@ -73,8 +73,8 @@ struct RandomClients {
     ///   - apply: executes a request on the model, or returns nil to refuse it without an error text. Some responses
     ///     are lost.
     mutating func calls(
-        last: [Request] = [], ask: (inout Dice, _ process: Int) -> Request,
-        apply: (Request, _ process: Int) -> Answer?
+        last: [Request] = [], next: (inout Generator, _ process: Int) -> Request,
+        apply: (Request, _ process: Int) -> Response?
     ) throws -> [Call] {
         var pending = [Pending?](repeating: nil, count: clients)
         var late: [Pending] = []
@@ -90,9 +90,9 @@ struct RandomClients {
             guard let current = pending[client] else {
                 if begun == operations { continue }
                 begun += 1
-                let request = ask(&random, processes[client])
+                let request = next(&random, processes[client])
                 pending[client] = Pending(process: processes[client], request: request)
-                note(.invoke, processes[client], request, request.value)
+                record(.invoke, processes[client], request, request.value)
                 continue
             }
             if let lost = advance(current, &pending[client], apply) {
@@ -102,8 +102,8 @@ struct RandomClients {
             }
         }
         for request in last {
-            note(.invoke, nextProcess, request, request.value)
-            noteEnd(nextProcess, request, apply(request, nextProcess))
+            record(.invoke, nextProcess, request, request.value)
+            recordCompletion(nextProcess, request, apply(request, nextProcess))
         }
         return try Call.pair(events)
     }
@@ -111,18 +111,18 @@ struct RandomClients {
     /// Advances one operation: applies it, or reports its outcome to the client.
     /// - Returns: the operation if it became indeterminate.
     private mutating func advance(
-        _ current: Pending, _ slot: inout Pending?, _ apply: (Request, Int) -> Answer?
+        _ current: Pending, _ slot: inout Pending?, _ apply: (Request, Int) -> Response?
     ) -> Pending? {
         if random.happens(percent: unknownPercent / 2) {
-            note(.info, current.process, current.request)
+            record(.info, current.process, current.request)
             slot = nil
             return current
         }
         if current.hasHappened {
-            noteEnd(current.process, current.request, current.response)
+            recordCompletion(current.process, current.request, current.response)
             slot = nil
         } else if random.happens(percent: refusedPercent) {
-            note(.fail, current.process, current.request)
+            record(.fail, current.process, current.request)
             slot = nil
         } else {
             slot = current

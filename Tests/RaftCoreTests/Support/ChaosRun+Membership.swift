@@ -9,7 +9,7 @@ extension ChaosRun {
             // Any two clock rates differ by no more than the drift that leader leases tolerate.
             cluster.nodes[nodeIndex].clockPermille = 990 + UInt64(random.next(below: 21))
         }
-        cluster.nameDirectories()
+        cluster.assignIncarnations()
     }
 
     /// Advances time and occasionally injects a membership change, a transfer or a disk space change. Returns true if
@@ -108,7 +108,7 @@ extension ChaosRun {
                 "invariant 20: \(core.nodeID) leads, others have a higher priority, steady for \(steady), "
                     + "next at \(core.nextHandoverTicks) after \(core.handoverFailures) failures, now \(core.nowTicks)")
         }
-        if cluster.options.leaseReads && !core.leaseIsValid && !core.lease.isForfeit {
+        if cluster.options.leaderLeaseReads && !core.leaderLeaseIsValid && !core.leaderLease.isForfeit {
             cluster.problems.append("invariant 20: \(core.nodeID) has no lease")
         }
         for node in cluster.nodes where !configuration.isMember(node.id) && node.core.role == .leader {

@@ -24,7 +24,7 @@ struct ChaosRun {
         random = SplitMix64(seed: seed)
         var options = TestCluster.smallOptions
         if kind != .plain {
-            options.leaseReads = kind == .leases
+            options.leaderLeaseReads = kind == .leases
             options.clockDriftPerThousand = 20
             options.preVote = random.next(below: 4) > 0
         }
@@ -45,7 +45,7 @@ struct ChaosRun {
             event()
             if !cluster.problems.isEmpty { return }
         }
-        calm()
+        healAndConverge()
     }
 
     private mutating func event() {
@@ -105,7 +105,7 @@ struct ChaosRun {
         }
     }
 
-    private mutating func calm() {
+    private mutating func healAndConverge() {
         cluster.heal()
         for nodeIndex in cluster.nodes.indices {
             cluster.nodes[nodeIndex].isPaused = false
@@ -113,7 +113,7 @@ struct ChaosRun {
         }
         for nodeIndex in cluster.nodes.indices where !cluster.nodes[nodeIndex].isRunning { cluster.restart(nodeIndex) }
         cluster.tickAll(times: 12 * cluster.options.electionTimeoutTicks)
-        guard var leader = cluster.leaderPlace else {
+        guard var leader = cluster.leaderIndex else {
             cluster.problems.append("invariant 20: no leader after healing: \(cluster.summary)")
             return
         }
@@ -123,27 +123,27 @@ struct ChaosRun {
             proposed.append(id)
             guard cluster.nodes[leader].proposalsRefused[id] != nil else { break }
             cluster.tickAll(times: 2 * cluster.options.electionTimeoutTicks)
-            leader = cluster.leaderPlace ?? leader
+            leader = cluster.leaderIndex ?? leader
         }
-        let reader = placesOfMembers(leader).first { $0 != leader } ?? leader
+        let reader = memberIndices(leader).first { $0 != leader } ?? leader
         let read = cluster.read(reader)
         cluster.tickAll(times: 8 * cluster.options.electionTimeoutTicks)
         if cluster.nodes[reader].ready[read] == nil {
             cluster.problems.append("invariant 20: a read is still waiting")
         }
         // Leadership may have moved to a higher-priority voter in the meantime.
-        leader = cluster.leaderPlace ?? leader
+        leader = cluster.leaderIndex ?? leader
         finalChecks(leader)
         if kind != .plain { finalMemberChecks(leader) }
     }
 
-    func placesOfMembers(_ leader: Int) -> [Int] {
+    func memberIndices(_ leader: Int) -> [Int] {
         cluster.nodes[leader].core.configuration.memberIDs.map { cluster.nodeIndex(of: $0) }
     }
 
     private mutating func finalChecks(_ leader: Int) {
         let all = cluster.nodes[leader].appliedProposals
-        let members = placesOfMembers(leader).map { cluster.nodes[$0] }
+        let members = memberIndices(leader).map { cluster.nodes[$0] }
         for node in members where node.appliedProposals != all || node.digests != cluster.nodes[leader].digests {
             cluster.problems.append("invariant 20: \(node.id) applied \(node.applied), leader \(all.count)")
         }

@@ -18,7 +18,7 @@ struct CoreDriver {
     var configurations: [Configuration] = []
     /// The number of `removedFromCluster` effects.
     var removals = 0
-    var contradictions: [Contradiction] = []
+    var rollbackEvidence: [RollbackEvidence] = []
     /// Whether writes are reported as durable immediately.
     var diskIsFast = true
 
@@ -41,12 +41,12 @@ struct CoreDriver {
 
     /// Creates node 1 by recovering from `disk`.
     init(
-        recovering disk: SimulatedDisk, founding: Configuration, configuration: LoggedConfiguration? = nil,
+        recovering disk: SimulatedDisk, initialConfiguration: Configuration, configuration: LoggedConfiguration? = nil,
         options: CoreOptions = CoreOptions(), seed: UInt64 = 7
     ) {
         var disk = disk
         core = RaftCore(
-            options: options, nodeID: CoreDriver.one, configuration: founding, seed: seed,
+            options: options, nodeID: CoreDriver.one, configuration: initialConfiguration, seed: seed,
             recovered: disk.recover(applied: disk.base, configuration: configuration))
     }
 
@@ -73,7 +73,7 @@ struct CoreDriver {
             case .stateChanged: break
             case .configurationChanged(let configuration): configurations.append(configuration)
             case .removedFromCluster: removals += 1
-            case .contradiction(let contradiction): contradictions.append(contradiction)
+            case .rollbackDetected(let contradiction): rollbackEvidence.append(contradiction)
             }
         }
         if diskIsFast, let sequence { step(.persisted(sequence: sequence)) }
@@ -110,13 +110,13 @@ struct CoreDriver {
     mutating func tick(_ times: Int = 1) { for _ in 0..<times { step(.tick) } }
 
     /// Ticks until the election timeout expires and the node requests pre-votes.
-    mutating func runOutOfPatience() {
+    mutating func tickUntilElectionTimeout() {
         for _ in 0..<(2 * core.options.electionTimeoutTicks) where core.role == .follower { step(.tick) }
     }
 
     /// Campaigns and wins with the vote of node 2. Requires `diskIsFast`.
     mutating func lead() {
-        runOutOfPatience()
+        tickUntilElectionTimeout()
         receive(.preVoteReply(VoteReply(granted: true)), term: core.term.rawValue + 1)
         receive(.voteReply(VoteReply(granted: true)), term: core.term.rawValue)
         sent.removeAll()

@@ -19,7 +19,7 @@ struct Coverage {
     var transferVotes = 0
     var leaseReads = 0
     var refusedChanges = 0
-    var cutConfigurations = 0
+    var truncatedConfigurations = 0
 
     mutating func count(_ effect: Effect) {
         switch effect {
@@ -45,7 +45,7 @@ struct Coverage {
             configurations += 1
             if configuration.isJoint { joints += 1 }
         case .removedFromCluster: removals += 1
-        case .apply, .contradiction: break
+        case .apply, .rollbackDetected: break
         }
     }
 
@@ -68,17 +68,17 @@ struct Coverage {
         sum.transferVotes += right.transferVotes
         sum.leaseReads += right.leaseReads
         sum.refusedChanges += right.refusedChanges
-        sum.cutConfigurations += right.cutConfigurations
+        sum.truncatedConfigurations += right.truncatedConfigurations
         return sum
     }
 
-    var leastOfMembers: Int {
+    var minimumMembershipCount: Int {
         min(
             min(configurations, removals, joints, promotions),
             min(transfers, transferVotes, refusedChanges))
     }
 
-    var least: Int {
+    var minimumCount: Int {
         min(truncations, resets, loads, snapshots, conflicts, readsServed, readsRefused, proposalsRefused, leaderships)
     }
 }

@@ -26,8 +26,8 @@ extension Dialogue {
             return try run(words.dropFirst().joined(separator: " "))
         }
         let numbers = try plain.map { try number($0, in: line) }
-        if try !runEvent(command, numbers, options, line), try !runSetting(command, numbers, options, line) {
-            try runQuestion(command, numbers, line)
+        if try !runEvent(command, numbers, options, line), try !runSetup(command, numbers, options, line) {
+            try runQuery(command, numbers, line)
         }
     }
 
@@ -60,12 +60,12 @@ extension Dialogue {
         case "tick":
             let node = try nodeIndex(numbers, in: line)
             for _ in 0..<(numbers.count > 1 ? numbers[1] : 1) {
-                event("tick of n\(node + 1)", isTold: false) { $0.tick(node) }
+                event("tick of n\(node + 1)", alwaysPrint: false) { $0.tick(node) }
             }
         case "rounds":
             let node = try nodeIndex(numbers, in: line)
             for _ in 0..<(numbers.count > 1 ? numbers[1] : 1) {
-                event("tick of n\(node + 1)", isTold: false) { $0.tick(node) }
+                event("tick of n\(node + 1)", alwaysPrint: false) { $0.tick(node) }
                 settle()
             }
         case "propose":
@@ -121,14 +121,14 @@ extension Dialogue {
                 deliver(offset)
             } else {
                 cluster.network.remove(at: offset)
-                if !isQuiet { say("lost: \(DialogueText.message(message))") }
+                if !isQuiet { emit("lost: \(DialogueText.message(message))") }
             }
         }
     }
 
     // MARK: Setup
 
-    private mutating func runSetting(
+    private mutating func runSetup(
         _ command: String, _ numbers: [Int], _ options: [String: String], _ line: String
     ) throws -> Bool {
         switch command {
@@ -151,7 +151,7 @@ extension Dialogue {
                 let node = try nodeIndex(numbers, position, in: line)
                 cluster.nodes[node].core.electionElapsedTicks = cluster.nodes[node].options.electionTimeoutTicks
             }
-        case "join": say("n\(cluster.startJoiner() + 1) knows no cluster yet")
+        case "join": emit("n\(cluster.startJoiner() + 1) knows no cluster yet")
         case "isolate": for position in numbers.indices { cluster.isolate(try nodeIndex(numbers, position, in: line)) }
         case "heal": cluster.heal()
         case "crash": cluster.crash(try nodeIndex(numbers, in: line))
@@ -182,21 +182,21 @@ extension Dialogue {
 
     // MARK: Queries
 
-    private mutating func runQuestion(_ command: String, _ numbers: [Int], _ line: String) throws {
+    private mutating func runQuery(_ command: String, _ numbers: [Int], _ line: String) throws {
         let nodeIndices =
             try numbers.isEmpty
             ? Array(cluster.nodes.indices) : numbers.indices.map { try nodeIndex(numbers, $0, in: line) }
         switch command {
-        case "status": for nodeIndex in nodeIndices { say(DialogueText.status(cluster.nodes[nodeIndex])) }
-        case "log": for nodeIndex in nodeIndices { say(DialogueText.log(cluster.nodes[nodeIndex])) }
+        case "status": for nodeIndex in nodeIndices { emit(DialogueText.status(cluster.nodes[nodeIndex])) }
+        case "log": for nodeIndex in nodeIndices { emit(DialogueText.log(cluster.nodes[nodeIndex])) }
         case "peers":
-            for nodeIndex in nodeIndices { for peer in DialogueText.peers(cluster.nodes[nodeIndex]) { say(peer) } }
+            for nodeIndex in nodeIndices { for peer in DialogueText.peers(cluster.nodes[nodeIndex]) { emit(peer) } }
         case "members":
             for nodeIndex in nodeIndices {
-                say("n\(nodeIndex + 1) \(DialogueText.configuration(cluster.nodes[nodeIndex].core.configuration))")
+                emit("n\(nodeIndex + 1) \(DialogueText.configuration(cluster.nodes[nodeIndex].core.configuration))")
             }
         case "network":
-            for message in cluster.network { say(DialogueText.message(message)) }
+            for message in cluster.network { emit(DialogueText.message(message)) }
         default: throw DialogueScript.Problem(description: "unknown command: \(line)")
         }
     }

@@ -17,12 +17,12 @@ struct Dialogue {
         }
     }
 
-    mutating func say(_ line: String) { output.append(line) }
+    mutating func emit(_ line: String) { output.append(line) }
 
     // MARK: Single events and their effects
 
     /// The values that one step can change, captured for comparison.
-    private struct Mark {
+    private struct Observation {
         var messages: Int
         var problems: Int
         var nodes:
@@ -32,21 +32,21 @@ struct Dialogue {
             )]
     }
 
-    private var mark: Mark {
-        Mark(
+    private var observation: Observation {
+        Observation(
             messages: cluster.network.count, problems: cluster.problems.count,
             nodes: cluster.nodes.map {
                 (
                     $0.roles.count, $0.configurations.count, $0.core.commit, $0.core.nextSequence, $0.ready.count,
-                    $0.readsRefused.count, $0.proposalsRefused.count, $0.snapshotsOwed.count, $0.wasToldOfRemoval
+                    $0.readsRefused.count, $0.proposalsRefused.count, $0.pendingSnapshots.count, $0.wasNotifiedOfRemoval
                 )
             })
     }
 
     /// Runs `body` and prints its effects below `title`. An event without effects is printed only if `alwaysPrint` is
     /// set.
-    mutating func event(_ title: String, isTold: Bool = true, _ body: (inout TestCluster) -> Void) {
-        let before = mark
+    mutating func event(_ title: String, alwaysPrint: Bool = true, _ body: (inout TestCluster) -> Void) {
+        let before = observation
         body(&cluster)
         var lines: [String] = []
         for nodeIndex in cluster.nodes.indices where nodeIndex < before.nodes.count {
@@ -55,7 +55,7 @@ struct Dialogue {
             }
         }
         let found = cluster.problems.dropFirst(before.problems).map { "BROKEN: \($0)" }
-        if !isQuiet && (isTold || !lines.isEmpty) { output += [title] + lines }
+        if !isQuiet && (alwaysPrint || !lines.isEmpty) { output += [title] + lines }
         output += found
     }
 
@@ -95,12 +95,12 @@ struct Dialogue {
                 if let reason = node.proposalsRefused[id] { lines.append("refuses proposal \(id): \(reason)") }
             }
         }
-        if node.snapshotsOwed.count > before.snapshots {
-            lines += node.snapshotsOwed.suffix(node.snapshotsOwed.count - before.snapshots).map {
+        if node.pendingSnapshots.count > before.snapshots {
+            lines += node.pendingSnapshots.suffix(node.pendingSnapshots.count - before.snapshots).map {
                 "owes \($0) a snapshot"
             }
         }
-        if node.wasToldOfRemoval && !before.isRemoved { lines.append("was removed") }
+        if node.wasNotifiedOfRemoval && !before.isRemoved { lines.append("was removed") }
         return lines
     }
 
@@ -113,12 +113,12 @@ struct Dialogue {
 
     mutating func write(_ nodeIndex: Int) {
         guard !cluster.nodes[nodeIndex].disk.waiting.isEmpty else { return }
-        event("\(cluster.nodes[nodeIndex].id) has written", isTold: false) { $0.write(nodeIndex) }
+        event("\(cluster.nodes[nodeIndex].id) has written", alwaysPrint: false) { $0.write(nodeIndex) }
     }
 
     mutating func apply(_ nodeIndex: Int) {
         guard let last = cluster.nodes[nodeIndex].toApply.last else { return }
-        event("\(cluster.nodes[nodeIndex].id) has applied \(last.index.rawValue)", isTold: false) {
+        event("\(cluster.nodes[nodeIndex].id) has applied \(last.index.rawValue)", alwaysPrint: false) {
             $0.apply(nodeIndex)
         }
     }
@@ -131,7 +131,7 @@ struct Dialogue {
     }
 
     mutating func sendSnapshot(_ nodeIndex: Int) {
-        guard let peer = cluster.nodes[nodeIndex].snapshotsOwed.first else { return }
+        guard let peer = cluster.nodes[nodeIndex].pendingSnapshots.first else { return }
         let position = DialogueText.position(cluster.nodes[nodeIndex].appliedPosition)
         event("\(cluster.nodes[nodeIndex].id) → \(peer) snapshot of \(position)") { $0.sendSnapshot(nodeIndex) }
     }
@@ -141,7 +141,8 @@ struct Dialogue {
         var worked = false
         for nodeIndex in cluster.nodes.indices where cluster.nodes[nodeIndex].isActive {
             let node = cluster.nodes[nodeIndex]
-            if node.disk.waiting.isEmpty && node.toApply.isEmpty && node.loads.isEmpty && node.snapshotsOwed.isEmpty {
+            if node.disk.waiting.isEmpty && node.toApply.isEmpty && node.loads.isEmpty && node.pendingSnapshots.isEmpty
+            {
                 continue
             }
             worked = true
@@ -162,6 +163,6 @@ struct Dialogue {
                 return
             }
         }
-        say("BROKEN: the cluster does not settle")
+        emit("BROKEN: the cluster does not settle")
     }
 }

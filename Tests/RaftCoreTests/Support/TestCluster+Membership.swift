@@ -14,7 +14,7 @@ extension TestCluster {
         let core = RaftCore(
             options: options, nodeID: id, configuration: .none, seed: random.next(),
             recovered: disk.recover(applied: disk.base))
-        nodes.append(TestNode(id: id, options: options, founding: .none, core: core, disk: disk))
+        nodes.append(TestNode(id: id, options: options, initialConfiguration: .none, core: core, disk: disk))
         for row in cut.indices { cut[row].append(false) }
         cut.append(Array(repeating: false, count: nodes.count))
         return nodes.count - 1
@@ -23,7 +23,7 @@ extension TestCluster {
     static func incarnation(of id: NodeID, generation: UInt64) -> UInt64 { id.rawValue * 1000 + generation }
 
     /// Restarts every node with a non-zero incarnation, as in a real cluster.
-    mutating func nameDirectories() {
+    mutating func assignIncarnations() {
         for nodeIndex in nodes.indices {
             nodes[nodeIndex].options.incarnation = TestCluster.incarnation(of: nodes[nodeIndex].id, generation: 1)
             nodes[nodeIndex].isRunning = false

@@ -39,7 +39,7 @@ struct TestCluster {
         let configuration = Configuration(voters: ids)
         self.options = options
         self.configuration = configuration
-        invariants = ClusterInvariants(founding: configuration)
+        invariants = ClusterInvariants(initialConfiguration: configuration)
         random = SplitMix64(seed: seed)
         cut = Array(repeating: Array(repeating: false, count: count), count: count)
         nodes = []
@@ -51,7 +51,7 @@ struct TestCluster {
             let core = RaftCore(
                 options: options, nodeID: id, configuration: configuration, seed: random.next(),
                 recovered: disk.recover(applied: position))
-            var node = TestNode(id: id, options: options, founding: configuration, core: core, disk: disk)
+            var node = TestNode(id: id, options: options, initialConfiguration: configuration, core: core, disk: disk)
             for entry in entries { node.apply(entry) }
             nodes.append(node)
         }
@@ -74,7 +74,7 @@ struct TestCluster {
             take(effect, from: nodeIndex)
         }
         let after = nodes[nodeIndex].core.history.newest
-        if after.index < before.index { coverage.cutConfigurations += 1 }
+        if after.index < before.index { coverage.truncatedConfigurations += 1 }
         if after.index > before.index && after.configuration.learners.count < before.configuration.learners.count
             && after.configuration.isJoint
         {
@@ -101,12 +101,13 @@ struct TestCluster {
         case .proposalsRefused(let proposals, let reason):
             for proposal in proposals { nodes[nodeIndex].proposalsRefused[proposal] = reason }
         case .loadEntries(let peer, let from, let bytesMax): nodes[nodeIndex].loads.append((peer, from, bytesMax))
-        case .sendSnapshot(let peer): nodes[nodeIndex].snapshotsOwed.append(peer)
+        case .sendSnapshot(let peer): nodes[nodeIndex].pendingSnapshots.append(peer)
         case .stateChanged(let role, let term, let leader):
             nodes[nodeIndex].roles.append(ReportedState(role: role, term: term, leader: leader))
         case .configurationChanged(let configuration): nodes[nodeIndex].configurations.append(configuration)
-        case .removedFromCluster: nodes[nodeIndex].wasToldOfRemoval = true
-        case .contradiction(let contradiction): problems.append("\(nodes[nodeIndex].id) would stop: \(contradiction)")
+        case .removedFromCluster: nodes[nodeIndex].wasNotifiedOfRemoval = true
+        case .rollbackDetected(let contradiction):
+            problems.append("\(nodes[nodeIndex].id) would stop: \(contradiction)")
         }
     }
 
@@ -167,8 +168,8 @@ struct TestCluster {
     /// Performs one pending snapshot transfer immediately: copies the state machine, installs it and notifies both
     /// cores.
     mutating func sendSnapshot(_ nodeIndex: Int, fails: Bool = false) {
-        guard nodes[nodeIndex].isActive, !nodes[nodeIndex].snapshotsOwed.isEmpty else { return }
-        let peer = nodes[nodeIndex].snapshotsOwed.removeFirst()
+        guard nodes[nodeIndex].isActive, !nodes[nodeIndex].pendingSnapshots.isEmpty else { return }
+        let peer = nodes[nodeIndex].pendingSnapshots.removeFirst()
         let target = self.nodeIndex(of: peer)
         let position = nodes[nodeIndex].appliedPosition
         let isReachable = nodes[target].isActive && !cut[nodeIndex][target] && !cut[target][nodeIndex]
@@ -205,7 +206,7 @@ struct TestCluster {
         nodes[nodeIndex].disk.waiting.removeAll()
         nodes[nodeIndex].toApply.removeAll()
         nodes[nodeIndex].loads.removeAll()
-        nodes[nodeIndex].snapshotsOwed.removeAll()
+        nodes[nodeIndex].pendingSnapshots.removeAll()
         check()
     }
 
@@ -214,10 +215,11 @@ struct TestCluster {
         let recovered = nodes[nodeIndex].disk.recover(
             applied: nodes[nodeIndex].appliedPosition, configuration: nodes[nodeIndex].appliedConfiguration)
         nodes[nodeIndex].core = RaftCore(
-            options: nodes[nodeIndex].options, nodeID: nodes[nodeIndex].id, configuration: nodes[nodeIndex].founding,
+            options: nodes[nodeIndex].options, nodeID: nodes[nodeIndex].id,
+            configuration: nodes[nodeIndex].initialConfiguration,
             seed: random.next(), recovered: recovered)
         nodes[nodeIndex].isRunning = true
-        nodes[nodeIndex].wasToldOfRemoval = false
+        nodes[nodeIndex].wasNotifiedOfRemoval = false
         nodes[nodeIndex].ticksGiven = clock(nodeIndex) / nodes[nodeIndex].options.tickNanoseconds
         nodes[nodeIndex].incarnation += 1
         check()
@@ -243,8 +245,8 @@ struct TestCluster {
         let read = ReadID(nextRead)
         nextRead += 1
         readFloor[read] = invariants.committedThrough
-        if byLease && nodes[nodeIndex].core.leaseIsValid { coverage.leaseReads += 1 }
-        step(nodeIndex, byLease ? .leaseRead(read) : .read(read))
+        if byLease && nodes[nodeIndex].core.leaderLeaseIsValid { coverage.leaseReads += 1 }
+        step(nodeIndex, byLease ? .leaderLeaseRead(read) : .read(read))
         return read
     }
 
@@ -268,7 +270,7 @@ struct TestCluster {
         for nodeIndex in nodes.indices where nodes[nodeIndex].isActive {
             let node = nodes[nodeIndex]
             let isIdle =
-                node.disk.waiting.isEmpty && node.toApply.isEmpty && node.loads.isEmpty && node.snapshotsOwed.isEmpty
+                node.disk.waiting.isEmpty && node.toApply.isEmpty && node.loads.isEmpty && node.pendingSnapshots.isEmpty
             if isIdle { continue }
             worked = true
             write(nodeIndex)
@@ -312,7 +314,7 @@ struct TestCluster {
         if nodes[nodeIndex].core.role != .leader { problems.append("\(nodes[nodeIndex].id) did not become leader") }
     }
 
-    var leaderPlace: Int? {
+    var leaderIndex: Int? {
         var best: Int?
         for nodeIndex in nodes.indices where nodes[nodeIndex].isRunning && nodes[nodeIndex].core.role == .leader {
             if best.map({ nodes[nodeIndex].core.term > nodes[$0].core.term }) ?? true { best = nodeIndex }

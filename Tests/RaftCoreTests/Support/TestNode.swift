@@ -9,7 +9,7 @@ struct TestNode {
     var incarnation: UInt64 = 1
     /// The options that the node starts with, including its limits and incarnation.
     var options: CoreOptions
-    var founding: Configuration
+    var initialConfiguration: Configuration
     /// The last applied configuration. It is part of the state machine.
     var appliedConfiguration: LoggedConfiguration?
     /// The node's clock reads `offset + real time × rate`.
@@ -24,10 +24,10 @@ struct TestNode {
     var appliedProposals: [ProposalID] = []
     var toApply: [Entry] = []
     var loads: [(peer: NodeID, from: LogIndex, bytesMax: Int)] = []
-    var snapshotsOwed: [NodeID] = []
+    var pendingSnapshots: [NodeID] = []
     var roles: [ReportedState] = []
     var configurations: [Configuration] = []
-    var wasToldOfRemoval = false
+    var wasNotifiedOfRemoval = false
     var ready: [ReadID: LogIndex] = [:]
     var readsRefused: [ReadID: RefusalReason] = [:]
     var proposalsRefused: [ProposalID: RefusalReason] = [:]
@@ -36,10 +36,10 @@ struct TestNode {
     var applied: LogIndex { LogIndex(UInt64(digests.count)) }
     var appliedPosition: LogPosition { LogPosition(index: applied, term: appliedTerms.last ?? .zero) }
 
-    init(id: NodeID, options: CoreOptions, founding: Configuration, core: RaftCore, disk: SimulatedDisk) {
+    init(id: NodeID, options: CoreOptions, initialConfiguration: Configuration, core: RaftCore, disk: SimulatedDisk) {
         self.id = id
         self.options = options
-        self.founding = founding
+        self.initialConfiguration = initialConfiguration
         self.core = core
         self.disk = disk
     }

@@ -151,7 +151,7 @@ struct CorruptionTests {
     }
 
     @Test("invalid content with valid checksums is rejected with a reason, without skipping or crashing")
-    func nonsense() throws {
+    func invalidContent() throws {
         let max = UInt64.max
         let cases: [(UInt8, UInt64, UInt32, [UInt8], String)] = [
             (9, 1, 0, [], "record type 9 is unknown"),
@@ -175,7 +175,7 @@ struct CorruptionTests {
     }
 
     @Test("bug 64: an empty or zeroed segment file is rejected by name", arguments: [0, 100, 4096, 8192])
-    func blankFile(bytes: Int) throws {
+    func zeroedFile(bytes: Int) throws {
         let disk = try filledDisk()
         let name = try lastSegment(disk)
         disk.setContent(of: name, to: [UInt8](repeating: 0, count: bytes))

@@ -9,7 +9,7 @@ struct DirectoryRebuildTests {
     private static let cluster = testIdentity.clusterID
 
     /// Creates a data directory for node 1 with a non-empty log and a file in `store/`.
-    private func used(_ directory: borrowing TemporaryDirectory) throws -> String {
+    private func usedDirectory(_ directory: borrowing TemporaryDirectory) throws -> String {
         let path = directory.path + "/node"
         let disk = try PosixDisk(path: path + "/log")
         let log = try makeLog(on: disk, count: 5)
@@ -36,10 +36,10 @@ struct DirectoryRebuildTests {
     @Test("the old directory is renamed unchanged, and the new one has a new id and incarnation")
     func rebuilds() throws {
         let directory = TemporaryDirectory()
-        let path = try used(directory)
+        let path = try usedDirectory(directory)
         let before = try files(path)
         let outcome = try rebuild(path)
-        #expect(outcome.setAside == path + ".damaged-1")
+        #expect(outcome.quarantinedPath == path + ".damaged-1")
         #expect(outcome.old == testIdentity)
         #expect(outcome.new == LogIdentity(clusterID: Self.cluster, nodeID: NodeID(4), incarnation: 99))
         #expect(try files(path + ".damaged-1") == before)
@@ -52,16 +52,16 @@ struct DirectoryRebuildTests {
     @Test("a directory can be rebuilt repeatedly, with a corrupt meta file, an empty segment or no log")
     func anyDamage() throws {
         let directory = TemporaryDirectory()
-        let path = try used(directory)
+        let path = try usedDirectory(directory)
         try Data("nonsense".utf8).write(to: URL(fileURLWithPath: path + "/log/meta"))
         let first = try rebuild(path + "/")
-        #expect(first.old == nil && first.setAside == path + ".damaged-1")
+        #expect(first.old == nil && first.quarantinedPath == path + ".damaged-1")
         let segment = try #require(try segmentNames(try PosixDisk(path: path + "/log", access: .inspect)).first)
         try Data().write(to: URL(fileURLWithPath: path + "/log/" + segment))
         let second = try rebuild(path, node: 5)
-        #expect(second.setAside == path + ".damaged-2" && second.old?.nodeID == NodeID(4))
+        #expect(second.quarantinedPath == path + ".damaged-2" && second.old?.nodeID == NodeID(4))
         try FileManager.default.removeItem(atPath: path + "/log")
-        #expect(try rebuild(path, node: 6).setAside == path + ".damaged-3")
+        #expect(try rebuild(path, node: 6).quarantinedPath == path + ".damaged-3")
         #expect(
             try FileManager.default.contentsOfDirectory(atPath: directory.path).sorted()
                 == ["node", "node.damaged-1", "node.damaged-2", "node.damaged-3"])
@@ -70,13 +70,13 @@ struct DirectoryRebuildTests {
     @Test(arguments: ["log", "store"])
     func `a subdirectory linked to another disk is quarantined on that disk`(_ part: String) throws {
         let directory = TemporaryDirectory()
-        let path = try used(directory)
+        let path = try usedDirectory(directory)
         let (log, store) = (try files(path + "/log"), try files(path + "/store"))
         let volume = directory.path + "/volume"
         try FileManager.default.moveItem(atPath: "\(path)/\(part)", toPath: volume)
         try FileManager.default.createSymbolicLink(atPath: "\(path)/\(part)", withDestinationPath: volume)
-        #expect(try rebuild(path).setAside == path + "/damaged-1")
-        #expect(try rebuild(path, node: 5).setAside == path + "/damaged-2")
+        #expect(try rebuild(path).quarantinedPath == path + "/damaged-1")
+        #expect(try rebuild(path, node: 5).quarantinedPath == path + "/damaged-2")
         for (name, before) in [("log", log), ("store", store)] {
             #expect(
                 try files(URL(fileURLWithPath: "\(path)/damaged-1/\(name)").resolvingSymlinksInPath().path) == before)
@@ -88,14 +88,14 @@ struct DirectoryRebuildTests {
     @Test("a rebuild that is interrupted after any step gives the same result when repeated")
     func resumes() throws {
         let directory = TemporaryDirectory()
-        let path = try used(directory)
+        let path = try usedDirectory(directory)
         // 1. Only the rename was done.
-        #expect(try DirectorySetAside.run(path) == path + ".damaged-1")
+        #expect(try DirectoryQuarantine.run(path) == path + ".damaged-1")
         let outcome = try rebuild(path)
-        #expect(outcome.setAside == nil && outcome.new.nodeID == NodeID(4))
+        #expect(outcome.quarantinedPath == nil && outcome.new.nodeID == NodeID(4))
         // 2. The whole rebuild was done.
         let again = try rebuild(path, draw: 1_000)
-        #expect(again.new == outcome.new && again.setAside == nil, "the incarnation is generated only once")
+        #expect(again.new == outcome.new && again.quarantinedPath == nil, "the incarnation is generated only once")
         // 3. The node has run since, so its id counts as used.
         do {
             let disk = try PosixDisk(path: path + "/log")
@@ -110,7 +110,7 @@ struct DirectoryRebuildTests {
     @Test("bug 9: the old id, another cluster and a directory in use are rejected before anything is moved")
     func refusals() throws {
         let directory = TemporaryDirectory()
-        let path = try used(directory)
+        let path = try usedDirectory(directory)
         let before = try files(path)
         guard case .invalidRequest = logError({ () throws(LogError) in _ = try rebuild(path, node: 1) }) else {
             Issue.record("the old id was accepted")

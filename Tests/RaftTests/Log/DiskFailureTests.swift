@@ -151,7 +151,7 @@ struct DiskFailureTests {
     private func marks(low: UInt64?, resume: UInt64?, check: Int = 1) -> LogOptions {
         var options = smallOptions()
         options.storageLowBytes = low
-        options.storageRoomBytes = resume
+        options.storageResumeBytes = resume
         options.storageCheckBytes = check
         return options
     }

@@ -11,14 +11,14 @@ struct IdentityTests {
     private func identity(
         _ disk: MemoryDisk, node: UInt64 = 1, cluster: [UInt8] = cluster, draw: UInt64 = 77
     ) throws(LogError) -> LogIdentity {
-        try LogIdentity.readOrFound(disk: disk, clusterID: cluster, nodeID: NodeID(node), random: { draw })
+        try LogIdentity.readOrCreate(disk: disk, clusterID: cluster, nodeID: NodeID(node), random: { draw })
     }
     private func open(_ disk: MemoryDisk, _ identity: LogIdentity) throws(LogError) {
         _ = try WriteAheadLog.open(disk: disk, identity: identity, options: smallOptions())
     }
 
     @Test("an empty directory gets a random incarnation and keeps it on later starts")
-    func drawnOnce() throws {
+    func generatedOnce() throws {
         let disk = MemoryDisk()
         let created = try identity(disk, draw: 0xDEAD_BEEF_0000_0001)
         #expect(created.incarnation == 0xDEAD_BEEF_0000_0001)
@@ -38,7 +38,7 @@ struct IdentityTests {
     @Test("an incarnation is never zero, and a random source that returns only zero is an error")
     func neverZero() throws {
         var draws: [UInt64] = [0, 0, 3]
-        let created = try LogIdentity.readOrFound(
+        let created = try LogIdentity.readOrCreate(
             disk: MemoryDisk(), clusterID: Self.cluster, nodeID: NodeID(1), random: { draws.removeFirst() })
         #expect(created.incarnation == 3)
         let error = logError { () throws(LogError) in _ = try identity(MemoryDisk(), draw: 0) }
@@ -72,7 +72,7 @@ struct IdentityTests {
         arguments: [
             UnsyncedFate.lost, .kept, .torn(seed: 1), .torn(seed: 2), .torn(seed: 3),
         ])
-    func cutFounding(fate: UnsyncedFate) throws {
+    func interruptedCreation(fate: UnsyncedFate) throws {
         var cuts = 0
         for step in 0..<14 {
             let disk = MemoryDisk()

@@ -64,7 +64,7 @@ struct InspectionTests {
     }
 
     @Test("a torn tail, a flipped bit and an empty directory are each diagnosed without changing a file")
-    func verdicts() throws {
+    func checkResults() throws {
         let disk = MemoryDisk()
         let log = try makeLog(on: disk, count: 50, bytes: 100)
         try log.append([request([makeEntry(51, bytes: 1200)])])

@@ -85,7 +85,7 @@ struct PosixDiskTests {
     }
 
     @Test("the real disk and the in-memory disk behave the same", arguments: [false, true])
-    func alike(isReal: Bool) throws {
+    func sameBehaviour(isReal: Bool) throws {
         let directory = TemporaryDirectory()
         let disk: any Disk = isReal ? try PosixDisk(path: directory.path) : MemoryDisk()
         func number(_ body: () throws(DiskError) -> Void) -> Int32? {
@@ -134,7 +134,7 @@ struct PosixDiskTests {
     }
 
     @Test("the in-memory disk loses unsynced content, lengths and names in a power cut")
-    func twinForgets() throws {
+    func memoryDiskLosesUnsyncedData() throws {
         let disk = MemoryDisk()
         let file = try disk.open("a", mode: .createNew)
         try file.write([1], atBytes: 0)
@@ -154,7 +154,7 @@ struct PosixDiskTests {
     }
 
     @Test("a torn write leaves some sectors, the same ones for the same seed")
-    func twinTears() throws {
+    func memoryDiskTearsWrites() throws {
         func result(_ seed: UInt64) throws -> [UInt8] {
             let disk = MemoryDisk()
             let file = try disk.open("a", mode: .createNew)

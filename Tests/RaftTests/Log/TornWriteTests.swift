@@ -187,20 +187,20 @@ struct TornWriteTests {
 
 @Suite("Recovery table")
 struct RecoveryTableTests {
-    private var allFacts: [RecoveryFacts] {
+    private var allObservations: [RecoveryObservations] {
         (0..<512).map { bits in
             func bit(_ number: Int) -> Bool { bits >> number & 1 == 1 }
-            return RecoveryFacts(
+            return RecoveryObservations(
                 isLastSegment: bit(0), isZeroToEnd: bit(1), hasOpenBatch: bit(2), hasLaterBatch: bit(3),
-                isBelowKnownDurable: bit(4), exceedsBatch: bit(5), isSectorShaped: bit(6), isCutShort: bit(7),
-                isNonsense: bit(8))
+                isBelowKnownDurable: bit(4), exceedsBatch: bit(5), hasUnwrittenSector: bit(6), isCutShort: bit(7),
+                hasInvalidContent: bit(8))
         }
     }
 
     @Test("every combination of observations matches a row, and every row is used")
     func isTotal() {
         var used = Set<Int>()
-        for observed in allFacts {
+        for observed in allObservations {
             let row = RecoveryTable.rows.firstIndex { $0.matches(observed) }
             #expect(row != nil, "\(observed)")
             if let row { used.insert(row) }
@@ -210,20 +210,23 @@ struct RecoveryTableTests {
 
     @Test("a tail counts as torn only if an interrupted write explains every observation")
     func tornIsRare() {
-        for observed in allFacts where RecoveryTable.decide(observed) == .torn {
+        for observed in allObservations where RecoveryTable.decide(observed) == .torn {
             #expect(observed.isLastSegment && !observed.hasLaterBatch && !observed.isBelowKnownDurable)
-            #expect(!observed.exceedsBatch && !observed.isNonsense && (observed.isSectorShaped || observed.isCutShort))
+            #expect(
+                !observed.exceedsBatch && !observed.hasInvalidContent
+                    && (observed.hasUnwrittenSector || observed.isCutShort))
             #expect(!observed.isZeroToEnd || observed.hasOpenBatch)
         }
     }
 
     @Test("a segment ends cleanly only if no batch is incomplete and only zeros follow")
     func cleanIsClean() {
-        for observed in allFacts {
+        for observed in allObservations {
             switch RecoveryTable.decide(observed) {
             case .clean, .endsBeforeState:
                 #expect(
-                    observed.isLastSegment && observed.isZeroToEnd && !observed.hasOpenBatch && !observed.isNonsense)
+                    observed.isLastSegment && observed.isZeroToEnd && !observed.hasOpenBatch
+                        && !observed.hasInvalidContent)
                 #expect((RecoveryTable.decide(observed) == .endsBeforeState) == observed.isBelowKnownDurable)
             case .nextSegment:
                 #expect(!observed.isLastSegment && observed.isZeroToEnd && !observed.hasOpenBatch)

@@ -16,7 +16,7 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
 
 @Suite struct ApplierTests {
     @Test func `queued entries are applied in order, in transactions of a bounded number of entries`() {
-        let fixture = ApplierBench { $0.applyBatchCountMax = 4 }
+        let fixture = ApplierFixture { $0.applyBatchCountMax = 4 }
         fixture.submit(entries(1...3), entries(4...10))
         fixture.run()
         #expect(fixture.machine.batches.map(\.indexes) == [[1, 2, 3, 4], [5, 6, 7, 8], [9, 10]])
@@ -24,7 +24,7 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
     }
 
     @Test func `an open transaction is ended at its deadline and when the node stops`() {
-        let fixture = ApplierBench { $0.openTransactionNanosecondsMax = 1_000_000 }
+        let fixture = ApplierFixture { $0.openTransactionNanosecondsMax = 1_000_000 }
         fixture.machine.leavesOpen = true
         fixture.submit(entries(1...3))
         fixture.run(900_000)
@@ -38,41 +38,41 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
     }
 
     @Test func `housekeeping runs after three idle intervals, and a checkpoint follows if the state shrank`() {
-        let fixture = ApplierBench()
+        let fixture = ApplierFixture()
         fixture.submit(entries(1...100))
         fixture.run()
         func pass(intervals: Int) {
             for _ in 0..<intervals {
-                fixture.submit(.tidy, .tidy)
+                fixture.submit(.housekeeping, .housekeeping)
                 fixture.run()
             }
         }
         pass(intervals: 3)
-        #expect(fixture.machine.tidyCount == 0)
+        #expect(fixture.machine.housekeepingCount == 0)
         pass(intervals: 1)
-        #expect(fixture.machine.tidyCount == 1 && fixture.checkpointed.isEmpty)
-        fixture.machine.tidyResult = .success(true)
+        #expect(fixture.machine.housekeepingCount == 1 && fixture.checkpointed.isEmpty)
+        fixture.machine.housekeepingResult = .success(true)
         pass(intervals: 1)
         #expect(fixture.checkpointed == [100])
-        fixture.machine.tidyResult = .failure(StateMachineError("no", isWantOfRoom: true))
+        fixture.machine.housekeepingResult = .failure(StateMachineError("no", isDiskFull: true))
         pass(intervals: 2)
-        #expect(fixture.machine.tidyCount == 3 && fixture.failures.isEmpty)
+        #expect(fixture.machine.housekeepingCount == 3 && fixture.failures.isEmpty)
     }
 
     @Test func `an interval with a few slow entries does not count as idle`() {
-        var detector = QuietWatch(NodeOptions())
+        var detector = IdleDetector(NodeOptions())
         let results = (1...7).map { second in
-            detector.noteApplied(entries: 1, nanoseconds: second <= 4 ? 500_000_000 : 1_000)
-            return detector.look(nowNanoseconds: UInt64(second) * 1_000_000_000)
+            detector.recordApplied(entries: 1, nanoseconds: second <= 4 ? 500_000_000 : 1_000)
+            return detector.check(nowNanoseconds: UInt64(second) * 1_000_000_000)
         }
         #expect(results.firstIndex(of: true) == 6)
     }
 
     @Test(arguments: [true, false])
     func `a failure to end a transaction is retried on a full disk, otherwise stops the node`(isDiskFull: Bool) {
-        let fixture = ApplierBench()
+        let fixture = ApplierFixture()
         fixture.machine.leavesOpen = true
-        fixture.machine.endError = StateMachineError("no", isWantOfRoom: isDiskFull)
+        fixture.machine.endError = StateMachineError("no", isDiskFull: isDiskFull)
         fixture.submit(entries(1...3))
         fixture.run()
         #expect(fixture.failures.isEmpty == isDiskFull && fixture.machine.hasOpenTransaction)
@@ -82,14 +82,14 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
     }
 
     @Test func `compressed commands count at their full size`() {
-        let fixture = ApplierBench { $0.applyBatchBytesMax = 100_000 }
+        let fixture = ApplierFixture { $0.applyBatchBytesMax = 100_000 }
         fixture.submit(entries(1...5, bytes: 60_000))
         fixture.run()
         #expect(fixture.applied == [2, 4, 5])
     }
 
     @Test func `entries that the state machine does not take go into the next transaction`() {
-        let fixture = ApplierBench()
+        let fixture = ApplierFixture()
         fixture.machine.takenCountMax = 2
         fixture.submit(entries(1...5))
         fixture.run()
@@ -98,7 +98,7 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
 
     @Test func `a transaction ends when it reaches its byte limit`() {
         let cost = 100 + 48
-        let fixture = ApplierBench { $0.applyBatchBytesMax = 2 * cost }
+        let fixture = ApplierFixture { $0.applyBatchBytesMax = 2 * cost }
         let noise = (0..<8).map { number in
             Entry(
                 index: LogIndex(UInt64(number + 1)), term: Term(1), kind: .noop, proposal: .none,
@@ -110,7 +110,7 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
     }
 
     @Test func `a requested checkpoint covers everything queued before it`() {
-        let fixture = ApplierBench { $0.checkpointBytes = 1_000_000 }
+        let fixture = ApplierFixture { $0.checkpointBytes = 1_000_000 }
         fixture.submit(entries(1...3), .checkpoint, entries(4...5))
         fixture.run()
         #expect(fixture.machine.checkpoints == [3] && fixture.checkpointed == [3])
@@ -118,7 +118,7 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
     }
 
     @Test func `bug 56: entries covered by an installed snapshot are skipped, and later ones follow it`() {
-        let fixture = ApplierBench()
+        let fixture = ApplierFixture()
         fixture.submit(entries(1...5))
         fixture.install(20)
         fixture.submit(entries(6...10))
@@ -130,7 +130,7 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
     }
 
     @Test func `bug 55: a snapshot at or below the applied index is not installed`() {
-        let fixture = ApplierBench()
+        let fixture = ApplierFixture()
         fixture.submit(entries(1...5))
         fixture.install(5)
         fixture.install(4)
@@ -140,10 +140,10 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
     }
 
     @Test func `a pinned snapshot includes the entries queued before it, but not later ones`() {
-        let fixture = ApplierBench()
+        let fixture = ApplierFixture()
         fixture.wait(1_000)
         fixture.submit(entries(1...5), .prepareSnapshot(peer: NodeID(2)), entries(6...7))
-        fixture.run(ApplierBench.laneNanosecondsMax)
+        fixture.run(ApplierFixture.queueDelayNanosecondsMax)
         #expect(fixture.indexes == [1, 2, 3, 4, 5], "the applier does not linger when a snapshot is requested")
         #expect(fixture.events == ["pinned for 2"])
         fixture.run()
@@ -151,7 +151,7 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
     }
 
     @Test func `a checkpoint is taken after enough bytes and reports the index it covers`() {
-        let fixture = ApplierBench {
+        let fixture = ApplierFixture {
             $0.checkpointBytes = 10 * 50
             $0.applyBatchCountMax = 1
         }
@@ -164,52 +164,52 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
     // MARK: Lingering
 
     @Test func `the applier does not linger for a single client or when lingering is disabled`() {
-        let alone = ApplierBench()
+        let alone = ApplierFixture()
         alone.wait(1)
         alone.submit(entries(1...1))
-        alone.run(ApplierBench.laneNanosecondsMax)
+        alone.run(ApplierFixture.queueDelayNanosecondsMax)
         #expect(alone.indexes == [1])
-        let off = ApplierBench { $0.applyLingerNanosecondsPerWaiter = 0 }
+        let off = ApplierFixture { $0.applyLingerNanosecondsPerWaiter = 0 }
         off.wait(500)
         off.submit(entries(1...1))
-        off.run(ApplierBench.laneNanosecondsMax)
+        off.run(ApplierFixture.queueDelayNanosecondsMax)
         #expect(off.indexes == [1])
     }
 
     @Test func `a waiting read ends lingering, whether it arrives before or after the entries`() throws {
-        let after = ApplierBench()
+        let after = ApplierFixture()
         after.wait(500)
         after.submit(entries(1...2))
-        after.run(ApplierBench.laneNanosecondsMax)
+        after.run(ApplierFixture.queueDelayNanosecondsMax)
         #expect(after.indexes == [])
         after.submit(.hurry)
-        after.run(ApplierBench.laneNanosecondsMax)
+        after.run(ApplierFixture.queueDelayNanosecondsMax)
         #expect(after.indexes == [1, 2])
 
-        let before = ApplierBench()
+        let before = ApplierFixture()
         before.wait(500)
         let read = try #require(before.waiters.addRead(deadlineNanoseconds: .max) { _ in })
         #expect(before.waiters.readReady([read], index: LogIndex(1)))
         before.submit(entries(1...2))
-        before.run(ApplierBench.laneNanosecondsMax)
+        before.run(ApplierFixture.queueDelayNanosecondsMax)
         #expect(before.indexes == [1, 2])
     }
 
     @Test func `lingering ends when there are as many entries as waiting clients`() {
-        let fixture = ApplierBench()
+        let fixture = ApplierFixture()
         fixture.wait(3)
         fixture.submit(entries(1...2))
-        fixture.run(ApplierBench.laneNanosecondsMax)
+        fixture.run(ApplierFixture.queueDelayNanosecondsMax)
         #expect(fixture.indexes == [])
         fixture.submit(entries(3...3))
-        fixture.run(ApplierBench.laneNanosecondsMax)
+        fixture.run(ApplierFixture.queueDelayNanosecondsMax)
         #expect(fixture.indexes == [1, 2, 3])
     }
 
     /// With random arrival times and a changing number of clients, every entry is applied within the linger limit.
     @Test(arguments: 1...8)
     func `no entry waits longer than the linger limit`(seed: Int) {
-        let fixture = ApplierBench()
+        let fixture = ApplierFixture()
         let options = NodeOptions()
         var random = SplitMix64(seed: UInt64(seed))
         var arrivals: [UInt64: UInt64] = [:]
@@ -226,9 +226,9 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
             }
             fixture.run(random.between(1, 3_000_000))
         }
-        fixture.run(options.applyLingerNanosecondsMax + 2 * ApplierBench.laneNanosecondsMax)
+        fixture.run(options.applyLingerNanosecondsMax + 2 * ApplierFixture.queueDelayNanosecondsMax)
         #expect(fixture.indexes == Array(1..<next))
-        let bound = options.applyLingerNanosecondsMax + 2 * ApplierBench.laneNanosecondsMax
+        let bound = options.applyLingerNanosecondsMax + 2 * ApplierFixture.queueDelayNanosecondsMax
         for batch in fixture.machine.batches {
             for index in batch.indexes { #expect(batch.atNanoseconds - (arrivals[index] ?? 0) <= bound) }
         }
@@ -238,17 +238,17 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
     // MARK: Stopping and failures
 
     @Test func `finishing applies the entries that are still queued`() {
-        let fixture = ApplierBench()
+        let fixture = ApplierFixture()
         fixture.wait(500)
         fixture.submit(entries(1...2))
         fixture.finish()
-        fixture.run(2 * ApplierBench.laneNanosecondsMax)
+        fixture.run(2 * ApplierFixture.queueDelayNanosecondsMax)
         #expect(fixture.indexes == [1, 2])
         #expect(fixture.finished == 1)
     }
 
     @Test func `bug 54: a failed apply is reported once and stops all further applies and checkpoints`() {
-        let fixture = ApplierBench()
+        let fixture = ApplierFixture()
         fixture.machine.applyError = StateMachineError("disk full")
         fixture.submit(entries(1...2))
         fixture.run()
@@ -266,7 +266,7 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
     }
 
     @Test func `a snapshot that is refused before anything changed leaves the node running`() {
-        let fixture = ApplierBench()
+        let fixture = ApplierFixture()
         fixture.machine.installError = StateMachineError("wrong digest")
         fixture.install(20)
         fixture.submit(entries(1...2))
@@ -277,7 +277,7 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
     }
 
     @Test func `bug 54: a snapshot install that fails midway stops the node`() {
-        let fixture = ApplierBench()
+        let fixture = ApplierFixture()
         fixture.machine.installError = StateMachineError("cannot sync CURRENT", leavesStateInDoubt: true)
         fixture.install(20)
         fixture.submit(entries(1...2))
@@ -289,7 +289,7 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
     // MARK: Configurations
 
     @Test func `a configuration is passed on unchanged, a no-op empty and a command decompressed`() {
-        let fixture = ApplierBench()
+        let fixture = ApplierFixture()
         let configuration = Configuration(voters: [NodeID(1), NodeID(2)]).encode()
         let command = [UInt8](repeating: 5, count: 400)
         fixture.submit(
@@ -306,7 +306,7 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
     }
 
     @Test func `bug 32: installing a snapshot reports the configuration that it contains`() {
-        let fixture = ApplierBench()
+        let fixture = ApplierFixture()
         let configuration = Configuration(voters: [NodeID(4)])
         fixture.machine.installedConfiguration = AppliedConfiguration(
             index: LogIndex(17), bytes: configuration.encode())
@@ -316,7 +316,7 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
     }
 
     @Test func `an installed snapshot with an undecodable configuration stops the node`() {
-        let fixture = ApplierBench()
+        let fixture = ApplierFixture()
         fixture.machine.installedConfiguration = AppliedConfiguration(index: LogIndex(17), bytes: [200])
         fixture.install(20)
         fixture.submit(entries(21...22))

@@ -59,7 +59,7 @@ import Testing
         #expect(cluster.violations() == [])
     }
 
-    @Test func aBuildThatWasPutBackStopsWithWordsAndTheOthersGoOn() throws {
+    @Test func aDowngradedNodeStopsWithAnErrorAndTheOthersContinue() throws {
         let cluster = try Self.cluster(olderBuilds: [])
         #expect(cluster.run(forNanoseconds: 10_000_000_000) { Self.level(cluster) == 1 })
         let leader = try #require(cluster.leader)
@@ -74,7 +74,7 @@ import Testing
         #expect(stop.reason.contains("feature level 1, but this build supports at most 0: start a newer build"))
         cluster.propose(Array("two of three".utf8), on: leader)
         #expect(cluster.run(forNanoseconds: 5_000_000_000) { !cluster.acknowledged.isEmpty })
-        #expect(cluster.cluster.watch.violations == [])
+        #expect(cluster.cluster.monitor.violations == [])
         #expect(cluster.failures.count == 1)
     }
 }

@@ -24,34 +24,42 @@ import Testing
         var applied: LogPosition
         var installed: LogPosition
         /// Whether the log needs a reset, or nil if recovery must fail with a message that starts with `error`.
-        var owed: Bool?
+        var needsReset: Bool?
         var error = ""
         var testDescription: String { name }
     }
     static let rows: [Row] = [
-        Row(name: "state at the end of the log", applied: at(20, 4), installed: .zero, owed: false),
-        Row(name: "state inside the log", applied: at(14, 2), installed: .zero, owed: false),
-        Row(name: "state at the base of the log", applied: at(10, 2), installed: .zero, owed: false),
-        Row(name: "state installed inside a log that matches", applied: at(16, 4), installed: at(16, 4), owed: false),
-        Row(name: "state applied beyond an install", applied: at(18, 4), installed: at(12, 2), owed: false),
-        Row(name: "install beyond the end of the log", applied: at(33, 6), installed: at(33, 6), owed: true),
-        Row(name: "install one beyond the end of the log", applied: at(21, 4), installed: at(21, 4), owed: true),
-        Row(name: "install where the log has another term", applied: at(15, 3), installed: at(15, 3), owed: true),
-        Row(name: "install at the end, another term", applied: at(20, 5), installed: at(20, 5), owed: true),
-        Row(name: "state before the log", applied: at(9, 2), installed: .zero, owed: nil, error: "the log begins"),
-        Row(name: "empty state before the log", applied: .zero, installed: .zero, owed: nil, error: "the log begins"),
+        Row(name: "state at the end of the log", applied: at(20, 4), installed: .zero, needsReset: false),
+        Row(name: "state inside the log", applied: at(14, 2), installed: .zero, needsReset: false),
+        Row(name: "state at the base of the log", applied: at(10, 2), installed: .zero, needsReset: false),
         Row(
-            name: "install before the log", applied: at(9, 2), installed: at(9, 2), owed: nil, error: "the log begins"),
-        Row(name: "log behind the state", applied: at(21, 4), installed: .zero, owed: nil, error: "the log ends"),
+            name: "state installed inside a log that matches", applied: at(16, 4), installed: at(16, 4),
+            needsReset: false),
+        Row(name: "state applied beyond an install", applied: at(18, 4), installed: at(12, 2), needsReset: false),
+        Row(name: "install beyond the end of the log", applied: at(33, 6), installed: at(33, 6), needsReset: true),
+        Row(name: "install one beyond the end of the log", applied: at(21, 4), installed: at(21, 4), needsReset: true),
+        Row(name: "install where the log has another term", applied: at(15, 3), installed: at(15, 3), needsReset: true),
+        Row(name: "install at the end, another term", applied: at(20, 5), installed: at(20, 5), needsReset: true),
+        Row(
+            name: "state before the log", applied: at(9, 2), installed: .zero, needsReset: nil, error: "the log begins"),
+        Row(
+            name: "empty state before the log", applied: .zero, installed: .zero, needsReset: nil,
+            error: "the log begins"),
+        Row(
+            name: "install before the log", applied: at(9, 2), installed: at(9, 2), needsReset: nil,
+            error: "the log begins"),
+        Row(name: "log behind the state", applied: at(21, 4), installed: .zero, needsReset: nil, error: "the log ends"),
         Row(
             name: "log behind a state whose install lies inside it", applied: at(25, 4), installed: at(18, 4),
-            owed: nil, error: "the log ends"),
-        Row(name: "another term", applied: at(15, 2), installed: .zero, owed: nil, error: "the state machine applied"),
+            needsReset: nil, error: "the log ends"),
         Row(
-            name: "another term, not where the snapshot was", applied: at(16, 3), installed: at(15, 3), owed: nil,
+            name: "another term", applied: at(15, 2), installed: .zero, needsReset: nil,
             error: "the state machine applied"),
         Row(
-            name: "another term at the base", applied: at(10, 1), installed: .zero, owed: nil,
+            name: "another term, not where the snapshot was", applied: at(16, 3), installed: at(15, 3), needsReset: nil,
+            error: "the state machine applied"),
+        Row(
+            name: "another term at the base", applied: at(10, 1), installed: .zero, needsReset: nil,
             error: "the state machine applied"),
     ]
 
@@ -59,10 +67,10 @@ import Testing
     func `recovery accepts, resets or rejects each combination of log and state`(row: Row) throws {
         let applied = AppliedPosition(position: row.applied, digest: [], installed: row.installed)
         do throws(NodeRecoveryError) {
-            let needsReset = try NodeRecovery.resetIsOwed(Self.log(), applied)
-            #expect(needsReset == row.owed)
+            let needsReset = try NodeRecovery.needsLogReset(Self.log(), applied)
+            #expect(needsReset == row.needsReset)
         } catch {
-            #expect(row.owed == nil, "\(error)")
+            #expect(row.needsReset == nil, "\(error)")
             #expect(error.description.hasPrefix(row.error), "\(error)")
         }
     }

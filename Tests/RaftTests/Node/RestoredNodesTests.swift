@@ -18,7 +18,7 @@ import Testing
     }
 
     /// Restores a follower's directory from a copy that lacks the latest writes, and returns that follower.
-    private func putBackOlderCopy(_ cluster: ListCluster) throws -> NodeID {
+    private func restoreOlderCopy(_ cluster: ListCluster) throws -> NodeID {
         try write(cluster, "first")
         let id = try #require(cluster.ids.first { $0 != cluster.leader })
         cluster.crash(id, .kill)
@@ -26,13 +26,13 @@ import Testing
         try cluster.start(id)
         try write(cluster, "second")
         cluster.crash(id, .kill)
-        cluster.cluster.node(id).putBack(copy)
+        cluster.cluster.node(id).restore(copy)
         return id
     }
 
     @Test func `a node restored from an older copy stops, and the others lose nothing`() throws {
         let cluster = try ListCluster(seed: 5)
-        let id = try putBackOlderCopy(cluster)
+        let id = try restoreOlderCopy(cluster)
         try cluster.start(id)
         cluster.run(forNanoseconds: 5_000_000_000) { !cluster.failures.isEmpty }
         #expect(cluster.failures.map(\.node) == [id])
@@ -44,7 +44,7 @@ import Testing
 
     @Test func `a node that joined later rejects an older copy without having seen the original`() throws {
         let cluster = try ListCluster(seed: 9)
-        let id = try putBackOlderCopy(cluster)
+        let id = try restoreOlderCopy(cluster)
         let joined = NodeID(4)
         cluster.cluster.addNode(joined)
         try cluster.start(joined)
@@ -83,7 +83,7 @@ import Testing
         }
         for (id, copy) in zip(cluster.ids, copies) {
             let node = cluster.cluster.node(id)
-            node.putBack(copy)
+            node.restore(copy)
             for name in ["run-marks", "peer-marks"] where try node.disk.exists(name) { try node.disk.remove(name) }
         }
         for id in cluster.ids.prefix(2) { try cluster.start(id) }

@@ -27,7 +27,7 @@ import Testing
         let copy = disk.copy()
         let second = try begin(disk, 2)
         let third = try begin(disk, 3)
-        disk.putBack(copy)
+        disk.restore(copy)
         let restored = try begin(disk, 4)
         #expect(restored.current.number == 2)
         #expect(restored.descends(from: RunMark(number: 1, mark: 1)))
@@ -80,12 +80,12 @@ import Testing
         var marks = try PeerMarks.read(disk: disk)
         let node = NodeID(3)
         let news = [
-            marks.met(Self.run(3, 7, 2, 20), finding: []),
-            marks.met(Self.run(3, 7, 1, 10), finding: []),
-            marks.met(KnownRun(node: node, incarnation: 7, run: .none), finding: []),
-            marks.met(Self.run(3, 8, 1, 30), finding: []),
-            marks.met(Self.run(1, 9, 5, 50), finding: []),
-            marks.met(Self.run(1, 9, 5, 50), finding: [RunMark(number: 5, mark: 50)]),
+            marks.recordRun(Self.run(3, 7, 2, 20), finding: []),
+            marks.recordRun(Self.run(3, 7, 1, 10), finding: []),
+            marks.recordRun(KnownRun(node: node, incarnation: 7, run: .none), finding: []),
+            marks.recordRun(Self.run(3, 8, 1, 30), finding: []),
+            marks.recordRun(Self.run(1, 9, 5, 50), finding: []),
+            marks.recordRun(Self.run(1, 9, 5, 50), finding: [RunMark(number: 5, mark: 50)]),
         ]
         #expect(news == [true, false, false, true, true, false])
         try marks.write(disk: disk)
@@ -94,7 +94,7 @@ import Testing
         #expect(again == marks)
         #expect(again.runs(of: node, incarnation: 7) == [RunMark(number: 2, mark: 20)])
         #expect(again.runs(of: node, incarnation: 9) == [])
-        for id in 10..<UInt64(10 + 2 * PeerMarks.runsMax) { _ = marks.met(Self.run(id, 1, 1, 1), finding: []) }
+        for id in 10..<UInt64(10 + 2 * PeerMarks.runsMax) { _ = marks.recordRun(Self.run(id, 1, 1, 1), finding: []) }
         #expect(marks.items.count == PeerMarks.runsMax)
     }
 
@@ -105,19 +105,19 @@ import Testing
     @Test func `runs reported by other nodes are required until found, along with runs seen directly`() throws {
         var marks = PeerMarks()
         let (copy, real) = (Self.run(3, 7, 44, 1), Self.run(3, 7, 3, 2))
-        var isNews = marks.met(copy, finding: [])
-        #expect(marks.told([real, copy, Self.run(4, 9, 1, 5)]) == [real, Self.run(4, 9, 1, 5)])
+        var isNews = marks.recordRun(copy, finding: [])
+        #expect(marks.merge([real, copy, Self.run(4, 9, 1, 5)]) == [real, Self.run(4, 9, 1, 5)])
         #expect(marks.runs(of: NodeID(3), incarnation: 7) == [copy.run, real.run])
         // A run that was not checked when the copy's next run connected is still required.
-        isNews = marks.met(Self.run(3, 7, 45, 6), finding: [copy.run]) && isNews
+        isNews = marks.recordRun(Self.run(3, 7, 45, 6), finding: [copy.run]) && isNews
         #expect(marks.runs(of: NodeID(3), incarnation: 7) == [real.run, RunMark(number: 45, mark: 6)])
         // Once a directory has all required runs, only its latest is required, even if superseded runs are reported
         // again.
-        isNews = marks.met(Self.run(4, 9, 2, 8), finding: [RunMark(number: 1, mark: 5)]) && isNews
+        isNews = marks.recordRun(Self.run(4, 9, 2, 8), finding: [RunMark(number: 1, mark: 5)]) && isNews
         #expect(isNews)
-        #expect(marks.told([Self.run(4, 9, 1, 5)]) == [])
+        #expect(marks.merge([Self.run(4, 9, 1, 5)]) == [])
         #expect(marks.runs(of: NodeID(4), incarnation: 9) == [RunMark(number: 2, mark: 8)])
-        for number in 50..<60 as Range<UInt64> { _ = marks.told([Self.run(4, 9, number, number)]) }
+        for number in 50..<60 as Range<UInt64> { _ = marks.merge([Self.run(4, 9, number, number)]) }
         #expect(marks.runs(of: NodeID(4), incarnation: 9).count == PeerMarks.runsOfDirectoryMax)
     }
 }

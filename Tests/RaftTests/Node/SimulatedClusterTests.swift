@@ -134,7 +134,7 @@ struct FaultRun {
         for _ in 0..<60 {
             switch random.next() % 12 {
             case 0:
-                cluster.network.model = .rough
+                cluster.network.model = .unreliable
             case 1:
                 cluster.network.healAll()
             case 2:

@@ -26,7 +26,7 @@ import Testing
     func `bug 68: a failed write or sync stops that node immediately, and the others continue`(
         operation: DiskError.Operation
     ) throws {
-        for kind in [EndOfProcess.kill, .powerLoss] {
+        for kind in [CrashKind.kill, .powerLoss] {
             let cluster = try ListCluster(seed: 31)
             let old = try #require(cluster.runUntilLeader())
             write(20, "before", on: old, of: cluster)
@@ -164,7 +164,7 @@ import Testing
     /// core is notified, before the log reset is written, before it is synced, and afterwards.
     @Test(arguments: [0, 1, 2, 3, 5, 8, 13])
     func `a crash during a snapshot install neither loses nor duplicates writes`(events: Int) throws {
-        for end in [EndOfProcess.powerLoss, .kill] {
+        for end in [CrashKind.powerLoss, .kill] {
             let cluster = try ListCluster(seed: UInt64(200 + events))
             let leader = try #require(cluster.runUntilLeader())
             let away = try #require(cluster.ids.first { $0 != leader })
@@ -197,7 +197,7 @@ import Testing
         let away = try #require(cluster.ids.first { $0 != leader })
         cluster.crash(away)
         for batch in 0..<16 { write(25, "batch \(batch)", on: leader, of: cluster) }
-        cluster.network.model = .rough
+        cluster.network.model = .unreliable
         cluster.network.model.duplicatePerThousand = 500
         try cluster.start(away)
         #expect(

@@ -5,7 +5,7 @@
 import Raft
 import Simulator
 
-final class ListHome: MachineHome {
+final class ListHome: StateMachineHost {
     private var storage = ListMachine.Storage()
     private var machine: ListMachine?
 
@@ -14,7 +14,7 @@ final class ListHome: MachineHome {
         machine = opened
         return opened
     }
-    func end(_ end: EndOfProcess) {
+    func end(_ end: CrashKind) {
         if end == .kill { machine?.surviveKill() }
         machine = nil
     }
@@ -60,10 +60,10 @@ final class ListCluster: @unchecked Sendable {
     var network: VirtualNetwork { cluster.network }
     var failures: [SimulatedCluster.Stop] { cluster.stops }
     var leader: NodeID? { cluster.leader }
-    var leaderCount: Int { cluster.watch.leaderCount }
+    var leaderCount: Int { cluster.monitor.leaderCount }
 
     func start(_ id: NodeID) throws { try cluster.start(id) }
-    func crash(_ id: NodeID, _ end: EndOfProcess = .powerLoss) { cluster.crash(id, end) }
+    func crash(_ id: NodeID, _ end: CrashKind = .powerLoss) { cluster.crash(id, end) }
     func stop(_ id: NodeID, done: @escaping @Sendable () -> Void) { cluster.stop(id, done: done) }
     func isRunning(_ id: NodeID) -> Bool { cluster.isRunning(id) }
     func status(_ id: NodeID) -> CoreStatus? { cluster.status(id) }
@@ -113,7 +113,7 @@ final class ListCluster: @unchecked Sendable {
     /// Checks a finished run and returns the violations.
     /// - Parameter isExpected: Returns whether an injected fault explains a node stopping for the given reason.
     func violations(expectedFailure isExpected: (String) -> Bool = { _ in false }) -> [String] {
-        var found = cluster.watch.violations
+        var found = cluster.monitor.violations
         found += failures.filter { !isExpected($0.reason) }.map { "\($0.node) stopped itself: \($0.reason)" }
         for id in ids {
             guard let commands = machine(id)?.commands else { continue }
@@ -150,9 +150,9 @@ final class ListCluster: @unchecked Sendable {
             if !isRunning(id) { try start(id) }
         }
         return run(forNanoseconds: forNanoseconds) {
-            guard let leader = self.leader, let leading = self.cluster.glance(leader) else { return false }
+            guard let leader = self.leader, let leading = self.cluster.summary(leader) else { return false }
             return self.ids.allSatisfy { id in
-                guard let summary = self.cluster.glance(id) else { return false }
+                guard let summary = self.cluster.summary(id) else { return false }
                 return summary.leader == leader && summary.applied == leading.last.index
                     && summary.last == leading.last && summary.commit == leading.last.index
                     && self.machine(id)?.position.index == leading.last.index

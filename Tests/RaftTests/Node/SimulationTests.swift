@@ -68,7 +68,7 @@ import Testing
 
     @Test func `a paused queue runs nothing and preserves order when resumed`() {
         let time = VirtualTime()
-        let queue = VirtualLane(time: time, delayNanosecondsMax: 1_000)
+        let queue = VirtualQueue(time: time, delayNanosecondsMax: 1_000)
         let seen = Seen()
         queue.pause()
         for number in 0..<50 { queue.submit { seen.numbers.append(number) } }

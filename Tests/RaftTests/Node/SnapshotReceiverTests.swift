@@ -22,7 +22,7 @@ import Testing
     }
 
     /// Formats the receiver's actions as strings for comparison.
-    private func words(_ actions: [SnapshotReceiver.Action]) -> [String] {
+    private func describe(_ actions: [SnapshotReceiver.Action]) -> [String] {
         actions.map { action in
             switch action {
             case .begin(let identifier, _, let chunk):
@@ -41,19 +41,19 @@ import Testing
 
     private func receive(
         _ receiver: inout SnapshotReceiver, _ chunk: SnapshotChunk, from: NodeID = leader, commit: UInt64 = 5,
-        applied: UInt64 = 5, hasRoom: Bool = true
+        applied: UInt64 = 5, hasDiskSpace: Bool = true
     ) -> [String] {
-        words(
+        describe(
             receiver.chunk(
                 chunk, from: from, commit: LogIndex(commit), applied: LogIndex(applied), formats: 1...2,
-                hasRoom: hasRoom))
+                hasDiskSpace: hasDiskSpace))
     }
     private func stored(_ receiver: inout SnapshotReceiver, _ next: UInt64, identifier: UInt64 = 1) -> [String] {
-        words(receiver.stored(identifier: identifier, nextOffsetBytes: next, problem: nil))
+        describe(receiver.stored(identifier: identifier, nextOffsetBytes: next, problem: nil))
     }
 
     private func finished(_ receiver: inout SnapshotReceiver, _ installed: Bool) -> [String] {
-        words(
+        describe(
             receiver.installFinished(identifier: 1, installed: installed, problem: installed ? nil : "digest"))
     }
 
@@ -71,11 +71,11 @@ import Testing
 
     @Test func `no chunk is stored while the disk is nearly full, and the transfer resumes afterwards`() {
         var receiver = SnapshotReceiver()
-        #expect(receive(&receiver, chunk(0), hasRoom: false) == ["problem", "refuse to 1"])
+        #expect(receive(&receiver, chunk(0), hasDiskSpace: false) == ["problem", "refuse to 1"])
         #expect(receiver.incoming == nil)
         #expect(receive(&receiver, chunk(0)) == ["begin 1 0+10"])
         #expect(stored(&receiver, 10) == ["ask 10"])
-        #expect(receive(&receiver, chunk(10), hasRoom: false) == ["problem", "refuse to 1"])
+        #expect(receive(&receiver, chunk(10), hasDiskSpace: false) == ["problem", "refuse to 1"])
         #expect(receive(&receiver, chunk(0)) == ["begin 1 0+10"])
         // The store already has the first chunk and reports the offset at which to resume.
         #expect(stored(&receiver, 10) == ["ask 10"])
@@ -130,7 +130,7 @@ import Testing
         #expect(old.incoming == nil)
         let actions = old.chunk(
             chunk(0, format: 3), from: Self.leader, commit: LogIndex(1), applied: LogIndex(1), formats: 1...2,
-            hasRoom: true)
+            hasDiskSpace: true)
         guard case .problem(let text) = actions.first else {
             Issue.record("\(actions)")
             return
@@ -201,7 +201,7 @@ import Testing
         var receiver = SnapshotReceiver()
         _ = receive(&receiver, chunk(0))
         let actions = receiver.stored(identifier: 1, nextOffsetBytes: 0, problem: "no space left")
-        #expect(words(actions) == ["problem", "discard 1", "refuse to 1"])
+        #expect(describe(actions) == ["problem", "discard 1", "refuse to 1"])
         #expect(receiver.incoming == nil)
     }
 }

@@ -10,7 +10,7 @@ import Testing
         digest: [UInt8](repeating: 9, count: 32))
     private static let content = (0..<100).map { UInt8($0) }
 
-    private func words(_ actions: [SnapshotSender.Action]) -> [String] {
+    private func describe(_ actions: [SnapshotSender.Action]) -> [String] {
         actions.map { action in
             switch action {
             case .pin(let peer): "pin \(peer.rawValue)"
@@ -36,23 +36,23 @@ import Testing
         options.snapshotKeepNanoseconds = 100 * Self.second
         return SnapshotSender(firstIdentifier: 1, limits: SnapshotSender.Limits(options))
     }
-    private func place(applied: UInt64 = 40, base: UInt64 = 20) -> SnapshotSender.LogPlace {
-        SnapshotSender.LogPlace(applied: LogIndex(applied), base: LogIndex(base))
+    private func logBounds(applied: UInt64 = 40, base: UInt64 = 20) -> SnapshotSender.LogBounds {
+        SnapshotSender.LogBounds(applied: LogIndex(applied), base: LogIndex(base))
     }
     private func start(
         _ sender: inout SnapshotSender, peer: NodeID = peer, base: UInt64 = 20, now: UInt64 = 0
     ) -> [String] {
-        words(sender.start(peer: peer, log: place(base: base), nowNanoseconds: now))
+        describe(sender.start(peer: peer, log: logBounds(base: base), nowNanoseconds: now))
     }
     private func copied(_ sender: inout SnapshotSender, now: UInt64 = 0) -> [String] {
-        words(sender.copied(peer: Self.peer, result: .success(Self.file), nowNanoseconds: now))
+        describe(sender.copied(peer: Self.peer, result: .success(Self.file), nowNanoseconds: now))
     }
-    private func begun() -> SnapshotSender {
+    private func startedSender() -> SnapshotSender {
         var sender = makeSender()
         #expect(start(&sender) == ["pin 2"])
         #expect(start(&sender) == [], "one transfer per peer")
         let pinned = sender.pinned(peer: Self.peer) { .success(Self.file) }
-        #expect(words(pinned) == ["copy 2"])
+        #expect(describe(pinned) == ["copy 2"])
         #expect(copied(&sender) == ["read 0+10"])
         return sender
     }
@@ -60,40 +60,41 @@ import Testing
         _ sender: inout SnapshotSender, _ offset: Int, identifier: UInt64 = 1, peer: NodeID = peer
     ) -> [String] {
         let count = min(10, 100 - offset)
-        return words(
+        return describe(
             sender.chunkRead(
                 peer: peer, identifier: identifier, offsetBytes: UInt64(offset),
                 result: .success(Array(Self.content[offset..<offset + count])), nowNanoseconds: 0))
     }
-    private func answer(
+    private func receiveReply(
         _ sender: inout SnapshotSender, _ next: UInt64, installed: Bool = false, refused: Bool = false,
         identifier: UInt64 = 1, now: UInt64 = 0
     ) -> [String] {
         let reply = SnapshotReply(
             identifier: identifier, nextOffsetBytes: next, installed: installed, refused: refused)
-        return words(sender.reply(from: Self.peer, reply, nowNanoseconds: now))
+        return describe(sender.reply(from: Self.peer, reply, nowNanoseconds: now))
     }
     private func tick(
         _ sender: inout SnapshotSender, _ now: UInt64, silent: Bool = false, base: UInt64 = 20
     ) -> [String] {
-        words(sender.tick(log: place(base: base), nowNanoseconds: now, isSilent: { _ in silent }))
+        describe(sender.tick(log: logBounds(base: base), nowNanoseconds: now, isSilent: { _ in silent }))
     }
     /// Returns a sender that has sent the last chunk and received its acknowledgement.
     private func allSent() -> SnapshotSender {
-        var sender = begun()
+        var sender = startedSender()
         for offset in stride(from: 0, to: 100, by: 10) {
             #expect(wasRead(&sender, offset) == ["send \(offset)"])
             let next = offset + 10
-            #expect(answer(&sender, UInt64(next)) == (next < 100 ? ["read \(next)+10"] : []))
+            #expect(receiveReply(&sender, UInt64(next)) == (next < 100 ? ["read \(next)+10"] : []))
         }
         return sender
     }
 
     @Test func `each chunk is sent on request, and completion is reported to the core`() {
         var sender = allSent()
-        #expect(answer(&sender, 100, installed: true) == ["finished 50", "discard"])
+        #expect(receiveReply(&sender, 100, installed: true) == ["finished 50", "discard"])
         #expect(
-            answer(&sender, 100, installed: true) == [], "a duplicate final reply does not finish the transfer twice")
+            receiveReply(&sender, 100, installed: true) == [],
+            "a duplicate final reply does not finish the transfer twice")
     }
 
     @Test func `the log is retained from the start of a transfer until the peer has had time to catch up`() {
@@ -103,56 +104,57 @@ import Testing
         #expect(sender.heldIndex == LogIndex(40))
         _ = copied(&sender)
         #expect(sender.heldIndex == LogIndex(50))
-        _ = answer(&sender, 100, installed: true, now: 3)
+        _ = receiveReply(&sender, 100, installed: true, now: 3)
         #expect(sender.heldIndex == LogIndex(50))
         _ = tick(&sender, 10 * Self.second)
         #expect(sender.heldIndex == LogIndex(50))
         _ = tick(&sender, 10 * Self.second + 3)
         #expect(sender.heldIndex == nil)
         #expect(sender.isIdle)
-        var failed = begun()
-        _ = answer(&failed, 0, refused: true)
+        var failed = startedSender()
+        _ = receiveReply(&failed, 0, refused: true)
         #expect(failed.heldIndex == nil)
-        var deposed = begun()
-        _ = answer(&deposed, 100, installed: true)
+        var deposed = startedSender()
+        _ = receiveReply(&deposed, 100, installed: true)
         _ = deposed.abandonAll(nowNanoseconds: 0)
         #expect(deposed.heldIndex == nil)
         let floor = CompactionFloor(keepEntries: 5)
-        #expect(floor.cut(checkpoint: LogIndex(5)) == LogIndex(0)...LogIndex(5))
-        #expect(floor.cut(checkpoint: LogIndex(90)) == LogIndex(85)...LogIndex(90))
+        #expect(floor.compactionRange(checkpoint: LogIndex(5)) == LogIndex(0)...LogIndex(5))
+        #expect(floor.compactionRange(checkpoint: LogIndex(90)) == LogIndex(85)...LogIndex(90))
         floor.hold(LogIndex(50))
         #expect(
-            floor.cut(checkpoint: LogIndex(90)) == LogIndex(50)...LogIndex(50),
+            floor.compactionRange(checkpoint: LogIndex(90)) == LogIndex(50)...LogIndex(50),
             "the hold applies even beyond the byte budget")
-        #expect(floor.cut(checkpoint: LogIndex(20)) == LogIndex(15)...LogIndex(20))
+        #expect(floor.compactionRange(checkpoint: LogIndex(20)) == LogIndex(15)...LogIndex(20))
     }
 
     @Test func `low disk space releases an unused copy and the log retained after a transfer`() {
-        var deposed = begun()
+        var deposed = startedSender()
         _ = deposed.abandonAll(nowNanoseconds: 0)
-        #expect(deposed.makeRoom(nowNanoseconds: 0).count == 1 && deposed.isIdle)
-        var sender = begun()
+        #expect(deposed.reclaimSpace(nowNanoseconds: 0).count == 1 && deposed.isIdle)
+        var sender = startedSender()
         #expect(
-            sender.makeRoom(nowNanoseconds: 1 << 40).isEmpty && sender.heldIndex != nil, "an active transfer continues")
-        _ = answer(&sender, 100, installed: true)
+            sender.reclaimSpace(nowNanoseconds: 1 << 40).isEmpty && sender.heldIndex != nil,
+            "an active transfer continues")
+        _ = receiveReply(&sender, 100, installed: true)
         sender.caughtUp(NodeID(2), through: LogIndex(900))
         #expect(sender.heldIndex == LogIndex(900))
-        _ = sender.makeRoom(nowNanoseconds: 1 << 40)
+        _ = sender.reclaimSpace(nowNanoseconds: 1 << 40)
         #expect(sender.heldIndex == nil)
     }
 
     @Test func `a duplicate reply does not duplicate the rest of the transfer`() {
-        var sender = begun()
+        var sender = startedSender()
         #expect(wasRead(&sender, 0) == ["send 0"])
-        #expect(answer(&sender, 10) == ["read 10+10"])
-        #expect(answer(&sender, 10) == [])
+        #expect(receiveReply(&sender, 10) == ["read 10+10"])
+        #expect(receiveReply(&sender, 10) == [])
         #expect(wasRead(&sender, 10) == ["send 10"])
-        #expect(answer(&sender, 10) == [], "the chunk was already sent; only a timeout resends it")
+        #expect(receiveReply(&sender, 10) == [], "the chunk was already sent; only a timeout resends it")
         #expect(tick(&sender, Self.second) == ["read 10+10"])
     }
 
     @Test func `a lost chunk is resent only after the resend interval`() {
-        var sender = begun()
+        var sender = startedSender()
         _ = wasRead(&sender, 0)
         #expect(tick(&sender, Self.second / 2) == [])
         #expect(tick(&sender, Self.second) == ["read 0+10"])
@@ -161,11 +163,11 @@ import Testing
     }
 
     @Test func `a receiver that lost its chunks is sent the snapshot from the beginning`() {
-        var sender = begun()
+        var sender = startedSender()
         _ = wasRead(&sender, 0)
-        _ = answer(&sender, 10)
+        _ = receiveReply(&sender, 10)
         _ = wasRead(&sender, 10)
-        #expect(answer(&sender, 0) == ["read 0+10"])
+        #expect(receiveReply(&sender, 0) == ["read 0+10"])
     }
 
     @Test func `bug 39: the last chunk is resent if the final reply is lost`() {
@@ -173,22 +175,22 @@ import Testing
         #expect(tick(&sender, Self.second) == ["read 90+10"])
         #expect(wasRead(&sender, 90) == ["send 90"])
         // The peer has installed the snapshot by now and refuses. The core then probes for the matching log index.
-        #expect(answer(&sender, 0, refused: true) == ["finished nil", "discard"])
+        #expect(receiveReply(&sender, 0, refused: true) == ["finished nil", "discard"])
     }
 
     // MARK: Aborting and retrying
 
     @Test func `a transfer ends on a silent peer, a stall or loss of leadership, but its copy is retained`() {
-        var silent = begun()
+        var silent = startedSender()
         _ = wasRead(&silent, 0)
         #expect(tick(&silent, 1, silent: true) == ["finished nil"])
-        var stuck = begun()
+        var stuck = startedSender()
         _ = wasRead(&stuck, 0)
         #expect(tick(&stuck, 10 * Self.second) == ["finished nil"])
-        var deposed = begun()
-        #expect(words(deposed.abandonAll(nowNanoseconds: 0)) == [])
+        var deposed = startedSender()
+        #expect(describe(deposed.abandonAll(nowNanoseconds: 0)) == [])
         #expect(wasRead(&deposed, 0) == [], "a read that completes late is ignored")
-        #expect(answer(&deposed, 10) == [])
+        #expect(receiveReply(&deposed, 10) == [])
         for var sender in [silent, stuck, deposed] {
             #expect(!sender.isIdle && sender.heldIndex == nil, "a retained copy does not block compaction")
             #expect(tick(&sender, 111 * Self.second) == ["discard"], "the copy eventually expires")
@@ -197,21 +199,21 @@ import Testing
     }
 
     @Test func `a returning peer is sent the same copy if the log still reaches back to it`() {
-        var sender = begun()
+        var sender = startedSender()
         _ = wasRead(&sender, 0)
-        _ = answer(&sender, 10)
+        _ = receiveReply(&sender, 10)
         _ = wasRead(&sender, 10)
         #expect(tick(&sender, 1, silent: true) == ["finished nil"])
         #expect(start(&sender, base: 50, now: 2) == ["read 0+10"], "no second copy, no waiting")
         #expect(sender.heldIndex == LogIndex(50))
         #expect(wasRead(&sender, 0, identifier: 2) == ["send 0"])
         // The receiver still has the first two chunks.
-        #expect(answer(&sender, 20, identifier: 2) == ["read 20+10"])
+        #expect(receiveReply(&sender, 20, identifier: 2) == ["read 20+10"])
         // The transfer is interrupted again and the log is compacted past the copy, which makes the copy useless.
         _ = wasRead(&sender, 20, identifier: 2)
         #expect(tick(&sender, 3, silent: true, base: 50) == ["finished nil"])
         #expect(start(&sender, base: 51, now: 4) == ["discard", "pin 2"])
-        var ticked = begun()
+        var ticked = startedSender()
         _ = wasRead(&ticked, 0)
         #expect(tick(&ticked, 1, silent: true) == ["finished nil"])
         #expect(tick(&ticked, 2, base: 51) == ["discard"])
@@ -223,23 +225,23 @@ import Testing
         #expect(start(&sender, peer: NodeID(3)) == [], "it waits for the copy that is being made")
         #expect(copied(&sender) == ["read 0+10", "read 0+10"])
         #expect(start(&sender, peer: NodeID(4)) == ["read 0+10"], "a copy that is being sent is shared too")
-        #expect(answer(&sender, 100, installed: true) == ["finished 50"])
+        #expect(receiveReply(&sender, 100, installed: true) == ["finished 50"])
         let other = SnapshotReply(identifier: 2, nextOffsetBytes: 0, installed: false, refused: true)
-        let refused = words(sender.reply(from: NodeID(3), other, nowNanoseconds: 0))
+        let refused = describe(sender.reply(from: NodeID(3), other, nowNanoseconds: 0))
         #expect(refused == ["finished nil"])
         let third = SnapshotReply(identifier: 3, nextOffsetBytes: 100, installed: true, refused: false)
-        let done = words(sender.reply(from: NodeID(4), third, nowNanoseconds: 0))
+        let done = describe(sender.reply(from: NodeID(4), third, nowNanoseconds: 0))
         #expect(done == ["finished 50", "discard"])
-        #expect(words(sender.copied(peer: Self.peer, result: .success(Self.file), nowNanoseconds: 0)) == [], "kept")
+        #expect(describe(sender.copied(peer: Self.peer, result: .success(Self.file), nowNanoseconds: 0)) == [], "kept")
     }
 
     @Test func `the retry delay after a refusal doubles each time, up to a limit`() {
-        var sender = begun()
+        var sender = startedSender()
         var now: UInt64 = 0
         var waits: [UInt64] = []
         for identifier in 1...8 {
             #expect(
-                answer(&sender, 0, refused: true, identifier: UInt64(identifier), now: now)
+                receiveReply(&sender, 0, refused: true, identifier: UInt64(identifier), now: now)
                     == ["finished nil", "discard"])
             #expect(start(&sender, now: now) == [], "the core asks again after a heartbeat")
             #expect(sender.heldIndex == nil)
@@ -250,13 +252,13 @@ import Testing
         }
         #expect(waits == [1, 2, 4, 8, 16, 20, 20, 20])
         // A successful transfer resets the backoff.
-        #expect(answer(&sender, 100, installed: true, identifier: 9, now: now) == ["finished 50", "discard"])
+        #expect(receiveReply(&sender, 100, installed: true, identifier: 9, now: now) == ["finished 50", "discard"])
         #expect(start(&sender, now: now) == ["pin 2"])
     }
 
     @Test func `a transfer is aborted if its peer goes silent during the retry delay`() {
-        var sender = begun()
-        _ = answer(&sender, 0, refused: true)
+        var sender = startedSender()
+        _ = receiveReply(&sender, 0, refused: true)
         _ = start(&sender)
         #expect(tick(&sender, 1, silent: true) == ["finished nil"])
         #expect(start(&sender, now: 2) == [], "coming back does not shorten the wait")
@@ -281,21 +283,21 @@ import Testing
         _ = start(&sender)
         let failed = sender.copied(
             peer: Self.peer, result: .failure(StateMachineError("no space left")), nowNanoseconds: 0)
-        #expect(words(failed) == ["finished nil"])
+        #expect(describe(failed) == ["finished nil"])
         #expect(start(&sender) == [])
-        var reading = begun()
+        var reading = startedSender()
         let broken = reading.chunkRead(
             peer: Self.peer, identifier: 1, offsetBytes: 0, result: .failure(StateMachineError("read error")),
             nowNanoseconds: 0)
-        #expect(words(broken) == ["finished nil", "discard"])
+        #expect(describe(broken) == ["finished nil", "discard"])
         #expect(start(&reading) == [])
     }
 
     @Test func `replies for another transfer are ignored`() {
-        var sender = begun()
+        var sender = startedSender()
         _ = wasRead(&sender, 0)
-        #expect(answer(&sender, 100, installed: true, identifier: 77) == [])
-        #expect(answer(&sender, 10, identifier: 0) == [])
+        #expect(receiveReply(&sender, 100, installed: true, identifier: 77) == [])
+        #expect(receiveReply(&sender, 10, identifier: 0) == [])
     }
 
     // MARK: Rate limit
@@ -323,7 +325,7 @@ import Testing
         carryOut(sender.copied(peer: Self.peer, result: .success(file), nowNanoseconds: now))
         while now < 20 * Self.second {
             now += 10_000_000
-            carryOut(sender.tick(log: place(), nowNanoseconds: now, isSilent: { _ in false }))
+            carryOut(sender.tick(log: logBounds(), nowNanoseconds: now, isSilent: { _ in false }))
         }
         let total = sent.values.reduce(0, +) / mebibyte
         #expect((78...84).contains(total), "\(total) MiB in 20 s")
@@ -346,7 +348,7 @@ import Testing
                 nowNanoseconds: now)
             let reply = SnapshotReply(
                 identifier: 1, nextOffsetBytes: UInt64(number * chunk), installed: false, refused: false)
-            #expect(words(sender.reply(from: Self.peer, reply, nowNanoseconds: now)) == [], "the bucket is empty")
+            #expect(describe(sender.reply(from: Self.peer, reply, nowNanoseconds: now)) == [], "the bucket is empty")
             let begin = now
             var actions: [String] = []
             while actions.isEmpty, now < 300 * Self.second {

@@ -8,7 +8,7 @@ import Testing
 @testable import Raft
 
 /// A serial queue that runs its work only when the test calls `run()`.
-private final class ManualLane: Lane {
+private final class ManualQueue: SerialQueue {
     private let waiting = Mutex<[@Sendable () -> Void]>([])
     func submit(_ work: @escaping @Sendable () -> Void) { waiting.withLock { $0.append(work) } }
     func assertCurrent() {}
@@ -28,8 +28,8 @@ private final class ManualLane: Lane {
 private final class Harness {
     static let segmentBytes = 8_192
     let disk: MemoryDisk
-    let lane = ManualLane()
-    let background = ManualLane()
+    let logQueue = ManualQueue()
+    let background = ManualQueue()
     let writer: LogWriter
     let wal: WriteAheadLog
     let gauges = NodeGauges()
@@ -44,11 +44,11 @@ private final class Harness {
         nextIndex = Int(recovery.lastIndex.rawValue) + 1
         let sink = Sink()
         writer = LogWriter(
-            wal: wal, lane: lane, background: background, gauges: gauges,
+            wal: wal, serialQueue: logQueue, background: background, gauges: gauges,
             report: { input in sink.reports.withLock { $0.append(input) } },
             fail: { text in sink.failures.withLock { $0.append(text) } })
         self.sink = sink
-        lane.submit { [writer] in writer.prepareSpare() }
+        logQueue.submit { [writer] in writer.prepareSpare() }
         settle()
     }
     private final class Sink: Sendable {
@@ -60,7 +60,7 @@ private final class Harness {
     func settle() {
         var busy = true
         while busy {
-            let log = lane.run()
+            let log = logQueue.run()
             let made = background.run()
             busy = log || made
         }
@@ -76,13 +76,13 @@ private final class Harness {
                         [makeEntry(nextIndex, term: term, bytes: bytes)], term: term, vote: 1, sequence: sequence))
             ])
             nextIndex += 1
-            _ = lane.run()
+            _ = logQueue.run()
         }
     }
     func vote(term: Int, for node: Int) {
         sequence += 1
         writer.submit([.persist(request(term: term, vote: node, sequence: sequence))])
-        _ = lane.run()
+        _ = logQueue.run()
     }
     func tick(_ seconds: UInt64) {
         writer.tick(nowNanoseconds: seconds * 1_000_000_000)
@@ -108,11 +108,11 @@ private final class Harness {
 
 @Suite struct StorageLowTests {
     private static let segment = Harness.segmentBytes
-    private func options(reserve: Int = 1, low: Int = 3 * segment, room: Int = 5 * segment) -> LogOptions {
+    private func options(reserve: Int = 1, low: Int = 3 * segment, resume: Int = 5 * segment) -> LogOptions {
         var options = smallOptions(segmentBytes: Self.segment)
         options.reserveSegments = reserve
         options.storageLowBytes = UInt64(low)
-        options.storageRoomBytes = UInt64(room)
+        options.storageResumeBytes = UInt64(resume)
         options.storageCheckBytes = 500
         return options
     }
@@ -126,8 +126,8 @@ private final class Harness {
     @Test func `space is low below the low mark, until it reaches the resume mark with all spares ready`() {
         var options = LogOptions()
         options.storageLowBytes = 100
-        options.storageRoomBytes = 150
-        var monitor = StorageWatch(options: options)
+        options.storageResumeBytes = 150
+        var monitor = DiskSpaceMonitor(options: options)
         func see(_ free: UInt64?, ready: Bool = true, refused: Bool = false) -> Bool? {
             monitor.observe(freeBytes: free, sparesReady: ready, spareRefused: refused)
         }
@@ -151,12 +151,12 @@ private final class Harness {
 
     @Test func `the marks default to multiples of the segment size`() {
         let defaults = LogOptions()
-        #expect(defaults.lowMarkBytes == 256 << 20 && defaults.roomMarkBytes == 384 << 20)
+        #expect(defaults.lowMarkBytes == 256 << 20 && defaults.resumeMarkBytes == 384 << 20)
         var small = LogOptions()
         small.segmentBytes = 1 << 20
-        #expect(small.lowMarkBytes == 4 << 20 && small.roomMarkBytes == 6 << 20)
+        #expect(small.lowMarkBytes == 4 << 20 && small.resumeMarkBytes == 6 << 20)
         small.storageLowBytes = 10
-        #expect(small.roomMarkBytes == 15)
+        #expect(small.resumeMarkBytes == 15)
     }
 
     // MARK: LogWriter
@@ -169,7 +169,7 @@ private final class Harness {
         disk.setCapacity(bytes: try used(disk) + 2 * Self.segment)
         harness.tick(1)
         #expect(
-            harness.gauges.current.storage == StorageRoom(freeBytes: 2 * segment, wantedBytes: 5 * segment, isLow: true)
+            harness.gauges.current.storage == DiskSpace(freeBytes: 2 * segment, wantedBytes: 5 * segment, isLow: true)
         )
         // A used spare must be recreated, which needs additional free space.
         while harness.wal.spareCount == 2 { harness.append(1) }
@@ -178,7 +178,7 @@ private final class Harness {
         disk.setCapacity(bytes: try used(disk) + 6 * Self.segment)
         harness.tick(3)
         #expect(harness.gauges.current.storage?.isLow == false, "the reported amount is enough")
-        #expect(StorageRoom(freeBytes: 3 << 20, wantedBytes: 5 << 20, isLow: true).words == "3 MiB free, 5 MiB needed")
+        #expect(DiskSpace(freeBytes: 3 << 20, wantedBytes: 5 << 20, isLow: true).summary == "3 MiB free, 5 MiB needed")
     }
 
     @Test func `low space is reported before the disk is full, and again when space is freed`() throws {
@@ -267,7 +267,7 @@ private final class Harness {
 
     @Test func `space is low if a spare cannot be created, and spares are created once it is freed`() throws {
         let disk = MemoryDisk()
-        let harness = try Harness(disk: disk, options: options(low: 0, room: 0))
+        let harness = try Harness(disk: disk, options: options(low: 0, resume: 0))
         disk.setCapacity(bytes: try used(disk) + 100)
         while harness.wal.spareCount == 2 { harness.append(1) }
         harness.settle()

@@ -4,7 +4,7 @@ import Simulator
 /// One seeded swarm test. Each seed first selects a subset of the fault kinds, so that some runs have only disk faults
 /// and others only network faults, and rare combinations are not masked by common ones.
 struct SwarmRun {
-    enum Trouble: CaseIterable {
+    enum FaultKind: CaseIterable {
         case roughNetwork, isolation, oneWayCut, crash, kill, restartStorm, diskError, powerCutInOperation, fullDisk
         case logStall, applyStall, burst, idle
     }
@@ -33,14 +33,14 @@ struct SwarmRun {
         options.core.tailBytesMax = random.next(below: 2) == 0 ? 1 << 10 : 32 << 20
         options.node.snapshotChunkBytes = random.next(below: 2) == 0 ? 64 : 1 << 10
         let cluster = try ListCluster(seed: seed, options: options)
-        var faults = Trouble.allCases.filter { _ in random.next(below: 2) == 0 }
+        var faults = FaultKind.allCases.filter { _ in random.next(below: 2) == 0 }
         if faults.isEmpty { faults = [.crash] }
         var number = 0
         var snapshots: UInt64 = 0
         for _ in 0..<steps {
             let fault = faults[random.next(below: faults.count)]
             for id in cluster.ids { snapshots += cluster.gauges(id)?.snapshotsInstalled ?? 0 }
-            let writes = try cause(fault, in: cluster, &random)
+            let writes = try inject(fault, in: cluster, &random)
             for id in cluster.ids {
                 for _ in 0..<random.next(below: writes + 1) {
                     number += 1
@@ -70,15 +70,15 @@ struct SwarmRun {
     }
 
     /// Injects the fault and returns the maximum number of writes per node in this step.
-    private func cause(
-        _ fault: Trouble, in cluster: ListCluster, _ random: inout SplitMix64
+    private func inject(
+        _ fault: FaultKind, in cluster: ListCluster, _ random: inout SplitMix64
     ) throws -> Int {
         func randomNode() -> NodeID { cluster.ids[random.next(below: cluster.ids.count)] }
         let leader = cluster.leader ?? randomNode()
         let node = random.next(below: 2) == 0 ? leader : randomNode()
         switch fault {
         case .roughNetwork:
-            if random.next(below: 2) == 0 { cluster.network.model = .rough } else { cluster.network.healAll() }
+            if random.next(below: 2) == 0 { cluster.network.model = .unreliable } else { cluster.network.healAll() }
         case .isolation:
             if random.next(below: 2) == 0 {
                 cluster.network.isolate(node, from: cluster.ids)

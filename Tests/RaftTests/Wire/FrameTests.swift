@@ -6,12 +6,12 @@ import Testing
 struct FrameTests {
     /// Feeds `bytes` to the decoder in chunks and returns the frame bodies.
     static func bodies(
-        _ bytes: [UInt8], pieceBytes: Int, decoder: inout FrameDecoder
+        _ bytes: [UInt8], chunkBytes: Int, decoder: inout FrameDecoder
     ) throws -> [[UInt8]] {
         var bodies: [[UInt8]] = []
         var offset = 0
         while offset < bytes.count {
-            let end = min(bytes.count, offset + pieceBytes)
+            let end = min(bytes.count, offset + chunkBytes)
             try bytes[offset..<end].withUnsafeBytes { chunk in
                 try decoder.feed(chunk) { body throws(WireError) in bodies.append([UInt8](body)) }
             }
@@ -27,7 +27,7 @@ struct FrameTests {
         let stream = try messages.flatMap { try MessageCodec.frame($0) }
         for size in [1, 2, 3, 7, 8, 9, 64, 1_000, stream.count] {
             var decoder = FrameDecoder()
-            let bodies = try FrameTests.bodies(stream, pieceBytes: size, decoder: &decoder)
+            let bodies = try FrameTests.bodies(stream, chunkBytes: size, decoder: &decoder)
             #expect(try bodies.map { try MessageCodec.decode($0) } == messages)
             #expect(decoder.unfinishedBytes == 0)
         }
@@ -58,7 +58,7 @@ struct FrameTests {
                 damaged[bit / 8] ^= 1 << UInt8(bit % 8)
                 var decoder = FrameDecoder(bodyBytesMax: 1 << 20)
                 do {
-                    let bodies = try FrameTests.bodies(damaged, pieceBytes: damaged.count, decoder: &decoder)
+                    let bodies = try FrameTests.bodies(damaged, chunkBytes: damaged.count, decoder: &decoder)
                     // With an increased length the decoder waits for more bytes, which cannot match the checksum.
                     #expect(bodies.isEmpty && decoder.unfinishedBytes == damaged.count)
                 } catch let error as WireError {
@@ -76,10 +76,10 @@ struct FrameTests {
         var decoder = FrameDecoder(bodyBytesMax: 1_024)
         let expected = WireError.frameTooLarge(bytes: 1_025, bytesMax: 1_024)
         #expect(throws: expected) {
-            try FrameTests.bodies([0x01, 0x04, 0, 0, 0, 0, 0, 0], pieceBytes: 3, decoder: &decoder)
+            try FrameTests.bodies([0x01, 0x04, 0, 0, 0, 0, 0, 0], chunkBytes: 3, decoder: &decoder)
         }
         let good = try Frame.encode([1, 2, 3])
-        #expect(throws: expected) { try FrameTests.bodies(good, pieceBytes: good.count, decoder: &decoder) }
+        #expect(throws: expected) { try FrameTests.bodies(good, chunkBytes: good.count, decoder: &decoder) }
         #expect(throws: expected) { try Frame.encode([UInt8](repeating: 0, count: 1_025), bodyBytesMax: 1_024) }
     }
 
@@ -87,7 +87,7 @@ struct FrameTests {
     func empty() {
         var decoder = FrameDecoder()
         #expect(throws: WireError.emptyFrame) {
-            try FrameTests.bodies([UInt8](repeating: 0, count: 8), pieceBytes: 8, decoder: &decoder)
+            try FrameTests.bodies([UInt8](repeating: 0, count: 8), chunkBytes: 8, decoder: &decoder)
         }
         #expect(throws: WireError.emptyFrame) { try Frame.encode([]) }
     }
@@ -118,7 +118,7 @@ struct FrameTests {
             if bytes.count > 3, random.next() % 2 == 0 { bytes.replaceSubrange(1...3, with: [0, 0, 0]) }
             var decoder = FrameDecoder(bodyBytesMax: 4_096)
             do {
-                _ = try FrameTests.bodies(bytes, pieceBytes: 5, decoder: &decoder)
+                _ = try FrameTests.bodies(bytes, chunkBytes: 5, decoder: &decoder)
                 #expect(decoder.unfinishedBytes <= bytes.count)
             } catch {
                 #expect(error is WireError)

@@ -7,7 +7,7 @@ import RaftTCP
 import Testing
 
 /// A raw connection or listener whose bytes are controlled by the test.
-final class WirePuppet: ChannelInboundHandler, Sendable {
+final class ScriptedPeer: ChannelInboundHandler, Sendable {
     typealias InboundIn = ByteBuffer
     let received = WireRecorder<UInt8>()
     let closed = WireRecorder<Bool>()
@@ -56,7 +56,7 @@ struct HostilePeerTests {
     func boundedQueue() async throws {
         var options = WireNode.quickOptions
         options.writeBufferBytesMax = 256 << 10
-        let scripted = WirePuppet(response: try Frame.encode(ControlFrame.welcome(Welcome(from: NodeID(2))).encode()))
+        let scripted = ScriptedPeer(response: try Frame.encode(ControlFrame.welcome(Welcome(from: NodeID(2))).encode()))
         let listener = try await scripted.listen()
         let node = try await WireNode(1, peers: [2: try #require(listener.localAddress?.port)], options: options)
         try await node.event(.connected(NodeID(2)))
@@ -86,7 +86,7 @@ struct HostilePeerTests {
         var options = WireNode.quickOptions
         options.handshakeTimeoutMilliseconds = 50
         let node = try await WireNode(1, peers: [:], options: options)
-        let scripted = WirePuppet()
+        let scripted = ScriptedPeer()
         _ = try await scripted.dial(port: node.port)
         try await scripted.closed.wait(for: "end of the connection") { !$0.isEmpty }
         await node.transport.stop()
@@ -96,26 +96,26 @@ struct HostilePeerTests {
     func unansweredHello() async throws {
         var options = WireNode.quickOptions
         options.handshakeTimeoutMilliseconds = 50
-        let scripted = WirePuppet()
+        let scripted = ScriptedPeer()
         let listener = try await scripted.listen()
         let node = try await WireNode(1, peers: [2: try #require(listener.localAddress?.port)], options: options)
-        let size = try WirePuppet.hello(from: 1, to: 2).count
+        let size = try ScriptedPeer.hello(from: 1, to: 2).count
         let bytes = try await scripted.received.wait(for: "two hellos") { $0.count >= 2 * size }
-        let hello = try WirePuppet.hello(from: 1, to: 2)
+        let hello = try ScriptedPeer.hello(from: 1, to: 2)
         #expect(Array(bytes[..<(2 * size)]) == hello + hello)
         await node.transport.stop()
         try await listener.close()
     }
 
     @Test("unidentified connections beyond the limit are closed immediately, and the node keeps working")
-    func tooManyStrangers() async throws {
+    func tooManyUnidentifiedConnections() async throws {
         var options = WireNode.quickOptions
         options.unidentifiedConnectionsMax = 2
         let node = try await WireNode(1, peers: [:], options: options)
-        let strangers = [WirePuppet(), WirePuppet()]
+        let strangers = [ScriptedPeer(), ScriptedPeer()]
         var channels: [any Channel] = []
         for stranger in strangers { channels.append(try await stranger.dial(port: node.port)) }
-        let third = WirePuppet()
+        let third = ScriptedPeer()
         _ = try await third.dial(port: node.port)
         try await third.closed.wait(for: "end of the third connection") { !$0.isEmpty }
         #expect(strangers.allSatisfy { $0.closed.elements.isEmpty })
@@ -135,7 +135,7 @@ struct HostilePeerTests {
         ])
     func noise(bytes: [UInt8]) async throws {
         let node = try await WireNode(1, peers: [2: 1])
-        let scripted = WirePuppet()
+        let scripted = ScriptedPeer()
         send(bytes, on: try await scripted.dial(port: node.port))
         try await scripted.closed.wait(for: "end of the connection") { !$0.isEmpty }
         #expect(scripted.received.elements.isEmpty && node.messages.elements.isEmpty)
@@ -149,7 +149,7 @@ struct HostilePeerTests {
             Hello(clusterID: WireNode.cluster, from: NodeID(2), to: NodeID(1))
         ).encode()
         hello[9] = 1
-        let scripted = WirePuppet()
+        let scripted = ScriptedPeer()
         send(try Frame.encode(hello), on: try await scripted.dial(port: node.port))
         try await scripted.closed.wait(for: "end of the connection") { !$0.isEmpty }
         let refusal = ControlFrame.refusal(
@@ -162,12 +162,12 @@ struct HostilePeerTests {
     func falseSender() async throws {
         for (from, to) in [(UInt64(3), UInt64(1)), (2, 4)] {
             let node = try await WireNode(1, peers: [2: 1, 3: 1])
-            let scripted = WirePuppet()
+            let scripted = ScriptedPeer()
             let channel = try await scripted.dial(port: node.port)
-            send(try WirePuppet.hello(from: 2, to: 1), on: channel)
+            send(try ScriptedPeer.hello(from: 2, to: 1), on: channel)
             try await node.event(.inboundConnected(NodeID(2)))
-            let good = WireNode.beat(2, 1, 1)
-            send(try MessageCodec.frame(good) + MessageCodec.frame(WireNode.beat(from, to, 2)), on: channel)
+            let good = WireNode.heartbeat(2, 1, 1)
+            send(try MessageCodec.frame(good) + MessageCodec.frame(WireNode.heartbeat(from, to, 2)), on: channel)
             try await scripted.closed.wait(for: "end of the connection") { !$0.isEmpty }
             try await node.event(.inboundDisconnected(NodeID(2)))
             #expect(node.messages.elements == [good])
@@ -178,11 +178,11 @@ struct HostilePeerTests {
     @Test("a corrupt frame closes the connection and is not delivered")
     func damagedFrame() async throws {
         let node = try await WireNode(1, peers: [2: 1])
-        let scripted = WirePuppet()
+        let scripted = ScriptedPeer()
         let channel = try await scripted.dial(port: node.port)
-        send(try WirePuppet.hello(from: 2, to: 1), on: channel)
+        send(try ScriptedPeer.hello(from: 2, to: 1), on: channel)
         try await node.event(.inboundConnected(NodeID(2)))
-        var frame = try MessageCodec.frame(WireNode.beat(2, 1, 1))
+        var frame = try MessageCodec.frame(WireNode.heartbeat(2, 1, 1))
         frame[frame.count - 1] ^= 0x10
         send(frame, on: channel)
         try await node.event(.inboundDisconnected(NodeID(2)))

@@ -43,7 +43,7 @@ struct MessageCodecTests {
     @Test("layout 3 encodes only its own fields and can be decoded")
     func layoutBefore() throws {
         let reply = HeartbeatReply(
-            round: 7, featureLevelMax: 1, matched: LogIndex(9), hasNoRoom: true, storageIsLow: true,
+            round: 7, featureLevelMax: 1, matched: LogIndex(9), isRejectingEntries: true, storageIsLow: true,
             promiseNanoseconds: 5)
         let bodies: [(MessageBody, bytes: Int)] = [
             (.heartbeat(Heartbeat(commit: LogIndex(1), round: 2, sent: LogIndex(3))), 58),
@@ -65,7 +65,7 @@ struct MessageCodecTests {
         }
         #expect(MessageCodec.layout(protocolVersion: 3) == 3)
         #expect(MessageCodec.layout(protocolVersion: 4) == 4)
-        let state = StateMark(index: LogIndex(8), word: 9)
+        let state = StateChecksum(index: LogIndex(8), digestPrefix: 9)
         let marked = RaftMessage(
             from: NodeID(1), to: NodeID(2), term: Term(3),
             body: .heartbeat(Heartbeat(commit: LogIndex(1), round: 2, sent: LogIndex(3), state: state)))
@@ -81,10 +81,10 @@ struct MessageCodecTests {
     @Test("layout 4, which protocol versions 4 and 5 use, has no fields for the majority's digest")
     func layoutWithoutMajority() throws {
         #expect([5, 6].map { MessageCodec.layout(protocolVersion: $0) } == [4, 5])
-        let state = StateMark(index: LogIndex(8), word: 9)
+        let state = StateChecksum(index: LogIndex(8), digestPrefix: 9)
         let bodies: [(sent: MessageBody, received: MessageBody, bytes: Int)] = [
             (
-                .heartbeat(Heartbeat(commit: .zero, round: 2, state: state, agreed: LogIndex(7))),
+                .heartbeat(Heartbeat(commit: .zero, round: 2, state: state, majorityDigestIndex: LogIndex(7))),
                 .heartbeat(Heartbeat(commit: .zero, round: 2, state: state)), 74
             ),
             (.heartbeatReply(HeartbeatReply(round: 2, state: state)), .heartbeatReply(HeartbeatReply(round: 2)), 61),

@@ -12,27 +12,28 @@ struct OutdatedDirectoryTests {
 
     /// Starts a new run on `disk`.
     private func runs(_ disk: MemoryDisk, _ met: PeerMarks = PeerMarks()) throws -> PeerRuns {
-        PeerRuns(own: try RunHistory.begin(disk: disk) { UInt64.random(in: 1 ... .max) }, met: met) { [persisted] in
+        PeerRuns(own: try RunHistory.begin(disk: disk) { UInt64.random(in: 1 ... .max) }, peerMarks: met) {
+            [persisted] in
             persisted.record($0)
         }
     }
 
     /// Sends heartbeats until one arrives, as Raft retries lost messages.
-    private func talk(_ node: WireNode, _ id: UInt64, to peer: WireNode, _ peerID: UInt64) async throws {
+    private func sendUntilReceived(_ node: WireNode, _ id: UInt64, to peer: WireNode, _ peerID: UInt64) async throws {
         for round in 1...2_000 as ClosedRange<UInt64> where peer.messages.elements.isEmpty {
-            node.transport.send(WireNode.beat(id, peerID, round))
+            node.transport.send(WireNode.heartbeat(id, peerID, round))
             try await Task.sleep(for: .milliseconds(5))
         }
         #expect(!peer.messages.elements.isEmpty)
     }
 
     @Test("a restarted node is accepted, but a copy from before the restart sends nothing to any peer")
-    func putBack() async throws {
+    func restoredCopy() async throws {
         let disk = MemoryDisk()
         let knowing = try await WireNode(1, peers: [:], runs: try runs(MemoryDisk()))
         let ignorant = try await WireNode(3, peers: [:], runs: try runs(MemoryDisk()))
         let first = try await WireNode(2, incarnation: 5, peers: [1: knowing.port], runs: try runs(disk))
-        try await talk(first, 2, to: knowing, 1)
+        try await sendUntilReceived(first, 2, to: knowing, 1)
         await first.transport.stop()
         let copy = disk.copy()
         let second = try await WireNode(2, incarnation: 5, peers: [1: knowing.port], runs: try runs(disk))
@@ -42,13 +43,13 @@ struct OutdatedDirectoryTests {
         }
         await second.transport.stop()
 
-        disk.putBack(copy)
+        disk.restore(copy)
         let outdated = try await WireNode(
             2, incarnation: 5, peers: [1: knowing.port, 3: ignorant.port], runs: try runs(disk))
         let heard = knowing.messages.elements.count
         for round in 1...50 as ClosedRange<UInt64> {
-            outdated.transport.send(WireNode.beat(2, 3, round))
-            outdated.transport.send(WireNode.beat(2, 1, round))
+            outdated.transport.send(WireNode.heartbeat(2, 3, round))
+            outdated.transport.send(WireNode.heartbeat(2, 1, round))
             try await Task.sleep(for: .milliseconds(2))
         }
         let events = try await outdated.events.wait(for: "the finding") { all in
@@ -72,12 +73,12 @@ struct OutdatedDirectoryTests {
         let knowing = try await WireNode(1, peers: [:], runs: try runs(MemoryDisk()))
         let copy = disk.copy()
         let real = try await WireNode(2, incarnation: 5, peers: [1: knowing.port], runs: try runs(disk))
-        try await talk(real, 2, to: knowing, 1)
+        try await sendUntilReceived(real, 2, to: knowing, 1)
         await real.transport.stop()
-        disk.putBack(copy)
+        disk.restore(copy)
         let joined = try await WireNode(4, peers: [:], runs: try runs(MemoryDisk()))
         let outdated = try await WireNode(2, incarnation: 5, peers: [4: joined.port], runs: try runs(disk))
-        try await talk(outdated, 2, to: joined, 4)
+        try await sendUntilReceived(outdated, 2, to: joined, 4)
         // The leader connects to the new node. The copy never connects to the leader.
         knowing.transport.updatePeers(WireNode.addresses([4: joined.port]))
         let events = try await outdated.events.wait(for: "the finding") { all in
@@ -97,9 +98,9 @@ struct OutdatedDirectoryTests {
         await gone.transport.stop()
         let node = try await WireNode(
             2, incarnation: 5, peers: [1: host.port, 9: gone.port], runs: try runs(MemoryDisk()))
-        try await talk(node, 2, to: host, 1)
+        try await sendUntilReceived(node, 2, to: host, 1)
         let back = try await WireNode(3, peers: [2: node.port], options: older)
-        try await talk(back, 3, to: node, 2)
+        try await sendUntilReceived(back, 3, to: node, 2)
         #expect(persisted.elements.isEmpty)
         for node in [host, node, back] { await node.transport.stop() }
     }

@@ -21,7 +21,7 @@ struct PeerAdmissionTests {
     }
 
     @Test("another cluster, a wrong target, the node's own id and id zero are refused, in this order")
-    func strangers() {
+    func invalidHellos() {
         let other = [UInt8](2...17)
         #expect(reason(from: 1, to: 9, cluster: other) == .otherCluster)
         #expect(reason(from: 1, to: 9) == .otherNode)

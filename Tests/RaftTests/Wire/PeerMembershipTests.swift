@@ -69,14 +69,14 @@ struct PeerMembershipTests {
         let newer = try await WireNode(9, isAdvertised: true, peers: [1: lagging.port])
         try await newer.event(.connected(NodeID(1)))
         try await lagging.event(.connected(NodeID(9)))
-        newer.transport.send(WireNode.beat(9, 1, 4))
-        #expect(try await lagging.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.beat(9, 1, 4)])
-        lagging.transport.send(WireNode.beat(1, 9, 5))
-        #expect(try await newer.messages.wait(for: "an answer") { !$0.isEmpty } == [WireNode.beat(1, 9, 5)])
+        newer.transport.send(WireNode.heartbeat(9, 1, 4))
+        #expect(try await lagging.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.heartbeat(9, 1, 4)])
+        lagging.transport.send(WireNode.heartbeat(1, 9, 5))
+        #expect(try await newer.messages.wait(for: "an answer") { !$0.isEmpty } == [WireNode.heartbeat(1, 9, 5)])
         // The link is reused when the configuration lists the same address.
         lagging.transport.updatePeers(WireNode.addresses([9: newer.port]))
-        lagging.transport.send(WireNode.beat(1, 9, 6))
-        #expect(try await newer.messages.wait(for: "both") { $0.count == 2 }.last == WireNode.beat(1, 9, 6))
+        lagging.transport.send(WireNode.heartbeat(1, 9, 6))
+        #expect(try await newer.messages.wait(for: "both") { $0.count == 2 }.last == WireNode.heartbeat(1, 9, 6))
         #expect(!lagging.events.elements.contains(.disconnected(NodeID(9))))
         await newer.transport.stop()
         await lagging.transport.stop()
@@ -87,15 +87,15 @@ struct PeerMembershipTests {
         let host = try await WireNode(1, peers: [:])
         let silent = try await WireNode(9, peers: [1: host.port])
         try await silent.event(.connected(NodeID(1)))
-        host.transport.send(WireNode.beat(1, 9, 1))
-        silent.transport.send(WireNode.beat(9, 1, 2))
-        #expect(try await host.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.beat(9, 1, 2)])
+        host.transport.send(WireNode.heartbeat(1, 9, 1))
+        silent.transport.send(WireNode.heartbeat(9, 1, 2))
+        #expect(try await host.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.heartbeat(9, 1, 2)])
         let member = Member(id: NodeID(9), address: "127.0.0.1:\(silent.port)")
         host.transport.updatePeers(
             following: Configuration(members: [Member(id: NodeID(1)), member], voters: [NodeID(1)]))
         try await host.event(.connected(NodeID(9)))
-        host.transport.send(WireNode.beat(1, 9, 3))
-        #expect(try await silent.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.beat(1, 9, 3)])
+        host.transport.send(WireNode.heartbeat(1, 9, 3))
+        #expect(try await silent.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.heartbeat(1, 9, 3)])
         await silent.transport.stop()
         await host.transport.stop()
     }
@@ -125,8 +125,8 @@ struct PeerMembershipTests {
         let moved = try await WireNode(2, peers: [:])
         first.transport.updatePeers(WireNode.addresses([2: moved.port, 3: third.port]))
         try await first.event(.connected(NodeID(2)), times: 2)
-        first.transport.send(WireNode.beat(1, 2, 7))
-        #expect(try await moved.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.beat(1, 2, 7)])
+        first.transport.send(WireNode.heartbeat(1, 2, 7))
+        #expect(try await moved.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.heartbeat(1, 2, 7)])
         for each in [first, second, third, moved] { await each.transport.stop() }
     }
 
@@ -137,13 +137,13 @@ struct PeerMembershipTests {
         try await first.event(.disconnected(NodeID(2)))
         let moved = try await WireNode(2, isAdvertised: true, peers: [1: first.port])
         try await first.event(.connected(NodeID(2)), times: 2)
-        first.transport.send(WireNode.beat(1, 2, 7))
-        #expect(try await moved.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.beat(1, 2, 7)])
-        #expect(try await first.transport.reached == WireNode.addresses([2: moved.port]))
+        first.transport.send(WireNode.heartbeat(1, 2, 7))
+        #expect(try await moved.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.heartbeat(1, 2, 7)])
+        #expect(try await first.transport.reachableAddresses == WireNode.addresses([2: moved.port]))
         // The link is reused when the configuration lists the same address.
         first.transport.updatePeers(WireNode.addresses([2: moved.port]))
-        first.transport.send(WireNode.beat(1, 2, 8))
-        #expect(try await moved.messages.wait(for: "both") { $0.count == 2 }.last == WireNode.beat(1, 2, 8))
+        first.transport.send(WireNode.heartbeat(1, 2, 8))
+        #expect(try await moved.messages.wait(for: "both") { $0.count == 2 }.last == WireNode.heartbeat(1, 2, 8))
         #expect(first.events.elements.count { $0 == .connected(NodeID(2)) } == 2)
         for each in [first, moved] { await each.transport.stop() }
     }
@@ -153,7 +153,7 @@ struct PeerMembershipTests {
         let second = try await WireNode(2, isAdvertised: true, peers: [:])
         let first = try await WireNode(1, peers: [2: second.port])
         try await first.event(.connected(NodeID(2)))
-        #expect(try await first.transport.reached.isEmpty)
+        #expect(try await first.transport.reachableAddresses.isEmpty)
         for each in [first, second] { await each.transport.stop() }
     }
 
@@ -166,10 +166,10 @@ struct PeerMembershipTests {
         first.transport.updateAdmission(
             committed: Configuration(members: [Member(id: NodeID(1))], voters: [NodeID(1)], usedThrough: NodeID(2)))
         // The node must learn of its removal, and its reply must arrive.
-        first.transport.send(WireNode.beat(1, 2, 1))
-        #expect(try await second.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.beat(1, 2, 1)])
-        second.transport.send(WireNode.beat(2, 1, 2))
-        #expect(try await first.messages.wait(for: "an answer") { !$0.isEmpty } == [WireNode.beat(2, 1, 2)])
+        first.transport.send(WireNode.heartbeat(1, 2, 1))
+        #expect(try await second.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.heartbeat(1, 2, 1)])
+        second.transport.send(WireNode.heartbeat(2, 1, 2))
+        #expect(try await first.messages.wait(for: "an answer") { !$0.isEmpty } == [WireNode.heartbeat(2, 1, 2)])
         try await first.event(.inboundDisconnected(NodeID(2)))
         try await second.event(.refused(NodeID(1), HandshakeRefusal(reason: .removed, from: NodeID(1))))
         #expect(try await first.transport.statistics.isEmpty)
@@ -182,8 +182,8 @@ struct PeerMembershipTests {
         let (first, second) = try await WireNode.pair()
         first.transport.updatePeers([:])
         first.transport.updatePeers(WireNode.addresses([2: second.port]))
-        first.transport.send(WireNode.beat(1, 2, 1))
-        #expect(try await second.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.beat(1, 2, 1)])
+        first.transport.send(WireNode.heartbeat(1, 2, 1))
+        #expect(try await second.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.heartbeat(1, 2, 1)])
         #expect(!first.events.elements.contains(.disconnected(NodeID(2))))
         await second.transport.stop()
         await first.transport.stop()

@@ -26,23 +26,23 @@ import Testing
     deinit { try? directory.remove() }
 
     private func trust(_ folders: [CertificateFolder], in files: CertificateFiles) throws {
-        let text = try folders.map { try String(contentsOfFile: $0.authorityFile, encoding: .utf8) }.joined()
+        let text = try folders.map { try String(contentsOfFile: $0.caFile, encoding: .utf8) }.joined()
         try text.write(toFile: files.authority, atomically: true, encoding: .utf8)
     }
 
-    private func watch(_ number: UInt64, of folder: CertificateFolder) throws -> WatchedContext {
+    private func watchedContext(_ number: UInt64, of folder: CertificateFolder) throws -> ReloadingContext {
         let files = folder.files(of: .node(number))
-        return try WatchedContext(files: files.all) { () throws(TLSError) in
+        return try ReloadingContext(files: files.all) { () throws(TLSError) in
             try TLSContext.node(files, number: number, cluster: "c")
         }
     }
 
     /// Runs `body` with nodes 1 and 2 dialling each other.
     private func pair(
-        _ one: WatchedContext, _ two: WatchedContext?, allowsPlain: Bool = false,
+        _ one: ReloadingContext, _ two: ReloadingContext?, allowsPlain: Bool = false,
         _ body: (WireNode, WireNode) async throws -> Void
     ) async throws {
-        func security(_ files: WatchedContext) -> PeerSecurity {
+        func security(_ files: ReloadingContext) -> PeerSecurity {
             PeerSecurity(context: files.context, clusterName: "c", allowsPlain: allowsPlain)
         }
         let first = try await WireNode(1, peers: [:], security: security(one))
@@ -56,7 +56,7 @@ import Testing
     private func expectMessagesPass(_ first: WireNode, _ second: WireNode) async throws {
         for (from, to) in [(first, second), (second, first)] {
             try await from.event(.connected(to.transport.nodeID))
-            let beat = WireNode.beat(from.transport.nodeID.rawValue, to.transport.nodeID.rawValue, 7)
+            let beat = WireNode.heartbeat(from.transport.nodeID.rawValue, to.transport.nodeID.rawValue, 7)
             from.transport.send(beat)
             try await to.messages.wait(for: "a heartbeat") { $0.contains(beat) }
         }
@@ -74,7 +74,8 @@ import Testing
     }
 
     @Test(arguments: [false, true]) func `two nodes with certificates use TLS`(allowsPlain: Bool) async throws {
-        try await pair(watch(1, of: ours), watch(2, of: ours), allowsPlain: allowsPlain) { first, second in
+        try await pair(watchedContext(1, of: ours), watchedContext(2, of: ours), allowsPlain: allowsPlain) {
+            first, second in
             try await expectMessagesPass(first, second)
             let peers = try await first.transport.statistics
             #expect(peers.map(\.isPlain) == [false])
@@ -85,17 +86,17 @@ import Testing
     func `a certificate of another node or CA is refused both ways, with no plaintext fallback`(
         allowsPlain: Bool
     ) async throws {
-        try await pair(watch(1, of: ours), watch(3, of: ours), allowsPlain: allowsPlain) {
+        try await pair(watchedContext(1, of: ours), watchedContext(3, of: ours), allowsPlain: allowsPlain) {
             try await expectNoConnection($0, $1, because: "is not for node 2")
         }
-        try await pair(watch(1, of: ours), watch(2, of: foreign), allowsPlain: allowsPlain) {
+        try await pair(watchedContext(1, of: ours), watchedContext(2, of: foreign), allowsPlain: allowsPlain) {
             try await expectNoConnection($0, $1, because: "signed by a different CA")
         }
     }
 
     @Test func `a plaintext node connects only if allowed, and is reported as such`() async throws {
-        try await pair(watch(1, of: ours), nil) { try await expectNoConnection($0, $1, because: "--certs") }
-        try await pair(watch(1, of: ours), nil, allowsPlain: true) { first, second in
+        try await pair(watchedContext(1, of: ours), nil) { try await expectNoConnection($0, $1, because: "--certs") }
+        try await pair(watchedContext(1, of: ours), nil, allowsPlain: true) { first, second in
             try await expectMessagesPass(first, second)
             let peers = try await first.transport.statistics
             #expect(peers.map(\.isPlain) == [true])
@@ -104,11 +105,11 @@ import Testing
 
     @Test func `removing a CA closes the connections of its nodes in both directions`() async throws {
         try trust([ours, foreign], in: ours.files(of: .node(1)))
-        let files = try watch(1, of: ours)
-        try await pair(files, watch(2, of: foreign)) { first, second in
+        let files = try watchedContext(1, of: ours)
+        try await pair(files, watchedContext(2, of: foreign)) { first, second in
             try await expectMessagesPass(first, second)
             try trust([ours], in: ours.files(of: .node(1)))
-            #expect([files.look(), files.look()] == [false, true])
+            #expect([files.reloadIfChanged(), files.reloadIfChanged()] == [false, true])
             try await first.event(.disconnected(NodeID(2)))
             try await first.event(.inboundDisconnected(NodeID(2)))
         }

@@ -22,8 +22,8 @@ struct SystemClockTests {
     func delays() async throws {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let clock = SystemClock(timerLoop: loop)
-        let thread = try ThreadLane(name: "clock")
-        let queues: [any Lane] = [EventLoopLane(eventLoop: loop), thread]
+        let thread = try ThreadQueue(name: "clock")
+        let queues: [any SerialQueue] = [EventLoopQueue(eventLoop: loop), thread]
         for queue in queues {
             let recorder = WireRecorder<UInt64>()
             let start = clock.monotonicNanoseconds()
@@ -39,7 +39,7 @@ struct SystemClockTests {
 
     @Test("an event loop queue runs work in order and not inline")
     func order() async throws {
-        let queue = EventLoopLane(eventLoop: MultiThreadedEventLoopGroup.singleton.next())
+        let queue = EventLoopQueue(eventLoop: MultiThreadedEventLoopGroup.singleton.next())
         let recorder = WireRecorder<Int>()
         queue.submit {
             queue.submit { recorder.record(2) }

@@ -64,7 +64,7 @@ struct WireNode {
         return (first, second)
     }
 
-    static func beat(_ from: UInt64, _ to: UInt64, _ round: UInt64) -> RaftMessage {
+    static func heartbeat(_ from: UInt64, _ to: UInt64, _ round: UInt64) -> RaftMessage {
         RaftMessage(
             from: NodeID(from), to: NodeID(to), term: Term(1),
             body: .heartbeat(Heartbeat(commit: .zero, round: round)))
@@ -109,9 +109,9 @@ struct TCPTransportTests {
             from: NodeID(1), to: NodeID(2), term: Term(1),
             body: .forward(ForwardRequest(proposals: [Proposal(id: .none, payload: payload)])))
         first.transport.send(message)
-        first.transport.send(WireNode.beat(1, 2, 9))
+        first.transport.send(WireNode.heartbeat(1, 2, 9))
         let arrived = try await second.messages.wait(for: "both messages") { $0.count == 2 }
-        #expect(arrived == [message, WireNode.beat(1, 2, 9)])
+        #expect(arrived == [message, WireNode.heartbeat(1, 2, 9)])
         await first.transport.stop()
         await second.transport.stop()
     }
@@ -121,14 +121,14 @@ struct TCPTransportTests {
         let (first, second) = try await WireNode.pair()
         await second.transport.stop()
         try await first.event(.disconnected(NodeID(2)))
-        first.transport.send(WireNode.beat(1, 2, 1))
+        first.transport.send(WireNode.heartbeat(1, 2, 1))
         let again = try await WireNode(2, peers: [1: first.port], port: second.port)
         try await first.event(.connected(NodeID(2)), times: 2)
         try await again.event(.connected(NodeID(1)))
-        first.transport.send(WireNode.beat(1, 2, 2))
-        again.transport.send(WireNode.beat(2, 1, 3))
-        #expect(try await again.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.beat(1, 2, 2)])
-        #expect(try await first.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.beat(2, 1, 3)])
+        first.transport.send(WireNode.heartbeat(1, 2, 2))
+        again.transport.send(WireNode.heartbeat(2, 1, 3))
+        #expect(try await again.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.heartbeat(1, 2, 2)])
+        #expect(try await first.messages.wait(for: "a message") { !$0.isEmpty } == [WireNode.heartbeat(2, 1, 3)])
         let statistics = try #require(try await first.transport.statistics.first)
         #expect(statistics.reconnects == 1 && statistics.messagesDropped == 1)
         await first.transport.stop()
@@ -158,7 +158,7 @@ struct TCPTransportTests {
         ]
         for (node, target, reason) in cases {
             try await node.event(.refused(NodeID(target), HandshakeRefusal(reason: reason, from: NodeID(1))))
-            node.transport.send(WireNode.beat(2, target, 1))
+            node.transport.send(WireNode.heartbeat(2, target, 1))
             let statistics = try #require(try await node.transport.statistics.first)
             #expect(!statistics.isConnected && statistics.failedDials >= 1 && statistics.messagesDropped == 1)
             await node.transport.stop()

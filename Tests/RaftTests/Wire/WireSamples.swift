@@ -77,15 +77,16 @@ enum WireSamples {
             return .heartbeat(
                 Heartbeat(
                     commit: LogIndex(random.number()), round: random.number(), sent: LogIndex(random.number()),
-                    state: StateMark(index: LogIndex(random.number()), word: random.number()),
-                    agreed: LogIndex(random.number())))
+                    state: StateChecksum(index: LogIndex(random.number()), digestPrefix: random.number()),
+                    majorityDigestIndex: LogIndex(random.number())))
         case 8:
             let level = UInt16(truncatingIfNeeded: random.next())
             return .heartbeatReply(
                 HeartbeatReply(
-                    round: random.number(), featureLevelMax: level, matched: LogIndex(random.number()), hasNoRoom: flag,
+                    round: random.number(), featureLevelMax: level, matched: LogIndex(random.number()),
+                    isRejectingEntries: flag,
                     storageIsLow: count % 2 == 0, promiseNanoseconds: random.number(),
-                    state: StateMark(index: LogIndex(random.number()), word: random.number())))
+                    state: StateChecksum(index: LogIndex(random.number()), digestPrefix: random.number())))
         case 9:
             let proposals = (0..<count).map { _ in
                 let length = Int(random.next() % UInt64(payloadBytesMax + 1))

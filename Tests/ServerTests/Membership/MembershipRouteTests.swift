@@ -67,7 +67,7 @@ struct MembershipRouteTests {
     private let cluster = ScriptedClusterService()
 
     @Test func `members are listed with role, priority, incarnation and replication progress`() async throws {
-        let response = await (try Contract(cluster: cluster)).send("GET", "/cluster/v1/members")
+        let response = await (try APIFixture(cluster: cluster)).send("GET", "/cluster/v1/members")
         #expect(response.status == 200)
         #expect(
             response.text
@@ -80,7 +80,7 @@ struct MembershipRouteTests {
     }
 
     @Test func `every kind of change is passed to the cluster as requested`() async throws {
-        let fixture = try Contract(cluster: cluster)
+        let fixture = try APIFixture(cluster: cluster)
         let added = await fixture.send(
             "POST", "/cluster/v1/members",
             json: #"{"address":"10.0.0.4:9177","priority":7,"learner":true,"replaces":2,"id":9,"wait_ms":250}"#)
@@ -113,7 +113,7 @@ struct MembershipRouteTests {
 
     @Test func `an unfinished change returns 202 with the pending step and the route to poll`() async throws {
         cluster.leaveUnfinished()
-        let response = await (try Contract(cluster: cluster)).send(
+        let response = await (try APIFixture(cluster: cluster)).send(
             "POST", "/cluster/v1/members", json: #"{"address":"10.0.0.4:9177","wait_ms":0}"#)
         #expect(response.status == 202)
         #expect(response.json["state"] == "under way")
@@ -123,7 +123,7 @@ struct MembershipRouteTests {
     }
 
     @Test func `leadership is transferred with or without a target`() async throws {
-        let fixture = try Contract(cluster: cluster)
+        let fixture = try APIFixture(cluster: cluster)
         let any = await fixture.send("POST", "/cluster/v1/transfer")
         #expect(any.text == #"{"leader_id":2,"milliseconds":25,"term":4}"#)
         let named = await fixture.send("POST", "/cluster/v1/transfer", json: #"{"to":3,"wait_ms":1}"#)
@@ -144,13 +144,13 @@ struct MembershipRouteTests {
     @Test(arguments: refusals)
     func `each refusal has its status code`(refusal: ClusterRefusal, status: Int, hasRetryAfter: Bool) async throws {
         cluster.refuse(refusal)
-        let response = await (try Contract(cluster: cluster)).send("DELETE", "/cluster/v1/members/1")
+        let response = await (try APIFixture(cluster: cluster)).send("DELETE", "/cluster/v1/members/1")
         #expect(response.status == status)
         #expect((response.headers["retry-after"] != nil) == hasRetryAfter)
         #expect((response.json["outcome"] == "unknown") == (refusal == .outcomeUnknown("d")))
     }
 
-    static let mistakes: [(String, String, String, String)] = [
+    static let invalidRequests: [(String, String, String, String)] = [
         ("POST", "members", "", "the body is not valid JSON"),
         ("POST", "members", "[1]", "the body must be a JSON object (got sequence)"),
         ("POST", "members", "{}", "address: is missing; it must be host:port"),
@@ -185,11 +185,11 @@ struct MembershipRouteTests {
         ("POST", "transfer", #"{"to":"2"}"#, "to: must be a node id"),
     ]
 
-    @Test(arguments: mistakes)
+    @Test(arguments: invalidRequests)
     func `an invalid request names the field and limit, and never reaches the cluster`(
         method: String, path: String, body: String, error: String
     ) async throws {
-        let response = await (try Contract(cluster: cluster)).send(
+        let response = await (try APIFixture(cluster: cluster)).send(
             method, "/cluster/v1/" + path, bytes: Array(body.utf8))
         #expect(response.status == 400)
         #expect(response.errorText?.hasPrefix(error) == true, "\(response.text)")
@@ -197,7 +197,7 @@ struct MembershipRouteTests {
     }
 
     @Test func `more than 64 items and bodies over the limit are refused`() async throws {
-        let fixture = try Contract(cluster: cluster)
+        let fixture = try APIFixture(cluster: cluster)
         let many = (1...65).map { "\($0)" }.joined(separator: ",")
         let response = await fixture.send("POST", "/cluster/v1/change", json: "{\"remove\":[\(many)]}")
         #expect(response.errorText == "remove: 65 items, the limit is 64")
@@ -206,7 +206,7 @@ struct MembershipRouteTests {
     }
 
     @Test func `a node without a cluster service returns 503`() async throws {
-        let response = await (try Contract()).send("DELETE", "/cluster/v1/members/1")
+        let response = await (try APIFixture()).send("DELETE", "/cluster/v1/members/1")
         #expect(response.status == 503)
         #expect(response.errorText == "membership changes are not available on this node")
     }

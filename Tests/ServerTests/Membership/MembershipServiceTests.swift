@@ -8,8 +8,8 @@ import Testing
 /// pauses.
 @Suite("Membership service")
 struct MembershipServiceTests {
-    private func service(_ backend: ScriptedDoor) -> MembershipService {
-        MembershipService(door: backend, clusterName: "test", nodeID: 1)
+    private func service(_ backend: ScriptedMembershipBackend) -> MembershipService {
+        MembershipService(backend: backend, clusterName: "test", nodeID: 1)
     }
     private func promoted(_ configuration: Configuration, _ id: UInt64) throws -> Configuration {
         let next = try configuration.applying(MembershipChange(promote: [NodeID(id)]))
@@ -17,7 +17,7 @@ struct MembershipServiceTests {
     }
 
     @Test func `a new node gets the next free id, and the change finishes when it is a voter`() async throws {
-        let backend = ScriptedDoor(threeVoters())
+        let backend = ScriptedMembershipBackend(threeVoters())
         backend.onPause { number, state in
             let change = MembershipChange(promote: [NodeID(4)])
             do {
@@ -34,12 +34,12 @@ struct MembershipServiceTests {
         #expect(outcome.index == 101)
         #expect(outcome.view.member(4)?.role == .voter)
         #expect(!outcome.view.isJoint)
-        #expect(backend.elapsedMilliseconds == 4 * ScriptedDoor.pauseMilliseconds)
+        #expect(backend.elapsedMilliseconds == 4 * ScriptedMembershipBackend.pauseMilliseconds)
         #expect(backend.proposed.map { $0.add.map(\.isJoining) } == [[true]])
     }
 
     @Test func `adding a node that does not catch up is unfinished when the wait ends`() async throws {
-        let backend = ScriptedDoor(threeVoters())
+        let backend = ScriptedMembershipBackend(threeVoters())
         let outcome = try await service(backend).change(
             MembershipPlan(add: [.init(address: "10.0.0.4:9177")]), waitMilliseconds: 300)
         #expect(!outcome.isFinished)
@@ -53,7 +53,7 @@ struct MembershipServiceTests {
     }
 
     @Test func `adding an address again before its node connects returns the same id`() async throws {
-        let backend = ScriptedDoor(threeVoters())
+        let backend = ScriptedMembershipBackend(threeVoters())
         let plan = MembershipPlan(add: [.init(address: "10.0.0.4:9177")])
         for _ in 0..<3 {
             #expect(try await service(backend).change(plan, waitMilliseconds: 0).addedIDs == [4])
@@ -71,7 +71,7 @@ struct MembershipServiceTests {
     }
 
     @Test func `a removal finishes when the node is gone and the joint configuration is left`() async throws {
-        let backend = ScriptedDoor(threeVoters())
+        let backend = ScriptedMembershipBackend(threeVoters())
         backend.onPause { number, state in if number == 3 { state.configuration = state.configuration.leavingJoint() } }
         let outcome = try await service(backend).change(MembershipPlan(remove: [3]), waitMilliseconds: 10_000)
         #expect(outcome.isFinished)
@@ -86,14 +86,14 @@ struct MembershipServiceTests {
     }
 
     @Test func `transient refusals are retried, but a change with an unknown outcome is not`() async throws {
-        let backend = ScriptedDoor(threeVoters())
-        backend.answerBarriers([.refused(.noLeader), .refused(.notLeader)])
-        backend.answerChanges([.refused(.transferring), .refused(.changeUnderWay), .refused(.notLeader)])
+        let backend = ScriptedMembershipBackend(threeVoters())
+        backend.queueBarrierResults([.refused(.noLeader), .refused(.notLeader)])
+        backend.queueChangeResults([.refused(.transferring), .refused(.changeUnderWay), .refused(.notLeader)])
         _ = try await service(backend).change(
             MembershipPlan(priorities: [.init(id: 2, priority: 200)]), waitMilliseconds: 0)
         #expect(backend.proposed.count == 4)
 
-        backend.answerChanges([.unknown])
+        backend.queueChangeResults([.unknown])
         let unknown = await #expect(throws: ClusterRefusal.self) {
             try await service(backend).change(
                 MembershipPlan(priorities: [.init(id: 2, priority: 1)]), waitMilliseconds: 0)
@@ -111,8 +111,8 @@ struct MembershipServiceTests {
 
     @Test(arguments: refusals)
     func `a permanent refusal fails at once with a message`(reason: RefusalReason, isConflict: Bool) async throws {
-        let backend = ScriptedDoor(threeVoters())
-        backend.answerChanges([.refused(reason)])
+        let backend = ScriptedMembershipBackend(threeVoters())
+        backend.queueChangeResults([.refused(reason)])
         let refusal = await #expect(throws: ClusterRefusal.self) {
             try await service(backend).change(
                 MembershipPlan(priorities: [.init(id: 2, priority: 1)]), waitMilliseconds: 0)
@@ -127,7 +127,7 @@ struct MembershipServiceTests {
 
     @Test func `a change that is blocked by another change fails after five seconds`() async throws {
         let joint = try threeVoters().applying(MembershipChange(remove: [NodeID(3)]))
-        let backend = ScriptedDoor(joint)
+        let backend = ScriptedMembershipBackend(joint)
         let refusal = await #expect(throws: ClusterRefusal.self) {
             try await service(backend).change(MembershipPlan(remove: [2]), waitMilliseconds: 0)
         }
@@ -141,7 +141,7 @@ struct MembershipServiceTests {
     }
 
     @Test func `a node cannot be added to a cluster whose members have no address`() async throws {
-        let backend = ScriptedDoor(Configuration(voters: [NodeID(1)]))
+        let backend = ScriptedMembershipBackend(Configuration(voters: [NodeID(1)]))
         let refusal = await #expect(throws: ClusterRefusal.self) {
             try await service(backend).change(
                 MembershipPlan(add: [.init(address: "10.0.0.4:9177")]), waitMilliseconds: 0)
@@ -154,7 +154,7 @@ struct MembershipServiceTests {
     }
 
     @Test func `a transfer is retried until the target leads in a later term`() async throws {
-        let backend = ScriptedDoor(threeVoters())
+        let backend = ScriptedMembershipBackend(threeVoters())
         backend.onPause { number, state in
             if number == 100 {
                 state.leaderID = nil
@@ -169,7 +169,7 @@ struct MembershipServiceTests {
     }
 
     @Test func `a transfer that times out names the leader, and an impossible one is refused`() async throws {
-        let backend = ScriptedDoor(threeVoters())
+        let backend = ScriptedMembershipBackend(threeVoters())
         let late = await #expect(throws: ClusterRefusal.self) {
             try await service(backend).transfer(to: nil, waitMilliseconds: 200)
         }
@@ -183,13 +183,15 @@ struct MembershipServiceTests {
         }
         let learner = try threeVoters().applying(MembershipChange(add: [Member(id: NodeID(4), address: "a:1")]))
         await #expect(throws: ClusterRefusal.conflict("to: node 4 is not a voter, so it cannot become the leader")) {
-            try await service(ScriptedDoor(learner)).transfer(to: 4, waitMilliseconds: 200)
+            try await service(ScriptedMembershipBackend(learner)).transfer(to: 4, waitMilliseconds: 200)
         }
         await #expect(throws: ClusterRefusal.conflict("there is no other voter to transfer leadership to")) {
-            try await service(ScriptedDoor(Configuration(voters: [NodeID(1)]))).transfer(to: nil, waitMilliseconds: 1)
+            try await service(ScriptedMembershipBackend(Configuration(voters: [NodeID(1)]))).transfer(
+                to: nil, waitMilliseconds: 1)
         }
         await #expect(throws: ClusterRefusal.unavailable("cannot transfer leadership: no leader is known")) {
-            try await service(ScriptedDoor(threeVoters(), leader: nil)).transfer(to: nil, waitMilliseconds: 100)
+            try await service(ScriptedMembershipBackend(threeVoters(), leader: nil)).transfer(
+                to: nil, waitMilliseconds: 100)
         }
     }
 }

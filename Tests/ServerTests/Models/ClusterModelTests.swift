@@ -15,7 +15,7 @@ import Testing
 
 /// An embedder that treats "boat" and "ship" as synonyms and reads only the first 1,000 characters. It blocks until
 /// `open()` is called.
-private final class Synonyms: TextEmbedding {
+private final class SynonymEmbedder: TextEmbedding {
     let model = VectorModel(tag: "synonyms", dimension: 2)
     private let gate = DispatchGroup()
 
@@ -32,19 +32,19 @@ private final class Synonyms: TextEmbedding {
     private static func status(
         _ endpoints: [Client.Endpoint], _ what: String, until isReached: @escaping @Sendable (JSONValue) -> Bool
     ) async throws {
-        _ = try await ClusterWatcher(endpoints: endpoints).wait(for: what, within: .seconds(60)) { statuses in
+        _ = try await ClusterPoller(endpoints: endpoints).wait(for: what, within: .seconds(60)) { statuses in
             statuses.allSatisfy { $0.report.map { isReached($0.document) } ?? false }
         }
     }
 
     @Test func `a model change waits for files and vectors, switches, and drops the old vectors`() async throws {
-        let (synonyms, isFetched) = (Synonyms(), Fetched())
+        let (synonyms, isFetched) = (SynonymEmbedder(), Fetched())
         let files: @Sendable (UInt64) -> ModelFiles = { node in
             ModelFiles(
                 tags: { node != 3 || isFetched.value.load(ordering: .acquiring) ? ["synonyms"] : [] },
                 open: { _ in synonyms })
         }
-        try await FreshnessCluster.run(files: files) { endpoints in
+        try await InProcessCluster.run(files: files) { endpoints in
             let client = MemoryClient(endpoints: endpoints, options: ClientOptions())
             let end = String(repeating: "Nothing much was said. ", count: 100) + "We sold the boat today."
             for (title, content) in [("minutes", end), ("other", "green apples")] {
@@ -89,11 +89,11 @@ private final class Synonyms: TextEmbedding {
         (["synonyms"], "synonyms"), (["synonyms", "hashed-words-32"], "hashed-words-32"), ([], "hashed-words-32"),
     ])
     func `a store keeps the default model that produced its vectors`(stored: [String], expected: String) async throws {
-        let previous = Synonyms()
+        let previous = SynonymEmbedder()
         previous.open()
-        let files = ModelFiles(tags: { ["synonyms"] }, open: { _ in previous }, formerDefaultTags: ["synonyms"])
-        let models = NodeModels(own: HashedWords(), files: files, logger: Logger(label: "test"))
-        #expect(models.begin(ModelStanding(), stored: stored).map(\.tag) == [expected])
+        let files = ModelFiles(tags: { ["synonyms"] }, open: { _ in previous }, previousDefaultTags: ["synonyms"])
+        let models = NodeModels(own: HashingEmbedder(), files: files, logger: Logger(label: "test"))
+        #expect(models.begin(ModelState(), stored: stored).map(\.tag) == [expected])
         try await models.release(allBut: [])
     }
 }

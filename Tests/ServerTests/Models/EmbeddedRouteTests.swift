@@ -15,7 +15,7 @@ import Testing
 @testable import TestSupport
 
 /// An embedder with one axis for each of three words. Text without those words maps to a fourth axis.
-private struct Axes: TextEmbedding {
+private struct AxisEmbedder: TextEmbedding {
     let model = VectorModel(tag: "axes", dimension: 16)
     func embed(_ text: String) -> [Float] {
         var vector = [Float](repeating: 0, count: 16)
@@ -30,7 +30,7 @@ private struct Axes: TextEmbedding {
 
 @Suite struct EmbeddedRouteTests {
     private static func run(_ body: (MemoryAPI) async throws -> Void) async throws {
-        let embedding = EmbeddingService(Axes())
+        let embedding = EmbeddingService(AxisEmbedder())
         let api = MemoryAPI(
             MemoryOperations(service: try LocalService(vectorModel: embedding.model), embedding: embedding))
         do {
@@ -153,12 +153,12 @@ private struct Axes: TextEmbedding {
             ).json
             #expect(duplicate["nearest"]?["similarity"] == 1.0 && duplicate["candidates_scanned"] == 3)
 
-            await store((0..<AwaitingRows.countMax - 2).map { _ in "town" })
+            await store((0..<UnembeddedRows.countMax - 2).map { _ in "town" })
             #expect(await found("sea").map { $0["content"] } == ["sea town"], "an import waits for the backlog")
             for hit in await found("hill", by: "keyword") {
                 _ = await Self.send(api, "DELETE", "/api/v1/memories/\(hit["id"]?.stringValue ?? "")")
             }
-            #expect(await found("town").count == AwaitingRows.countMax - 1)
+            #expect(await found("town").count == UnembeddedRows.countMax - 1)
         }
     }
 
@@ -181,15 +181,15 @@ private struct Axes: TextEmbedding {
         }
         let environment = ["HOME": home.path]
         // The directory is empty, as after an interrupted setup.
-        #expect(try ModelChoice.usual.open(logger: logger, environment: environment) == nil)
+        #expect(try ModelChoice.automatic.open(logger: logger, environment: environment) == nil)
         try Data("not a model".utf8).write(to: defaultDirectory.appendingPathComponent("model.safetensors"))
-        #expect(throws: (any Error).self) { try ModelChoice.usual.open(logger: logger, environment: environment) }
-        let files = ModelChoice.usual.files(logger: logger, environment: environment)
+        #expect(throws: (any Error).self) { try ModelChoice.automatic.open(logger: logger, environment: environment) }
+        let files = ModelChoice.automatic.files(logger: logger, environment: environment)
         #expect(files.tags().isEmpty, "a node must not report a truncated model to its cluster")
         let off = environment.merging(["MNEME_EMBEDDINGS": "off"]) { $1 }
-        #expect(try ModelChoice.usual.open(logger: logger, environment: off) == nil)
+        #expect(try ModelChoice.automatic.open(logger: logger, environment: off) == nil)
         let named = environment.merging(["MNEME_MODEL_DIR": home.path + "/none"]) { $1 }
-        #expect(throws: (any Error).self) { try ModelChoice.usual.open(logger: logger, environment: named) }
+        #expect(throws: (any Error).self) { try ModelChoice.automatic.open(logger: logger, environment: named) }
         #expect(throws: (any Error).self) {
             try ModelChoice.directory(home.path + "/none").open(logger: logger, environment: [:])
         }
@@ -197,7 +197,7 @@ private struct Axes: TextEmbedding {
     }
 
     /// An embedder that blocks until the test signals `mayEnd`.
-    private final class Held: TextEmbedding {
+    private final class BlockingEmbedder: TextEmbedding {
         let model = VectorModel(tag: "held", dimension: 16)
         let began = DispatchSemaphore(value: 0)
         let mayEnd = DispatchSemaphore(value: 0)
@@ -209,7 +209,7 @@ private struct Axes: TextEmbedding {
     }
 
     @Test func `writes do not wait for the model, and a query over the limit gets no vector`() async throws {
-        let held = Held()
+        let held = BlockingEmbedder()
         var options = EmbeddingService.Options()
         (options.threads, options.waitingQueriesMax) = (1, 2)
         let service = EmbeddingService(held, options: options)
@@ -228,10 +228,10 @@ private struct Axes: TextEmbedding {
     }
 
     @Test func `on-demand embedding covers all texts unless its deadline has passed`() async throws {
-        let service = EmbeddingService(Axes())
+        let service = EmbeddingService(AxisEmbedder())
         let texts = (0..<21).map { "sea \($0)" }
-        #expect(await Set(service.late(texts, until: .now + .seconds(600)).keys) == Set(texts))
-        #expect(await service.late(texts, until: .now).isEmpty)
+        #expect(await Set(service.embedOnDemand(texts, until: .now + .seconds(600)).keys) == Set(texts))
+        #expect(await service.embedOnDemand(texts, until: .now).isEmpty)
         try await service.stop()
     }
 }

@@ -34,7 +34,7 @@ final class FaultyNodes: Sendable {
     init(_ fault: Fault) throws {
         let store = Store(fault)
         self.store = store
-        nodes = try (0..<2).map { _ in try ScriptedNode { store.answer($0) } }
+        nodes = try (0..<2).map { _ in try ScriptedNode { store.respond($0) } }
     }
 
     func stop() { for node in nodes { node.stop() } }
@@ -50,7 +50,7 @@ final class FaultyNodes: Sendable {
 
         init(_ fault: Fault) { self.fault = fault }
 
-        func answer(_ request: ScriptedNode.Request) -> ScriptedNode.Reply {
+        func respond(_ request: ScriptedNode.Request) -> ScriptedNode.Reply {
             let parts = URLComponents(string: request.target)
             let path = (parts?.path ?? "").split(separator: "/").map(String.init)
             if path == ["cluster", "v1", "status"] { return .json(200, Self.status) }
@@ -117,15 +117,15 @@ final class FaultyNodes: Sendable {
 
         /// Returns the rows that contain a marker word of the query.
         private func recall(_ query: [String: String]) -> ScriptedNode.Reply {
-            var question = FreshnessQuestion(context: query["context"] ?? "", ranking: .default)
+            var question = FreshnessQuery(context: query["context"] ?? "", ranking: .default)
             question.namespace = query["namespace"]
-            question.reachesSubtree = query["subtree"] == "true"
+            question.includesSubtree = query["subtree"] == "true"
             question.tag = query["tags"]
             question.tier = query["tier"]
             let asked = Set(question.context.split(separator: " ").filter { $0.contains(/^k\d+x\d+$/) })
             let rows = state.withLock { Array($0.rows.values) }.filter { row in
                 guard fault != .findsNothing, let record = MemoryRecord(.object(row)) else { return false }
-                guard fault == .ignoresFilters || question.objection(to: record) == nil else { return false }
+                guard fault == .ignoresFilters || question.failedFilter(for: record) == nil else { return false }
                 return !asked.isDisjoint(with: (record.title + " " + record.content).split(separator: " "))
             }
             return .json(

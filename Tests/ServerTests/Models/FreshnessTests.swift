@@ -17,7 +17,7 @@ import Testing
 struct FreshnessTests {
     @Test func `a write on one node is immediately visible to recall on another`() async throws {
         let found = Mutex(FreshnessReport())
-        try await FreshnessCluster.run { endpoints in
+        try await InProcessCluster.run { endpoints in
             let options = FreshnessRun.Options(rounds: 600, clients: 4, seed: 20_261_128)
             let report = try await FreshnessRun(endpoints: endpoints, options: options).run()
             found.withLock { $0 = report }
@@ -27,7 +27,7 @@ struct FreshnessTests {
         #expect(report.embeds && report.rounds == 600)
         // Every kind of round ran, and a large share of the recalls used vector ranking.
         #expect(report.stores > 200 && report.updates > 60 && report.deletes > 80 && report.others > 20)
-        #expect(report.byMeaning > 200 && report.recalls > 600)
+        #expect(report.vectorRecalls > 200 && report.recalls > 600)
     }
 
     @Test(arguments: FaultyNodes.Fault.allCases) func `the drill detects and classifies each fault`(
@@ -40,12 +40,12 @@ struct FreshnessTests {
         let report = try await FreshnessRun(endpoints: nodes.endpoints, options: options).run { event in
             if case .fault = event { seen.withLock { $0 += 1 } }
         }
-        #expect(report.rounds == 200 && !report.embeds && report.byMeaning == 0)
+        #expect(report.rounds == 200 && !report.embeds && report.vectorRecalls == 0)
         #expect(report.passed == (fault == .none), "\(report.summary)\n\(report.faults.joined(separator: "\n"))")
         #expect((report.misses > 0) == [.findsNothing, .keepsOld, .losesRows].contains(fault), "\(report.summary)")
         #expect((report.ghosts > 0) == [.keepsDeleted, .keepsOld].contains(fault), "\(report.summary)")
         #expect((report.wrongs > 0) == (fault == .ignoresFilters), "\(report.summary)")
-        #expect(report.isBlind == (fault == .hasNoLeader) && (report.unknown > 0) == report.isBlind)
+        #expect(report.isInconclusive == (fault == .hasNoLeader) && (report.unknown > 0) == report.isInconclusive)
         #expect(seen.withLock { $0 } == report.misses + report.ghosts + report.wrongs)
         for text in report.faults where fault != .losesRows {
             #expect(text.contains("/api/v1/recall?context=") && text.contains("response: 200"), "\(text)")
@@ -71,7 +71,7 @@ struct FreshnessTests {
     func `vector recall finds a title-only or content-only update, even via a lagging node`(
         change: String, isBehind: Bool
     ) async throws {
-        let embedding = EmbeddingService(HashedWords())
+        let embedding = EmbeddingService(HashingEmbedder())
         let (ahead, before) = (
             try LocalService(vectorModel: embedding.model), try LocalService(vectorModel: embedding.model)
         )
@@ -79,7 +79,7 @@ struct FreshnessTests {
         let id = try #require(
             await other.send("POST", "/api/v1/memories", #"{"title":"Garden","content":"seeds for the spring"}"#)
                 .json["id"]?.stringValue)
-        let behind = NodeBehind(ahead: ahead, before: isBehind ? before : ahead)
+        let behind = LaggingNode(ahead: ahead, before: isBehind ? before : ahead)
         let changed = await MemoryAPI(MemoryOperations(service: behind, embedding: embedding)).send(
             "PUT", "/api/v1/memories/\(id)", change)
         #expect(changed.status == 200, "\(changed.text)")
@@ -108,10 +108,10 @@ extension MemoryAPI {
     }
 }
 
-@Suite("Freshness checker") struct FreshnessJudgeTests {
+@Suite("Freshness checker") struct FreshnessCheckerTests {
     private let kept = FreshnessMemory(
         id: "kept", namespace: "a/b", tier: "mid", tags: ["red", "blue"],
-        text: FreshnessText(title: "t", content: "new words k0x2", mark: "k0x2"))
+        text: FreshnessText(title: "t", content: "new words k0x2", marker: "k0x2"))
 
     private func row(_ id: String, _ changes: [(String, JSONValue)] = []) throws -> MemoryRecord {
         var fields = JSONObject([
@@ -122,51 +122,51 @@ extension MemoryAPI {
         return try #require(MemoryRecord(.object(fields)))
     }
 
-    private func verdict(
-        _ hits: [MemoryRecord], wanted: Bool = true, _ change: (inout FreshnessQuestion) -> Void = { _ in }
+    private func faults(
+        _ hits: [MemoryRecord], wanted: Bool = true, _ change: (inout FreshnessQuery) -> Void = { _ in }
     ) -> [String] {
-        var question = FreshnessQuestion(context: "words", ranking: .default)
+        var question = FreshnessQuery(context: "words", ranking: .default)
         change(&question)
-        let checker = FreshnessJudge(
-            question: question, wanted: wanted ? kept : nil, own: ["kept": kept], gone: ["gone"],
-            isBuried: { $0 == "old words k9x1" })
+        let checker = FreshnessChecker(
+            query: question, wanted: wanted ? kept : nil, own: ["kept": kept], deletedIDs: ["gone"],
+            isRemoved: { $0 == "old words k9x1" })
         return checker.faults(in: hits).map { "\($0.kind.rawValue) \($0.id)" }
     }
 
     @Test func `an unchanged memory passes, a missing one is a miss, and a duplicate is wrong`() throws {
-        #expect(verdict([try row("kept")]) == [])
-        #expect(verdict([try row("another")]) == ["MISS kept"])
-        #expect(verdict([], wanted: false) == [])
-        #expect(verdict([try row("kept"), try row("kept")]) == ["WRONG "])
+        #expect(faults([try row("kept")]) == [])
+        #expect(faults([try row("another")]) == ["MISS kept"])
+        #expect(faults([], wanted: false) == [])
+        #expect(faults([try row("kept"), try row("kept")]) == ["WRONG "])
     }
 
     @Test func `a deleted or outdated memory, or text that any client removed, is a ghost`() throws {
-        #expect(verdict([try row("kept"), try row("gone")]) == ["GHOST gone"])
+        #expect(faults([try row("kept"), try row("gone")]) == ["GHOST gone"])
         for change in [
             ("content", "old words k0x1"), ("title", "s"), ("namespace", "a"), ("tier", "long"), ("tags", ["red"]),
         ] as [(String, JSONValue)] {
-            #expect(verdict([try row("kept", [change])]) == ["GHOST kept"], "\(change.0)")
+            #expect(faults([try row("kept", [change])]) == ["GHOST kept"], "\(change.0)")
         }
-        #expect(verdict([try row("kept"), try row("x", [("content", "old words k9x1")])]) == ["GHOST x"])
+        #expect(faults([try row("kept"), try row("x", [("content", "old words k9x1")])]) == ["GHOST x"])
     }
 
     @Test func `a row that the filter should exclude is a fault, regardless of its owner`() throws {
         let (own, other) = (try row("kept"), try row("x", [("namespace", "a"), ("tags", ["red"]), ("tier", "long")]))
-        #expect(verdict([own, other]) == [])
-        #expect(verdict([own, other]) { $0.namespace = "a/b" } == [], "recall includes ancestors")
-        #expect(verdict([own, other]) { ($0.namespace, $0.reachesSubtree) = ("a", true) } == [])
-        #expect(verdict([own, other]) { ($0.namespace, $0.reachesSubtree) = ("a/b", true) } == ["WRONG x"])
-        #expect(verdict([own, other]) { $0.tag = "blue" } == ["WRONG x"])
-        #expect(verdict([own, other]) { $0.tier = "mid" } == ["WRONG x"])
+        #expect(faults([own, other]) == [])
+        #expect(faults([own, other]) { $0.namespace = "a/b" } == [], "recall includes ancestors")
+        #expect(faults([own, other]) { ($0.namespace, $0.includesSubtree) = ("a", true) } == [])
+        #expect(faults([own, other]) { ($0.namespace, $0.includesSubtree) = ("a/b", true) } == ["WRONG x"])
+        #expect(faults([own, other]) { $0.tag = "blue" } == ["WRONG x"])
+        #expect(faults([own, other]) { $0.tier = "mid" } == ["WRONG x"])
     }
 
     @Test func `content counts as removed only for later queries, and only until it is unmarked`() {
         let ledger = FreshnessLedger(FreshnessReport(), observe: { _ in })
-        let before = ledger.burials
-        ledger.bury("a")
-        #expect(!ledger.isBuried("a", before: before) && ledger.isBuried("a", before: ledger.burials))
-        ledger.exhume("a")
-        #expect(!ledger.isBuried("a", before: ledger.burials))
+        let before = ledger.removalCount
+        ledger.markRemoved("a")
+        #expect(!ledger.isRemoved("a", before: before) && ledger.isRemoved("a", before: ledger.removalCount))
+        ledger.unmarkRemoved("a")
+        #expect(!ledger.isRemoved("a", before: ledger.removalCount))
     }
 
     @Test func `the same seed generates the same texts, and every marker word is unique`() {
@@ -176,8 +176,8 @@ extension MemoryAPI {
         for _ in 0..<500 {
             let text = texts.next(&first)
             #expect(text == same.next(&again))
-            #expect(text.words.contains(text.mark) && !text.title.contains(text.mark + " "))
-            #expect(marks.insert(text.mark).inserted && marks.insert(others.next(&third).mark).inserted)
+            #expect(text.words.contains(text.marker) && !text.title.contains(text.marker + " "))
+            #expect(marks.insert(text.marker).inserted && marks.insert(others.next(&third).marker).inserted)
         }
     }
 

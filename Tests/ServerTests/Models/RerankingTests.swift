@@ -147,9 +147,11 @@ private final class NumberReranker: TextReranking {
         }
         let turns = ["小明：你周末去了哪个城市？", "小红：杭州。", "İpek: Evet.", "Işıl: أين؟"].map(turn)
         for (question, speaker) in [("小红周末去了哪个城市？", 1), ("ipek ne dedi", 2), ("ışıl ne dedi", 3)] {
-            #expect(Turns.areByNamed(turns, in: question) == turns.indices.map { $0 == speaker }, "\(question)")
+            #expect(
+                ConversationTurns.areByNamedSpeaker(turns, in: question) == turns.indices.map { $0 == speaker },
+                "\(question)")
         }
-        #expect(turns.map { Turns.isReply(turns[1], to: $0) } == [true, false, false, true])
+        #expect(turns.map { ConversationTurns.isReply(turns[1], to: $0) } == [true, false, false, true])
     }
 
     @Test func `a reply is boosted by the preceding question, but not by a preceding statement`() async throws {
@@ -257,7 +259,7 @@ private final class NumberReranker: TextReranking {
         named.directory = "mmarco-mMiniLMv2-L12-H384-v1"
         let byName = { try named.open(hasEmbedder: true, logger: logger, environment: $0) as Any? }
         #expect(problem(byName, [:]).contains("mneme model fetch mmarco-mMiniLMv2-L12-H384-v1"))
-        let embedder = { try ModelChoice.usual.open(logger: logger, environment: $0) as Any? }
+        let embedder = { try ModelChoice.automatic.open(logger: logger, environment: $0) as Any? }
         #expect(problem(embedder, ["MNEME_MODEL": "E5-small-v2"]).contains("mneme model fetch e5-small-v2"))
         #expect(
             problem(embedder, ["MNEME_MODEL": "ms-marco-MiniLM-L6-v2"]).contains(

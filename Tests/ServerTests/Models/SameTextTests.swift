@@ -7,14 +7,14 @@ import Testing
 @testable import TestSupport
 
 /// An embedder that returns the same vector for every text.
-private struct Level: TextEmbedding {
+private struct ConstantEmbedder: TextEmbedding {
     let model = VectorModel(tag: "level", dimension: 16)
     func embed(_ text: String) -> [Float] { [1] + repeatElement(0, count: 15) }
 }
 
 @Suite struct SameTextTests {
     @Test func `identical text has a cosine of 1 even if its stored vector differs slightly`() async throws {
-        let (model, embedding) = (Level().model, EmbeddingService(Level()))
+        let (model, embedding) = (ConstantEmbedder().model, EmbeddingService(ConstantEmbedder()))
         let service = try LocalService(vectorModel: model)
         let store = StoreCommand(
             id: "a", tier: .long, namespace: "n", title: "x", content: "sea", tags: [], priority: 5, confidence: 1,
@@ -26,7 +26,7 @@ private struct Level: TextEmbedding {
         let operations = MemoryOperations(service: service, embedding: embedding)
         func check(_ title: String) async throws -> DuplicateCheck {
             try await operations.checkDuplicate(
-                title: title, content: "sea", namespace: nil, threshold: 1, Caller(rights: .all)
+                title: title, content: "sea", namespace: nil, threshold: 1, Caller(permissions: .all)
             ).value
         }
         let (same, other) = (try await check("x"), try await check("y"))

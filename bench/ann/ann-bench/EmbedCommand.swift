@@ -37,7 +37,7 @@ struct EmbedCommand {
         let files = FileManager.default
         let partialPath = outputPath + ".partial"
         if files.fileExists(atPath: outputPath) {
-            let there = try keptCount(outputPath, texts, embedder)
+            let there = try reusableCount(outputPath, texts, embedder)
             if there >= texts.count {
                 print("embed: \(outputPath) is complete")
                 return
@@ -46,12 +46,12 @@ struct EmbedCommand {
             try files.moveItem(atPath: outputPath, toPath: partialPath)
         }
         if !files.fileExists(atPath: partialPath) { try Data().write(to: URL(fileURLWithPath: partialPath)) }
-        try await extend(partialPath, from: try keptCount(partialPath, texts, embedder), texts, embedder)
+        try await extend(partialPath, from: try reusableCount(partialPath, texts, embedder), texts, embedder)
         try files.moveItem(atPath: partialPath, toPath: outputPath)
     }
 
     /// Returns how many vectors at the start of a file match these texts and can be reused.
-    private func keptCount(_ path: String, _ texts: [String], _ embedder: TextEmbedder) throws -> Int {
+    private func reusableCount(_ path: String, _ texts: [String], _ embedder: TextEmbedder) throws -> Int {
         let file = try VectorFile(path: path, dimension: embedder.dimension)
         let last = min(file.count, texts.count) - 1
         guard last >= 0 else { return 0 }

@@ -43,12 +43,12 @@ struct IndexCommand {
 
     consuming func run() throws {
         while let line = readLine() {
-            print(try answer(line.split(separator: " ").map(String.init)))
+            print(try respond(line.split(separator: " ").map(String.init)))
             fflush(nil)
         }
     }
 
-    private mutating func answer(_ words: [String]) throws -> String {
+    private mutating func respond(_ words: [String]) throws -> String {
         switch (words.first, words.count) {
         case ("build", 1):
             return try build()

@@ -10,7 +10,7 @@ import VectorIndex
 /// overloaded machine.
 struct MixedLoad {
     /// Ten vectors per millisecond, which is faster than any embedder produces them.
-    private static let appendedAtOnce = 10
+    private static let appendsPerTick = 10
     private static let aloneCount = 20_000
 
     let index: VectorIndex
@@ -40,7 +40,7 @@ struct MixedLoad {
         done.enter()
         timer.setEventHandler {
             let row = index.slotCount - first
-            let next = min(extra.count, row + Self.appendedAtOnce)
+            let next = min(extra.count, row + Self.appendsPerTick)
             for row in row..<next { Self.orStop { try index.append(key: Int64(first + row), vector: extra[row]) } }
             arrived.signal()
             if next == extra.count { timer.cancel() }

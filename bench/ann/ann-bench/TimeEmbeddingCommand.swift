@@ -9,7 +9,7 @@ import Foundation
 /// The texts of a line are embedded one at a time on one thread, and each reported time is the CPU time for one text.
 /// The command must print nothing but responses, and must do no I/O between two texts of a line.
 struct TimeEmbeddingCommand {
-    private struct Answer: Encodable {
+    private struct Response: Encodable {
         let kernels: String
         var milliseconds: [Double] = []
         var vectors: [[Float]] = []
@@ -25,13 +25,13 @@ struct TimeEmbeddingCommand {
     func run() throws {
         while let line = readLine() {
             let texts = try JSONDecoder().decode([String].self, from: Data(line.utf8))
-            print(String(decoding: try JSONEncoder().encode(answer(texts)), as: UTF8.self))
+            print(String(decoding: try JSONEncoder().encode(respond(texts)), as: UTF8.self))
             fflush(nil)
         }
     }
 
-    private func answer(_ texts: [String]) -> Answer {
-        var response = Answer(kernels: embedder.kernelName)
+    private func respond(_ texts: [String]) -> Response {
+        var response = Response(kernels: embedder.kernelName)
         for text in texts {
             var vector: [Float] = []
             let spent = processorSeconds { vector = embedder.embed(text) }

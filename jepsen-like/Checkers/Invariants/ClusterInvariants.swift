@@ -44,7 +44,7 @@ public struct ClusterInvariants: Sendable {
     private var violations: [ClusterViolation] = []
 
     /// Creates a checker. Without the cluster's initial configuration, the first membership change is not checked.
-    public init(founding: Configuration? = nil) { committedConfiguration = founding }
+    public init(initialConfiguration: Configuration? = nil) { committedConfiguration = initialConfiguration }
 
     /// The highest index that any node has known to be committed.
     public var committedThrough: LogIndex { LogIndex(UInt64(committed.count)) }

@@ -7,10 +7,10 @@
 ///
 /// It does not use the log indexes that nodes report.
 public enum ListChecker {
-    public static func check(_ history: History) -> Verdict { check(history.operations) }
+    public static func check(_ history: History) -> CheckerReport { check(history.operations) }
 
-    public static func check(_ operations: [Operation]) -> Verdict {
-        var result = Verdict()
+    public static func check(_ operations: [Operation]) -> CheckerReport {
+        var result = CheckerReport()
         var keys: [UInt32: [Int]] = [:]
         for (number, operation) in operations.enumerated() {
             let isSeen = operation.action == .append || operation.action == .read && operation.end == .ok
@@ -22,12 +22,13 @@ public enum ListChecker {
         return result
     }
 
-    private static func check(_ key: UInt32, _ numbers: [Int], _ operations: [Operation], _ result: inout Verdict) {
+    private static func check(_ key: UInt32, _ numbers: [Int], _ operations: [Operation], _ result: inout CheckerReport)
+    {
         var appends: [UInt32: Int] = [:]
         for number in numbers where operations[number].action == .append {
             let operation = operations[number]
             if let other = appends.updateValue(number, forKey: operation.value) {
-                result.violated("list \(key): the history appends \(operation.value) twice: \(operations[other])")
+                result.addViolation("list \(key): the history appends \(operation.value) twice: \(operations[other])")
             }
         }
         guard let order = versionOrder(key, numbers, operations, &result) else { return }
@@ -37,7 +38,7 @@ public enum ListChecker {
             guard let value else { continue }
             guard let number = appends[value], isPossible(operations[number]) else {
                 let why = appends[value].map { operations[$0].description } ?? "nobody appended it"
-                result.violated("list \(key): \(value) stands at place \(position + 1), but \(why)")
+                result.addViolation("list \(key): \(value) stands at place \(position + 1), but \(why)")
                 continue
             }
             items.append(RealTimeSweep.Item(level: UInt64(position + 1), isChange: true, operation: number))
@@ -47,7 +48,7 @@ public enum ListChecker {
             items.append(RealTimeSweep.Item(level: level, isChange: false, operation: number))
         }
         RealTimeSweep.check(items, of: operations) { item, earlier in
-            result.violated(
+            result.addViolation(
                 "list \(key): \(operations[item.operation]) belongs at length \(item.level), yet before it began "
                     + "\(operations[earlier.operation]) had ended at length \(earlier.level)")
         }
@@ -60,7 +61,7 @@ public enum ListChecker {
     /// invocation order.
     private static func checkGaps(
         _ key: UInt32, _ order: [UInt32?], _ items: [RealTimeSweep.Item], _ appends: [Int],
-        _ operations: [Operation], _ result: inout Verdict
+        _ operations: [Operation], _ result: inout CheckerReport
     ) {
         let gaps = order.indices.filter { order[$0] == nil }
         guard !gaps.isEmpty else { return }
@@ -76,7 +77,7 @@ public enum ListChecker {
         }
         for (number, gap) in gaps.enumerated() {
             if number < open.count, operations[open[number]].invokedOrder < deadlines[gap + 1] { continue }
-            result.violated(
+            result.addViolation(
                 "list \(key): nothing can stand at place \(gap + 1): \(gaps.count) places below the last known one, "
                     + "\(order.count), were not seen, and of the appends without an answer \(open.count) are left")
             return
@@ -85,14 +86,15 @@ public enum ListChecker {
 
     /// Checks that no stale read saw an element whose append began after the read completed.
     private static func checkStaleReads(
-        _ key: UInt32, _ numbers: [Int], _ appends: [UInt32: Int], _ operations: [Operation], _ result: inout Verdict
+        _ key: UInt32, _ numbers: [Int], _ appends: [UInt32: Int], _ operations: [Operation],
+        _ result: inout CheckerReport
     ) {
         for number in numbers where operations[number].isStaleRead {
             let read = operations[number]
             for value in read.list {
                 guard let append = appends[value], operations[append].invokedOrder > read.completedOrder
                 else { continue }
-                result.violated("list \(key): \(read) saw \(value) before \(operations[append])")
+                result.addViolation("list \(key): \(read) saw \(value) before \(operations[append])")
             }
         }
     }
@@ -104,7 +106,7 @@ public enum ListChecker {
     /// Returns the element at each position, with nil for unobserved positions. Returns nil if the observations
     /// contradict each other.
     private static func versionOrder(
-        _ key: UInt32, _ numbers: [Int], _ operations: [Operation], _ result: inout Verdict
+        _ key: UInt32, _ numbers: [Int], _ operations: [Operation], _ result: inout CheckerReport
     ) -> [UInt32?]? {
         var longest: Int?
         for number in numbers where operations[number].action == .read {
@@ -113,13 +115,13 @@ public enum ListChecker {
         var order: [UInt32?] = longest.map { operations[$0].list } ?? []
         var isConsistent = true
         if let longest, Set(operations[longest].list).count != operations[longest].list.count {
-            result.violated("list \(key): \(operations[longest]) has an element twice: \(operations[longest].list)")
+            result.addViolation("list \(key): \(operations[longest]) has an element twice: \(operations[longest].list)")
             isConsistent = false
         }
         for number in numbers where operations[number].action == .read && number != longest {
             let list = operations[number].list
             guard !list.isEmpty, let longest, !operations[longest].list.starts(with: list) else { continue }
-            result.violated(
+            result.addViolation(
                 "list \(key): incompatible orders: \(operations[number]) is no prefix of \(operations[longest]): "
                     + "\(list) and \(operations[longest].list)")
             isConsistent = false
@@ -134,18 +136,18 @@ public enum ListChecker {
             let position = Int(append.result)
             // A position beyond the longest read is plausible only up to the number of operations on this key.
             guard position > 0, position <= numbers.count else {
-                result.violated("list \(key): \(append) was given an impossible place")
+                result.addViolation("list \(key): \(append) was given an impossible place")
                 isConsistent = false
                 continue
             }
             if let seen = positions[append.value], seen != position {
-                result.violated("list \(key): \(append), yet it was seen at place \(seen)")
+                result.addViolation("list \(key): \(append), yet it was seen at place \(seen)")
                 isConsistent = false
                 continue
             }
             while order.count < position { order.append(nil) }
             if let existing = order[position - 1], existing != append.value {
-                result.violated("list \(key): \(append), yet \(existing) was seen at that place")
+                result.addViolation("list \(key): \(append), yet \(existing) was seen at that place")
                 isConsistent = false
             }
             order[position - 1] = append.value

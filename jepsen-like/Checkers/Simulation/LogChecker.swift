@@ -17,14 +17,14 @@ public struct LogChecker {
             self.attempt = attempt
         }
     }
-    private struct RequestName: Hashable {
+    private struct RequestID: Hashable {
         var client: UInt32
         var sequence: UInt32
     }
 
     private let log: [LoggedRequest]
     private let operations: [Operation]
-    private var verdict = Verdict()
+    private var result = CheckerReport()
 
     /// Checks a history against the canonical log.
     /// - Parameters:
@@ -37,13 +37,13 @@ public struct LogChecker {
     public static func check(
         _ history: History, log: [LoggedRequest], lastIndex: UInt64, limits: RegisterLimits,
         refused: Set<Refused> = []
-    ) -> Verdict {
+    ) -> CheckerReport {
         var checker = LogChecker(log: log, operations: history.operations)
         checker.replay(limits, lastIndex: lastIndex)
-        checker.checkAnswers()
-        checker.checkCopies(refused)
+        checker.checkResponses()
+        checker.checkAttempts(refused)
         checker.checkRealTime()
-        return checker.verdict
+        return checker.result
     }
 
     private init(log: [LoggedRequest], operations: [Operation]) {
@@ -65,14 +65,14 @@ public struct LogChecker {
             }
             let outcome = model.apply(logged.request, index: logged.index)
             if outcome != logged.outcome {
-                verdict.violated(
-                    "replay: \(Self.words(logged.request)) at index \(logged.index) was decided as \(logged.outcome), "
+                result.addViolation(
+                    "replay: \(Self.describe(logged.request)) at index \(logged.index) was decided as \(logged.outcome), "
                         + "the log up to there says \(outcome)")
             }
         }
         for number in reads[next...] {
             if operations[number].index > lastIndex {
-                verdict.violated("replay: \(operations[number]) saw beyond the log, which ends at \(lastIndex)")
+                result.addViolation("replay: \(operations[number]) saw beyond the log, which ends at \(lastIndex)")
             }
             compare(operations[number], model)
         }
@@ -81,20 +81,20 @@ public struct LogChecker {
     private mutating func compare(_ read: Operation, _ model: ReferenceModel) {
         switch model.read(read.key) {
         case .retired:
-            if read.status != .retired { verdict.violated("replay: \(read), but the key is retired by then") }
+            if read.status != .retired { result.addViolation("replay: \(read), but the key is retired by then") }
         case .value(let value, let list):
             guard read.status != .done || read.result != value || read.list != list else { return }
-            verdict.violated("replay: \(read), but the log up to there makes it \(value), list \(list)")
+            result.addViolation("replay: \(read), but the log up to there makes it \(value), list \(list)")
         }
     }
 
     // MARK: Responses
 
     /// Checks that every acknowledged write is in the log with the outcome that the client received (invariant 16).
-    private mutating func checkAnswers() {
+    private mutating func checkResponses() {
         for operation in operations where operation.action != .read && operation.end == .ok {
             guard let logged = entry(at: operation.index) else {
-                verdict.violated("acknowledged write lost: \(operation) is not in the log")
+                result.addViolation("acknowledged write lost: \(operation) is not in the log")
                 continue
             }
             let isSame =
@@ -102,10 +102,10 @@ public struct LogChecker {
                 && logged.request.action == operation.action && logged.request.key == operation.key
                 && logged.request.value == operation.value
             if !isSame {
-                verdict.violated(
-                    "acknowledged write lost: \(operation), but there stands \(Self.words(logged.request))")
+                result.addViolation(
+                    "acknowledged write lost: \(operation), but there stands \(Self.describe(logged.request))")
             } else if logged.outcome.status != operation.status || logged.outcome.value != operation.result {
-                verdict.violated("answer differs from the log: \(operation), decided as \(logged.outcome)")
+                result.addViolation("answer differs from the log: \(operation), decided as \(logged.outcome)")
             }
         }
     }
@@ -123,31 +123,32 @@ public struct LogChecker {
 
     /// Checks that each (client, sequence) takes effect at most once, that no refused attempt is in the log, and that
     /// no attempt is logged twice.
-    private mutating func checkCopies(_ refused: Set<Refused>) {
-        var decided: [RequestName: UInt64] = [:]
+    private mutating func checkAttempts(_ refused: Set<Refused>) {
+        var decided: [RequestID: UInt64] = [:]
         var copies: [Refused: UInt64] = [:]
-        var failed: [RequestName: Int] = [:]
+        var failed: [RequestID: Int] = [:]
         for (number, operation) in operations.enumerated() where operation.action != .read && operation.end == .fail {
-            failed[RequestName(client: operation.client, sequence: operation.sequence)] = number
+            failed[RequestID(client: operation.client, sequence: operation.sequence)] = number
         }
         for logged in log {
             let request = logged.request
-            let name = RequestName(client: request.client, sequence: request.sequence)
+            let name = RequestID(client: request.client, sequence: request.sequence)
             let copy = Refused(client: request.client, sequence: request.sequence, attempt: request.attempt)
             if let first = copies.updateValue(logged.index, forKey: copy) {
-                verdict.violated(
-                    "one proposal, two entries: \(Self.words(request)) stands at \(first) and at \(logged.index)")
+                result.addViolation(
+                    "one proposal, two entries: \(Self.describe(request)) stands at \(first) and at \(logged.index)")
             }
             if !refused.isEmpty, refused.contains(copy) {
-                verdict.violated("refused, yet in the log at \(logged.index): \(Self.words(request))")
+                result.addViolation("refused, yet in the log at \(logged.index): \(Self.describe(request))")
             }
             guard request.action != .open, logged.outcome.isDecided, logged.outcome.index == logged.index
             else { continue }
             if let first = decided.updateValue(logged.index, forKey: name) {
-                verdict.violated("exactly once: \(Self.words(request)) took effect at \(first) and at \(logged.index)")
+                result.addViolation(
+                    "exactly once: \(Self.describe(request)) took effect at \(first) and at \(logged.index)")
             }
             if let number = failed[name] {
-                verdict.violated("failed, yet decided at \(logged.index): \(operations[number])")
+                result.addViolation("failed, yet decided at \(logged.index): \(operations[number])")
             }
         }
     }
@@ -162,13 +163,13 @@ public struct LogChecker {
                 RealTimeSweep.Item(level: operation.index, isChange: operation.action != .read, operation: number))
         }
         RealTimeSweep.check(items, of: operations) { item, earlier in
-            verdict.violated(
+            result.addViolation(
                 "real time: \(operations[item.operation]), yet before it began "
                     + "\(operations[earlier.operation]) had ended")
         }
     }
 
-    private static func words(_ request: Request) -> String {
+    private static func describe(_ request: Request) -> String {
         "client \(request.client) #\(request.sequence) attempt \(request.attempt) session \(request.session) "
             + "\(request.action) key \(request.key) value \(request.value) expected \(request.expected)"
     }

@@ -7,7 +7,7 @@ public struct ReferenceModel: Sendable {
         var lastUsedIndex: UInt64
         var lastUsedAt: Int64
         var highestSequence: UInt32 = 0
-        var kept: [(sequence: UInt32, outcome: Outcome)] = []
+        var cachedOutcomes: [(sequence: UInt32, outcome: Outcome)] = []
     }
     struct Key {
         var number: UInt32
@@ -53,7 +53,7 @@ public struct ReferenceModel: Sendable {
         else { return Outcome(status: .expired, index: index) }
         sessions[slot].session.lastUsedIndex = index
         sessions[slot].session.lastUsedAt = time
-        if let kept = sessions[slot].session.kept.first(where: { $0.sequence == request.sequence }) {
+        if let kept = sessions[slot].session.cachedOutcomes.first(where: { $0.sequence == request.sequence }) {
             return kept.outcome
         }
         if request.sequence <= sessions[slot].session.highestSequence {
@@ -61,9 +61,9 @@ public struct ReferenceModel: Sendable {
         }
         let outcome = decide(request, index)
         sessions[slot].session.highestSequence = request.sequence
-        sessions[slot].session.kept.append((request.sequence, outcome))
-        if sessions[slot].session.kept.count > limits.outcomesPerSession {
-            sessions[slot].session.kept.removeFirst()
+        sessions[slot].session.cachedOutcomes.append((request.sequence, outcome))
+        if sessions[slot].session.cachedOutcomes.count > limits.outcomesPerSession {
+            sessions[slot].session.cachedOutcomes.removeFirst()
         }
         return outcome
     }

@@ -11,14 +11,14 @@ public enum RegisterChecker {
         public init() {}
     }
 
-    public static func check(_ history: History, options: Options = Options()) -> Verdict {
+    public static func check(_ history: History, options: Options = Options()) -> CheckerReport {
         check(history.operations, options: options)
     }
 
     /// Checks `operations`, which must be in invocation order. Failed operations, stale reads and reads without a
     /// response are ignored.
-    public static func check(_ operations: [Operation], options: Options = Options()) -> Verdict {
-        var result = Verdict()
+    public static func check(_ operations: [Operation], options: Options = Options()) -> CheckerReport {
+        var result = CheckerReport()
         var keys: [UInt32: [Int]] = [:]
         for number in operations.indices where step(operations[number], number) != nil {
             keys[operations[number].key, default: []].append(number)
@@ -49,7 +49,7 @@ public enum RegisterChecker {
     }
 
     private static func check(
-        key: UInt32, _ numbers: [Int], of operations: [Operation], _ options: Options, _ result: inout Verdict
+        key: UInt32, _ numbers: [Int], of operations: [Operation], _ options: Options, _ result: inout CheckerReport
     ) {
         var steps: [RegisterStep] = []
         steps.reserveCapacity(numbers.count)
@@ -66,7 +66,7 @@ public enum RegisterChecker {
             // A compare-and-set that failed although it found the expected value is self-contradictory.
             let operation = operations[number]
             if operation.status == .mismatch, operation.result == operation.expected {
-                result.violated("linearizability of key \(key): \(operation) contradicts itself")
+                result.addViolation("linearizability of key \(key): \(operation) contradicts itself")
             }
         }
         stamps.sort { $0.order < $1.order }
@@ -74,9 +74,10 @@ public enum RegisterChecker {
         let events = stamps.map { (step: Int($0.step >> 1), isReturn: $0.step & 1 == 1) }
         switch search.run(steps, events: events) {
         case .linearizable: break
-        case .tooHard: result.doubt("linearizability of key \(key): \(steps.count) operations are too many to search")
+        case .tooHard:
+            result.addUndecided("linearizability of key \(key): \(steps.count) operations are too many to search")
         case .stuck(let step, let values, let pending):
-            result.violated(explain(key, step, values, pending, numbers, operations))
+            result.addViolation(explain(key, step, values, pending, numbers, operations))
         }
     }
 

@@ -46,14 +46,14 @@ struct RegisterSearch {
     }
     struct Configuration: Hashable {
         /// A bit set of the pending operations that have been linearized.
-        var placed: UInt64
+        var linearized: UInt64
         var value: UInt32
     }
 
     private var pending: [RegisterStep]
     private var occupied: UInt64 = 0
     private var open: UInt64 = 0
-    private var quiet: UInt64 = 0
+    private var readOnly: UInt64 = 0
     private var configurations: [Configuration]
     private var next: [Configuration] = []
     private var stack: [Configuration] = []
@@ -62,7 +62,7 @@ struct RegisterSearch {
 
     init(initialValue: UInt32, stepsMax: Int) {
         pending = Array(repeating: RegisterStep(kind: .read, value: 0, expected: 0, operation: 0), count: 64)
-        configurations = [Configuration(placed: 0, value: initialValue)]
+        configurations = [Configuration(linearized: 0, value: initialValue)]
         stepsLeft = stepsMax
     }
 
@@ -73,10 +73,10 @@ struct RegisterSearch {
         for event in events {
             if event.isReturn {
                 let bit = UInt64(1) << UInt64(bitOf[event.step])
-                guard place(bit) else { return .tooHard }
+                guard linearize(bit) else { return .tooHard }
                 if next.isEmpty { return stuck(steps[event.step], except: bit) }
                 occupied &= ~bit
-                quiet &= ~bit
+                readOnly &= ~bit
                 swap(&configurations, &next)
                 continue
             }
@@ -94,48 +94,49 @@ struct RegisterSearch {
         occupied |= mask
         if step.isOpen { open |= mask }
         guard step.changesNothing else { return }
-        quiet |= mask
+        readOnly |= mask
         for number in configurations.indices where configurations[number].value == step.value {
-            configurations[number].placed |= mask
+            configurations[number].linearized |= mask
         }
     }
 
     /// Fills `next` with every configuration in which the operation `bit` is linearized. Returns false if the step
     /// limit is reached.
-    private mutating func place(_ bit: UInt64) -> Bool {
+    private mutating func linearize(_ bit: UInt64) -> Bool {
         next.removeAll(keepingCapacity: true)
         // Fast path for the common case of one configuration and one pending operation.
         if configurations.count == 1 {
             let configuration = configurations[0]
-            if configuration.placed & bit != 0 {
-                next.append(Configuration(placed: configuration.placed & ~bit, value: configuration.value))
+            if configuration.linearized & bit != 0 {
+                next.append(Configuration(linearized: configuration.linearized & ~bit, value: configuration.value))
                 return true
             }
-            if occupied & ~configuration.placed == bit {
+            if occupied & ~configuration.linearized == bit {
                 stepsLeft -= 1
                 if let value = pending[bit.trailingZeroBitCount].next(configuration.value) {
-                    next.append(Configuration(placed: configuration.placed & ~bit, value: value))
+                    next.append(Configuration(linearized: configuration.linearized & ~bit, value: value))
                 }
                 return stepsLeft > 0
             }
         }
         seen.removeAll()
         for configuration in configurations {
-            if configuration.placed & bit != 0 {
+            if configuration.linearized & bit != 0 {
                 add(configuration, without: bit)
             } else if seen.insert(configuration) {
                 stack.append(configuration)
             }
         }
         while let configuration = stack.popLast() {
-            var candidates = occupied & ~configuration.placed & ~(quiet & ~bit)
+            var candidates = occupied & ~configuration.linearized & ~(readOnly & ~bit)
             while candidates != 0 {
                 let candidate = candidates & (0 &- candidates)
                 candidates &= ~candidate
                 stepsLeft -= 1
                 guard let value = pending[candidate.trailingZeroBitCount].next(configuration.value) else { continue }
-                let reached = settled(Configuration(placed: configuration.placed | candidate, value: value))
-                if reached.placed & bit != 0 {
+                let reached = linearizingReads(
+                    Configuration(linearized: configuration.linearized | candidate, value: value))
+                if reached.linearized & bit != 0 {
                     add(reached, without: bit)
                 } else if seen.insert(reached) {
                     stack.append(reached)
@@ -148,21 +149,21 @@ struct RegisterSearch {
     }
 
     /// Linearizes every pending read-only operation whose result matches the configuration's value.
-    private func settled(_ configuration: Configuration) -> Configuration {
+    private func linearizingReads(_ configuration: Configuration) -> Configuration {
         var result = configuration
-        var waiting = quiet & ~configuration.placed
+        var waiting = readOnly & ~configuration.linearized
         while waiting != 0 {
             let bit = waiting.trailingZeroBitCount
             waiting &= waiting - 1
-            if pending[bit].value == configuration.value { result.placed |= 1 << UInt64(bit) }
+            if pending[bit].value == configuration.value { result.linearized |= 1 << UInt64(bit) }
         }
         return result
     }
 
     private mutating func add(_ configuration: Configuration, without bit: UInt64) {
-        let result = Configuration(placed: configuration.placed & ~bit, value: configuration.value)
+        let result = Configuration(linearized: configuration.linearized & ~bit, value: configuration.value)
         // `seen` also holds configurations from before the return, and `bit` distinguishes the two kinds.
-        if seen.insert(Configuration(placed: result.placed | bit, value: result.value)) { next.append(result) }
+        if seen.insert(Configuration(linearized: result.linearized | bit, value: result.value)) { next.append(result) }
     }
 
     private mutating func dropDominated() {
@@ -170,8 +171,9 @@ struct RegisterSearch {
         var kept: [Configuration] = []
         for candidate in next {
             let isDominated = next.contains { other in
-                other.value == candidate.value && other.placed != candidate.placed
-                    && other.placed & ~candidate.placed == 0 && candidate.placed & ~other.placed & ~open == 0
+                other.value == candidate.value && other.linearized != candidate.linearized
+                    && other.linearized & ~candidate.linearized == 0
+                    && candidate.linearized & ~other.linearized & ~open == 0
             }
             if !isDominated { kept.append(candidate) }
         }

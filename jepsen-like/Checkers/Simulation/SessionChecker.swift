@@ -4,8 +4,8 @@
 /// The checker tracks one index per client. Stale reads provide none of these guarantees and are ignored. They are
 /// monotonic if a client stays with one process of one node, but the checker cannot tell whether it did.
 public enum SessionChecker {
-    public static func check(_ history: History) -> Verdict {
-        var result = Verdict()
+    public static func check(_ history: History) -> CheckerReport {
+        var result = CheckerReport()
         var latest: [UInt32: Int] = [:]
         let operations = history.operations
         // A client has one operation at a time, so the history lists its operations in program order.
@@ -22,7 +22,7 @@ public enum SessionChecker {
             case (false, false): name = "monotonic writes"
             case (true, false): name = "writes follow reads"
             }
-            result.violated("\(name): \(operation) after \(before)")
+            result.addViolation("\(name): \(operation) after \(before)")
         }
         return result
     }

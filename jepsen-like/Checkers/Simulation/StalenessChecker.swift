@@ -5,8 +5,8 @@
 public enum StalenessChecker {
     /// Checks all stale reads. `slackNanoseconds` is added to each reported age to allow for clock drift and message
     /// delay.
-    public static func check(_ history: History, slackNanoseconds: UInt64) -> Verdict {
-        var result = Verdict()
+    public static func check(_ history: History, slackNanoseconds: UInt64) -> CheckerReport {
+        var result = CheckerReport()
         let operations = history.operations
         let acknowledged = operations.indices.filter { operations[$0].isOrdered && operations[$0].action != .read }
             .sorted { operations[$0].completedAtNanoseconds < operations[$1].completedAtNanoseconds }
@@ -28,7 +28,7 @@ public enum StalenessChecker {
                 if isBefore { low = middle + 1 } else { high = middle }
             }
             guard low > 0, operations[highest[low - 1]].index > read.index else { continue }
-            result.violated(
+            result.addViolation(
                 "staleness: \(read) says it is at most \(Operation.milliseconds(read.ageNanoseconds)) old, "
                     + "but misses \(operations[highest[low - 1]])")
         }

@@ -6,7 +6,7 @@ import Synchronization
 
 /// A `mneme mcp` process, driven the way an MCP client drives it: with one JSON message per line over two pipes.
 public final class AgentProcess: Sendable {
-    private static let patienceMilliseconds: Int32 = 60_000
+    private static let readTimeoutMilliseconds: Int32 = 60_000
 
     public let child: ChildProcess
     private let input: Mutex<Int32>
@@ -49,7 +49,7 @@ public final class AgentProcess: Sendable {
 
     /// Writes raw bytes to the process. Write errors are ignored, because `receive` reports a process that has died.
     public func send(_ bytes: [UInt8]) async {
-        await aside {
+        await runOnQueue {
             var rest = bytes[...]
             while !rest.isEmpty {
                 let count = rest.withUnsafeBytes { write(self.input.withLock { $0 }, $0.baseAddress, $0.count) }
@@ -70,7 +70,7 @@ public final class AgentProcess: Sendable {
     /// Reads the next JSON-RPC message.
     /// - Throws: If the output ends, nothing arrives for a minute, or the line is not JSON.
     public func receive() async throws -> JSONValue {
-        guard let line = await aside({ self.unread.withLock { self.readLine(&$0) } }) else {
+        guard let line = await runOnQueue({ self.unread.withLock { self.readLine(&$0) } }) else {
             throw HarnessError("process \(child.processID) exited or stopped responding", isFinding: true)
         }
         return try JSONValue.parse(line)
@@ -95,13 +95,13 @@ public final class AgentProcess: Sendable {
                 return Array(unread[..<end])
             }
             var entry = pollfd(fd: output, events: Int16(POLLIN), revents: 0)
-            let count = poll(&entry, 1, Self.patienceMilliseconds) > 0 ? read(output, &buffer, buffer.count) : 0
+            let count = poll(&entry, 1, Self.readTimeoutMilliseconds) > 0 ? read(output, &buffer, buffer.count) : 0
             guard count > 0 else { return nil }
             unread += buffer[..<count]
         }
     }
 
-    private func aside<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
+    private func runOnQueue<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
         await withCheckedContinuation { done in queue.async { done.resume(returning: work()) } }
     }
 }

@@ -53,7 +53,7 @@ public final class AgentsCase: Sendable {
         } catch {
             throw HarnessError("\(error); logs and data are in \(directory.path)", isFinding: true)
         }
-        _ = try await start([executable, "personal", "stop"], home: home).ended()
+        _ = try await start([executable, "personal", "stop"], home: home).waitForExit()
         try directory.remove()
         let (agentKills, nodeKills) = kills.withLock { $0 }
         guard nodeKills > 0 else { throw HarnessError("the node was never running when it was due to be killed") }
@@ -71,7 +71,7 @@ public final class AgentsCase: Sendable {
 
     /// Runs one agent and returns the titles that it stored, keyed by memory id.
     private func store(as number: Int, with first: AgentProcess) async throws -> [String: String] {
-        var (agent, rng, titles) = (first, Dice(seed: seed, stream: "agent \(number)"), [String: String]())
+        var (agent, rng, titles) = (first, SeededRNG(seed: seed, stream: "agent \(number)"), [String: String]())
         var deaths = Set((0..<memories).shuffled(using: &rng).prefix(Self.killsEach))
         // Kill the first three agents on their first request: one of them may be the process that is starting the node.
         if number < 3 { deaths.insert(0) }
@@ -83,7 +83,7 @@ public final class AgentsCase: Sendable {
             ]
             if deaths.contains(step) {
                 await agent.send("tools/call", ["arguments": arguments, "name": "memory_store"])
-                await pause(rng.wait(meanMilliseconds: step == 0 ? 100 : 3))
+                await pause(rng.exponentialDelay(meanMilliseconds: step == 0 ? 100 : 3))
                 agent.child.send(SIGKILL)
                 kills.withLock { $0.agents += 1 }
                 agent = try start([executable, "mcp"], home: home)
@@ -106,14 +106,14 @@ public final class AgentsCase: Sendable {
         kills.withLock { $0.nodes += 1 }
     }
 
-    private func ask(_ target: String) async throws -> JSONValue {
+    private func get(_ target: String) async throws -> JSONValue {
         let result = try await MemoryClient(endpoints: [socket]).send(ClientRequest(method: "GET", target: target))
         return try JSONValue.parse(result.response.bodyBytes)
     }
 
     private func check(_ acknowledged: [String: String]) async throws {
         try await start([executable, "mcp"], home: home).call("stats")
-        let rows = try await ask("/api/v1/export")["memories"]?.arrayValue ?? []
+        let rows = try await get("/api/v1/export")["memories"]?.arrayValue ?? []
         guard rows.count == agents * memories else {
             throw HarnessError("expected \(agents * memories) memories, found \(rows.count)")
         }
@@ -149,10 +149,10 @@ public final class AgentsCase: Sendable {
             guard try await agent.call("stats")["total"] == 1 else {
                 throw HarnessError("user \(user) can see another user's memories")
             }
-            _ = try await start(mneme + ["personal", "stop"], home: own).ended()
+            _ = try await start(mneme + ["personal", "stop"], home: own).waitForExit()
             guard isRoot else { continue }
             for words in [["list", "--endpoints", "\(socket)"], ["personal", "stop"]]
-            where try await start(mneme + words, home: home).ended() != .code(1) {
+            where try await start(mneme + words, home: home).waitForExit() != .code(1) {
                 throw HarnessError("user \(user) can run `\(words[0])` on another user's node")
             }
         }
@@ -164,7 +164,7 @@ public final class AgentsCase: Sendable {
 
 extension AgentProcess {
     /// Closes the process's standard input and waits up to a minute for it to exit.
-    public func ended() async -> ChildExit? {
+    public func waitForExit() async -> ChildExit? {
         closeInput()
         defer { withExtendedLifetime(self) {} }
         return await child.exited(within: .seconds(60))

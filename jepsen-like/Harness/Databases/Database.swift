@@ -27,7 +27,7 @@ public enum StoreOperation: Sendable {
 }
 
 /// The outcome of an operation, as far as the client can know it.
-public enum Answer: Sendable {
+public enum OperationResult: Sendable {
     /// The operation succeeded.
     /// - Parameters:
     ///   - value: The value read, or `null` for a register that was never written.
@@ -43,7 +43,7 @@ public enum Answer: Sendable {
 }
 
 /// The Raft status that a node reports about itself, used for the report and to find the leader.
-public struct Standing: Hashable, Sendable {
+public struct ReplicaStatus: Hashable, Sendable {
     public var node: String
     public var isLeader: Bool
     public var role: String
@@ -59,7 +59,7 @@ public protocol Database: Sendable {
     var name: String { get }
     /// The initial members, followed by the nodes that may join later.
     var nodes: [NodeProcess] { get }
-    var founderCount: Int { get }
+    var initialMemberCount: Int { get }
     /// The proxy that injects faults into messages between nodes, if the run uses one.
     var proxy: FaultProxy? { get }
 
@@ -68,9 +68,9 @@ public protocol Database: Sendable {
     /// Starts or restarts the node.
     func start(_ nodeIndex: Int) async throws(HarnessError)
     /// Returns the node's status, or nil if the node does not respond.
-    func standing(of nodeIndex: Int) async -> Standing?
+    func status(of nodeIndex: Int) async -> ReplicaStatus?
     /// Sends the operation once, without retries.
-    func perform(_ operation: StoreOperation, on connection: NodeConnection) async -> Answer
+    func perform(_ operation: StoreOperation, on connection: NodeConnection) async -> OperationResult
 }
 
 extension Database {
@@ -78,7 +78,7 @@ extension Database {
 
     /// Kills all nodes and stops the proxy.
     public func stop() async {
-        for node in nodes { node.killAtOnce() }
+        for node in nodes { node.killWithoutWaiting() }
         // A process that survives SIGKILL for ten seconds is left to the cleanup guardian.
         for node in nodes { _ = try? await node.kill() }
         await proxy?.stop()
@@ -86,27 +86,27 @@ extension Database {
 
     /// Returns the index of the node that claims leadership in the highest term.
     public func leader() async -> Int? {
-        let found = await standings()
+        let found = await statuses()
         return found.indices.filter { found[$0]?.isLeader == true }
             .max { (found[$0]?.term ?? 0) < (found[$1]?.term ?? 0) }
     }
 
     /// Queries all nodes concurrently. An element is nil if that node does not respond.
-    public func standings() async -> [Standing?] {
-        await withTaskGroup(of: (Int, Standing?).self) { group in
-            for nodeIndex in nodes.indices { group.addTask { (nodeIndex, await standing(of: nodeIndex)) } }
-            var found = [Standing?](repeating: nil, count: nodes.count)
+    public func statuses() async -> [ReplicaStatus?] {
+        await withTaskGroup(of: (Int, ReplicaStatus?).self) { group in
+            for nodeIndex in nodes.indices { group.addTask { (nodeIndex, await status(of: nodeIndex)) } }
+            var found = [ReplicaStatus?](repeating: nil, count: nodes.count)
             for await (nodeIndex, nodeStatus) in group { found[nodeIndex] = nodeStatus }
             return found
         }
     }
 
     /// Waits until the given nodes respond, one of them is the leader, and all have applied the leader's commit index.
-    public func settled(_ nodeIndices: [Int], within limit: Duration) async throws(HarnessError) {
+    public func waitUntilSettled(_ nodeIndices: [Int], within limit: Duration) async throws(HarnessError) {
         let deadline = ContinuousClock.now + limit
         var target: UInt64?
         while true {
-            let found = await standings()
+            let found = await statuses()
             let wanted = nodeIndices.map { found[$0] }
             if let leading = wanted.compactMap(\.self).filter(\.isLeader).max(by: { $0.term < $1.term }) {
                 let goal = target ?? leading.committed
@@ -115,7 +115,7 @@ extension Database {
             }
             for nodeIndex in nodeIndices {
                 // A node that exited will not restart by itself, and the end of its log is more useful than a timeout.
-                if let end = nodes[nodeIndex].unexpectedEnds.last, !nodes[nodeIndex].isRunning {
+                if let end = nodes[nodeIndex].unexpectedExits.last, !nodes[nodeIndex].isRunning {
                     throw HarnessError("\(end)\(NodeLogs.tail(nodes[nodeIndex].logPath))", isFinding: true)
                 }
             }

@@ -7,37 +7,41 @@ import JSON
 /// A write that was sent but got no successful response counts as unknown, because etcd's errors do not guarantee that
 /// it had no effect.
 extension EtcdDatabase {
-    public func perform(_ operation: StoreOperation, on connection: NodeConnection) async -> Answer {
+    public func perform(_ operation: StoreOperation, on connection: NodeConnection) async -> OperationResult {
         switch operation {
         // etcd has no lease-based reads.
         case .read(let key), .readLeased(let key):
             await read(key, isSerializable: options.readsAreSerializable, connection)
         case .write(let key, let value, .always):
-            await change("/v3/kv/put", ["key": Self.coded(key), "value": Self.coded(value.text)], connection)
-        case .write(let key, let value, .absent): await swap(key, value, version: 0, connection)
-        case .write(let key, let value, .version(let version)): await swap(key, value, version: version, connection)
+            await change(
+                "/v3/kv/put", ["key": Self.base64Encoded(key), "value": Self.base64Encoded(value.text)], connection)
+        case .write(let key, let value, .absent): await compareAndSet(key, value, version: 0, connection)
+        case .write(let key, let value, .version(let version)):
+            await compareAndSet(key, value, version: version, connection)
         case .add(let element, let set):
-            await change("/v3/kv/put", ["key": Self.coded("\(set)/\(element)"), "value": Self.coded("1")], connection)
+            await change(
+                "/v3/kv/put", ["key": Self.base64Encoded("\(set)/\(element)"), "value": Self.base64Encoded("1")],
+                connection)
         case .elements(let set): await elements(of: set, connection)
         }
     }
 
-    private static func coded(_ text: String) -> JSONValue { .string(Data(text.utf8).base64EncodedString()) }
-    private static func decoded(_ value: JSONValue?) -> String? {
+    private static func base64Encoded(_ text: String) -> JSONValue { .string(Data(text.utf8).base64EncodedString()) }
+    private static func base64Decoded(_ value: JSONValue?) -> String? {
         value?.stringValue.flatMap { Data(base64Encoded: $0) }.map { String(decoding: $0, as: UTF8.self) }
     }
     private static func revision(_ body: JSONValue) -> UInt64? {
         body["header"]?["revision"]?.stringValue.flatMap { UInt64($0) }
     }
 
-    private func read(_ key: String, isSerializable: Bool, _ connection: NodeConnection) async -> Answer {
-        let (body, problem) = await ask(
-            "/v3/kv/range", ["key": Self.coded(key), "serializable": .bool(isSerializable)], connection)
+    private func read(_ key: String, isSerializable: Bool, _ connection: NodeConnection) async -> OperationResult {
+        let (body, problem) = await post(
+            "/v3/kv/range", ["key": Self.base64Encoded(key), "serializable": .bool(isSerializable)], connection)
         guard let body else { return .failed(problem) }
         guard let row = body["kvs"]?.arrayValue?.first else {
             return .ok(.null, version: nil, index: Self.revision(body))
         }
-        guard let text = Self.decoded(row["value"]), let value = JSONValue(bytes: Array(text.utf8)) else {
+        guard let text = Self.base64Decoded(row["value"]), let value = JSONValue(bytes: Array(text.utf8)) else {
             return .ok(
                 .string("a value that was never written: \(row.text.prefix(200))"), version: nil,
                 index: Self.revision(body))
@@ -46,40 +50,46 @@ extension EtcdDatabase {
         return .ok(value, version: version, index: Self.revision(body))
     }
 
-    private func elements(of set: String, _ connection: NodeConnection) async -> Answer {
+    private func elements(of set: String, _ connection: NodeConnection) async -> OperationResult {
         let query: JSONValue = [
-            "key": Self.coded("\(set)/"), "range_end": Self.coded("\(set)0"), "keys_only": true,
+            "key": Self.base64Encoded("\(set)/"), "range_end": Self.base64Encoded("\(set)0"), "keys_only": true,
             "serializable": .bool(options.readsAreSerializable),
         ]
-        let (body, problem) = await ask("/v3/kv/range", query, connection)
+        let (body, problem) = await post("/v3/kv/range", query, connection)
         guard let body else { return .failed(problem) }
-        let names = (body["kvs"]?.arrayValue ?? []).compactMap { Self.decoded($0["key"])?.dropFirst(set.count + 1) }
+        let names = (body["kvs"]?.arrayValue ?? []).compactMap {
+            Self.base64Decoded($0["key"])?.dropFirst(set.count + 1)
+        }
         return .ok(.array(names.map { .string(String($0)) }), version: nil, index: Self.revision(body))
     }
 
-    private func change(_ path: String, _ body: JSONValue, _ connection: NodeConnection) async -> Answer {
-        let (result, problem) = await ask(path, body, connection)
+    private func change(_ path: String, _ body: JSONValue, _ connection: NodeConnection) async -> OperationResult {
+        let (result, problem) = await post(path, body, connection)
         guard let result else { return problem.hasPrefix("cannot connect") ? .failed(problem) : .unknown(problem) }
         return .ok(.null, version: Self.revision(result), index: Self.revision(result))
     }
 
-    private func swap(_ key: String, _ value: JSONValue, version: UInt64, _ connection: NodeConnection) async -> Answer
-    {
+    private func compareAndSet(
+        _ key: String, _ value: JSONValue, version: UInt64, _ connection: NodeConnection
+    ) async -> OperationResult {
         let body: JSONValue = [
             "compare": [
-                ["key": Self.coded(key), "target": "MOD", "result": "EQUAL", "mod_revision": .string("\(version)")]
+                [
+                    "key": Self.base64Encoded(key), "target": "MOD", "result": "EQUAL",
+                    "mod_revision": .string("\(version)"),
+                ]
             ],
-            "success": [["request_put": ["key": Self.coded(key), "value": Self.coded(value.text)]]],
+            "success": [["request_put": ["key": Self.base64Encoded(key), "value": Self.base64Encoded(value.text)]]],
         ]
-        let (result, problem) = await ask("/v3/kv/txn", body, connection)
+        let (result, problem) = await post("/v3/kv/txn", body, connection)
         guard let result else { return problem.hasPrefix("cannot connect") ? .failed(problem) : .unknown(problem) }
         guard result["succeeded"]?.boolValue == true else { return .mismatch }
         return .ok(.null, version: Self.revision(result), index: Self.revision(result))
     }
 
-    private func ask(_ path: String, _ body: JSONValue, _ connection: NodeConnection) async -> (JSONValue?, String) {
+    private func post(_ path: String, _ body: JSONValue, _ connection: NodeConnection) async -> (JSONValue?, String) {
         do throws(ExchangeError) {
-            let response = try await connection.send(.post(path, body), within: MnemeDatabase.requestLimit)
+            let response = try await connection.send(.post(path, body), within: MnemeDatabase.requestTimeout)
             guard response.status == 200 else { return (nil, "\(response.status) \(response.bodyText.prefix(200))") }
             guard let value = JSONValue(bytes: response.bodyBytes) else {
                 return (nil, "a response that is not JSON: \(response.bodyText.prefix(200))")

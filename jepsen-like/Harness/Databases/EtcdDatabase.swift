@@ -14,7 +14,7 @@ public final class EtcdDatabase: Database {
     /// The configuration of the etcd cluster.
     public struct Options: Sendable {
         public var executable = "etcd"
-        public var founders = 3
+        public var initialMemberCount = 3
         public var directory: String
         /// Whether the queried node serves reads locally, without consulting the leader.
         public var readsAreSerializable = false
@@ -24,31 +24,31 @@ public final class EtcdDatabase: Database {
 
     public let name = "etcd"
     public let nodes: [NodeProcess]
-    public let founderCount: Int
+    public let initialMemberCount: Int
     public let proxy: FaultProxy?
     let options: Options
-    private let guardian: Guardian
+    private let guardian: CleanupGuardian
     private let clientPorts: [Int]
     private let peerPorts: [Int]
     private let proxyPorts: [Int]
     private let connections: [NodeConnection]
-    private let members: MemberNames
+    private let members: MemberIndices
 
     /// Reserves ports and starts the fault proxy. The nodes are started by `start(_:)`.
-    public init(_ options: Options, guardian: Guardian) async throws(HarnessError) {
+    public init(_ options: Options, guardian: CleanupGuardian) async throws(HarnessError) {
         self.options = options
         self.guardian = guardian
-        let count = options.founders
-        founderCount = count
+        let count = options.initialMemberCount
+        initialMemberCount = count
         nodes = (0..<count).map { NodeProcess(name: "n\($0 + 1)", logPath: "\(options.directory)/n\($0 + 1).log") }
-        let ports = try operating { () throws(ToolError) in try LoopbackPorts.free(3 * count) }
+        let ports = try mappingToolErrors { () throws(ToolError) in try LoopbackPorts.free(3 * count) }
         clientPorts = Array(ports[..<count])
         peerPorts = Array(ports[count..<2 * count])
         proxyPorts = Array(ports[(2 * count)...])
         connections = clientPorts.map { NodeConnection(Endpoint(host: "127.0.0.1", port: $0)) }
-        let members = MemberNames()
+        let members = MemberIndices()
         self.members = members
-        let proxy = FaultProxy(dialect: .etcd { members.place(of: $0) }, seed: options.seed)
+        let proxy = FaultProxy(dialect: .etcd { members.nodeIndex(of: $0) }, seed: options.seed)
         self.proxy = proxy
         for nodeIndex in 0..<count {
             try await proxy.listen(
@@ -73,10 +73,10 @@ public final class EtcdDatabase: Database {
             "--initial-cluster-state", "new", "--heartbeat-interval", "100", "--election-timeout", "1000",
         ]
         try nodes[nodeIndex].start(NodeProcess.Launch(executable: options.executable, arguments: arguments))
-        if let group = nodes[nodeIndex].processID { try guardian.watch(group: group, of: nodes[nodeIndex].logPath) }
+        if let group = nodes[nodeIndex].processID { try guardian.track(group: group, of: nodes[nodeIndex].logPath) }
     }
 
-    public func standing(of nodeIndex: Int) async -> Standing? {
+    public func status(of nodeIndex: Int) async -> ReplicaStatus? {
         guard nodes[nodeIndex].isRunning, !nodes[nodeIndex].isPaused else { return nil }
         let request = ClientRequest.post("/v3/maintenance/status", [:])
         // Errors are expected while a fault is active, so they only mean that there is no status.
@@ -87,7 +87,7 @@ public final class EtcdDatabase: Database {
         members.learn(own, at: nodeIndex)
         let number = { (key: String) in UInt64(body[key]?.stringValue ?? "") ?? 0 }
         let isLeader = body["leader"]?.stringValue == own
-        return Standing(
+        return ReplicaStatus(
             node: name(of: nodeIndex), isLeader: isLeader, role: isLeader ? "leader" : "follower",
             term: number("raftTerm"),
             committed: number("raftIndex"), applied: number("raftAppliedIndex"), digest: nil)
@@ -95,13 +95,13 @@ public final class EtcdDatabase: Database {
 }
 
 /// Maps etcd member ids to node indices. The ids are learned from the members' status responses.
-private final class MemberNames: Sendable {
-    private let places = Mutex<[String: Int]>([:])
+private final class MemberIndices: Sendable {
+    private let indices = Mutex<[String: Int]>([:])
 
     /// - Parameter decimal: The id in decimal, as the JSON gateway returns it. The peer protocol uses hexadecimal.
     func learn(_ decimal: String, at nodeIndex: Int) {
         guard let id = UInt64(decimal) else { return }
-        places.withLock { $0[String(id, radix: 16)] = nodeIndex }
+        indices.withLock { $0[String(id, radix: 16)] = nodeIndex }
     }
-    func place(of hexadecimal: String) -> Int? { places.withLock { $0[hexadecimal] } }
+    func nodeIndex(of hexadecimal: String) -> Int? { indices.withLock { $0[hexadecimal] } }
 }

@@ -6,7 +6,7 @@ extension MnemeDatabase {
     /// Waits until every running node has compared its clock with the other nodes' clocks. Until then a node trusts its
     /// own.
     /// - Returns: The indices of the nodes that have not done so within the limit.
-    func withoutComparedClocks(within limit: Duration) async -> [Int] {
+    func waitForClockSync(within limit: Duration) async -> [Int] {
         let deadline = ContinuousClock.now + limit
         while true {
             var missing: [Int] = []

@@ -5,9 +5,9 @@ import JSON
 ///
 /// A write counts as failed only if the node guaranteed that it had no effect.
 extension MnemeDatabase {
-    static let requestLimit = Duration.seconds(5)
+    static let requestTimeout = Duration.seconds(5)
 
-    public func perform(_ operation: StoreOperation, on connection: NodeConnection) async -> Answer {
+    public func perform(_ operation: StoreOperation, on connection: NodeConnection) async -> OperationResult {
         switch operation {
         case .read(let key): await read(key, consistency: nil, connection)
         case .readLeased(let key): await read(key, consistency: "lease", connection)
@@ -22,11 +22,11 @@ extension MnemeDatabase {
         }
     }
 
-    private func read(_ key: String, consistency: String?, _ connection: NodeConnection) async -> Answer {
+    private func read(_ key: String, consistency: String?, _ connection: NodeConnection) async -> OperationResult {
         var request = ClientRequest(method: "GET", target: MnemeDatabase.target(key))
         if let consistency { request.headers.append(.init("X-Consistency", consistency)) }
         let result = await MnemeDatabase.exchange(request, on: connection)
-        guard case .answered(let response) = result else { return result.readFailure }
+        guard case .response(let response) = result else { return result.readFailure }
         let index = MnemeDatabase.index(response)
         switch response.status {
         case 404: return .ok(.null, version: nil, index: index)
@@ -40,7 +40,7 @@ extension MnemeDatabase {
 
     private func write(
         _ key: String, _ value: JSONValue, _ condition: StoreOperation.Condition, _ connection: NodeConnection
-    ) async -> Answer {
+    ) async -> OperationResult {
         var request = ClientRequest(method: "PUT", target: MnemeDatabase.target(key), body: value.encoded())
         switch condition {
         case .always: break
@@ -50,10 +50,10 @@ extension MnemeDatabase {
         return await MnemeDatabase.send(request, on: connection)
     }
 
-    private func elements(of set: String, _ connection: NodeConnection) async -> Answer {
+    private func elements(of set: String, _ connection: NodeConnection) async -> OperationResult {
         let request = ClientRequest(method: "GET", target: "/api/v1/memories?limit=1000&namespace=\(set)")
         let result = await MnemeDatabase.exchange(request, on: connection)
-        guard case .answered(let response) = result else { return result.readFailure }
+        guard case .response(let response) = result else { return result.readFailure }
         guard response.status == 200, let body = JSONValue(bytes: response.bodyBytes),
             let rows = body["memories"]?.arrayValue
         else { return MnemeDatabase.unexpected(response) }
@@ -67,11 +67,11 @@ extension MnemeDatabase {
     // MARK: Interpreting responses
 
     enum Exchange {
-        case answered(HTTPResponse)
+        case response(HTTPResponse)
         case lost(ExchangeError)
 
         /// The result of a read that got no response. A read has no effect, so it can safely count as failed.
-        var readFailure: Answer {
+        var readFailure: OperationResult {
             if case .lost(let error) = self { return .failed(error.description) }
             return .failed("no answer")
         }
@@ -79,18 +79,18 @@ extension MnemeDatabase {
 
     static func exchange(_ request: ClientRequest, on connection: NodeConnection) async -> Exchange {
         do throws(ExchangeError) {
-            return .answered(try await connection.send(request, within: requestLimit))
+            return .response(try await connection.send(request, within: requestTimeout))
         } catch {
             return .lost(error)
         }
     }
 
     /// Sends a write and classifies its outcome (docs/reference/consistency.md, "Writes").
-    public static func send(_ request: ClientRequest, on connection: NodeConnection) async -> Answer {
+    public static func send(_ request: ClientRequest, on connection: NodeConnection) async -> OperationResult {
         switch await exchange(request, on: connection) {
         case .lost(let error):
             return error.mayHaveTakenEffect ? .unknown(error.description) : .failed(error.description)
-        case .answered(let response):
+        case .response(let response):
             let text = "\(response.status) \(response.bodyText.prefix(200))"
             switch response.status {
             case 200..<300:
@@ -132,9 +132,9 @@ extension ClientRequest {
 
 extension MnemeDatabase {
     /// Sends a read-only request. A 404 counts as a successful read of `null`.
-    static func read(_ request: ClientRequest, on connection: NodeConnection) async -> Answer {
+    static func read(_ request: ClientRequest, on connection: NodeConnection) async -> OperationResult {
         let result = await exchange(request, on: connection)
-        guard case .answered(let response) = result else { return result.readFailure }
+        guard case .response(let response) = result else { return result.readFailure }
         if response.status == 404 { return .ok(.null, version: nil, index: index(response)) }
         guard response.status == 200, let body = JSONValue(bytes: response.bodyBytes) else {
             return unexpected(response)
@@ -144,13 +144,13 @@ extension MnemeDatabase {
 
     /// Classifies an unexpected response to a read. A 5xx status counts as a failure. Any other becomes a successful
     /// read of the response text, which every checker will flag as a wrong value.
-    static func unexpected(_ response: HTTPResponse) -> Answer {
+    static func unexpected(_ response: HTTPResponse) -> OperationResult {
         let text = "\(response.status) \(response.bodyText.prefix(200))"
         return response.status >= 500 ? .failed(text) : .ok(.string(text), version: nil, index: index(response))
     }
 
     /// Reads all pages of a list into one array. The list must not change in the meantime.
-    static func readAll(_ target: String, _ field: String, on connection: NodeConnection) async -> Answer {
+    static func readAll(_ target: String, _ field: String, on connection: NodeConnection) async -> OperationResult {
         var rows: [JSONValue] = []
         var cursor = ""
         while true {

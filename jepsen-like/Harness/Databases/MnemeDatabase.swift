@@ -12,9 +12,9 @@ public final class MnemeDatabase: Database {
     /// The configuration of the cluster and its nodes.
     public struct Options: Sendable {
         public var executable: String
-        public var founders = 5
+        public var initialMemberCount = 5
         /// The number of extra nodes that can join the cluster later.
-        public var joiners = 0
+        public var joinerCount = 0
         public var directory: String
         /// Flags for `mneme serve`. The limits are small, so that snapshots, log truncation and new segments occur
         /// within seconds.
@@ -34,7 +34,7 @@ public final class MnemeDatabase: Database {
         /// The deliberate bug to enable in a test build.
         public var mutant: String?
         /// The indices of the nodes that have the bug, or nil for all nodes.
-        public var mutantPlaces: Set<Int>?
+        public var mutantNodes: Set<Int>?
         /// Whether the executable supports failpoints.
         public var isTestBuild = false
         /// If set, the nodes run in these network namespaces instead of behind the proxy.
@@ -51,13 +51,13 @@ public final class MnemeDatabase: Database {
 
     public let name = "mneme"
     public let nodes: [NodeProcess]
-    public let founderCount: Int
+    public let initialMemberCount: Int
     public let proxy: FaultProxy?
     public let options: Options
     /// Unique per run, because a port may recently have belonged to another cluster's node whose peers still connect to
     /// it.
     let clusterName = "chaos-\(UInt64.random(in: .min ... .max))"
-    private let guardian: Guardian
+    private let guardian: CleanupGuardian
     private let httpPorts: [Int]
     /// The ports on which the nodes actually listen for their peers.
     let raftPorts: [Int]
@@ -68,26 +68,26 @@ public final class MnemeDatabase: Database {
     /// The nodes that joined or replaced another node. They take their identity from their data directory, not from
     /// flags.
     private let joined = Mutex<Set<Int>>([])
-    private let begun = Mutex<Set<Int>>([])
+    private let startedNodes = Mutex<Set<Int>>([])
 
     /// Reserves ports, creates TLS certificates if needed and starts the fault proxy. The nodes are started by
     /// `start(_:)`.
-    public init(_ options: Options, guardian: Guardian) async throws(HarnessError) {
+    public init(_ options: Options, guardian: CleanupGuardian) async throws(HarnessError) {
         self.options = options
         self.guardian = guardian
-        let count = options.founders + options.joiners
-        founderCount = options.founders
+        let count = options.initialMemberCount + options.joinerCount
+        initialMemberCount = options.initialMemberCount
         nodes = (0..<count).map { NodeProcess(name: "n\($0 + 1)", logPath: "\(options.directory)/n\($0 + 1).log") }
         var pairPorts: [Int] = []
         if options.namespaces == nil {
             let wanted = 3 * count + (options.usesTLS ? count * count : 0)
-            let ports = try operating { () throws(ToolError) in try LoopbackPorts.free(wanted) }
+            let ports = try mappingToolErrors { () throws(ToolError) in try LoopbackPorts.free(wanted) }
             httpPorts = Array(ports[..<count])
             raftPorts = Array(ports[count..<2 * count])
             proxyPorts = Array(ports[2 * count..<3 * count])
             pairPorts = Array(ports[(3 * count)...])
             let nodesByPort = Dictionary(uniqueKeysWithValues: proxyPorts.enumerated().map { ($1, $0) })
-            proxy = FaultProxy(dialect: options.usesTLS ? .tls : .mneme(places: nodesByPort), seed: options.seed)
+            proxy = FaultProxy(dialect: options.usesTLS ? .tls : .mneme(nodesByPort: nodesByPort), seed: options.seed)
         } else {
             httpPorts = Array(repeating: 9077, count: count)
             raftPorts = Array(repeating: 9177, count: count)
@@ -125,17 +125,19 @@ public final class MnemeDatabase: Database {
         guard !nodes[nodeIndex].isRunning else { return }
         var arguments = commonArguments(nodeIndex)
         if !joined.withLock({ $0.contains(nodeIndex) }) {
-            guard nodeIndex < founderCount else {
+            guard nodeIndex < initialMemberCount else {
                 throw HarnessError("\(name(of: nodeIndex)) has not joined the cluster yet")
             }
             arguments += ["--node-id", "\(nodeIndex + 1)", "--cluster-id", clusterName]
-            for founder in 0..<founderCount { arguments += ["--peer", "\(founder + 1)=\(peerAddress(of: founder))"] }
+            for founder in 0..<initialMemberCount {
+                arguments += ["--peer", "\(founder + 1)=\(peerAddress(of: founder))"]
+            }
         }
         try await launch(nodeIndex, arguments, dyingAt: failpoint)
     }
 
     /// Records that a stopped node has a new identity, which it will read from its data directory on the next start.
-    func becameAnother(_ nodeIndex: Int) { joined.withLock { _ = $0.insert(nodeIndex) } }
+    func markAsReplaced(_ nodeIndex: Int) { joined.withLock { _ = $0.insert(nodeIndex) } }
 
     /// Starts a node that requests to join the cluster.
     /// - Parameter replaced: The id of the voter to remove once this node becomes a voter.
@@ -163,7 +165,7 @@ public final class MnemeDatabase: Database {
     ) async throws(HarnessError) {
         try RunDirectory.make(nodeDirectory(of: nodeIndex))
         var environment = try options.shims?.environment(of: nodeIndex, data: nodeDirectory(of: nodeIndex)) ?? [:]
-        if let mutant = options.mutant, options.mutantPlaces?.contains(nodeIndex) ?? true {
+        if let mutant = options.mutant, options.mutantNodes?.contains(nodeIndex) ?? true {
             environment["MNEME_MUTANT"] = mutant
         }
         if let failpoint { environment["MNEME_FAILPOINT"] = failpoint }
@@ -172,24 +174,24 @@ public final class MnemeDatabase: Database {
         } else {
             environment["MNEME_EMBEDDINGS"] = "off"
         }
-        let isFirst = begun.withLock { $0.insert(nodeIndex).inserted }
+        let isFirst = startedNodes.withLock { $0.insert(nodeIndex).inserted }
         var launch = NodeProcess.Launch(
             executable: isFirst ? options.firstExecutables(nodeIndex) ?? options.executable : options.executable,
             arguments: arguments, environment: environment)
         launch.killsItself = failpoint != nil
         if let namespaces = options.namespaces { launch = namespaces.inside(nodeIndex, launch) }
         try nodes[nodeIndex].start(launch)
-        if let group = nodes[nodeIndex].processID { try guardian.watch(group: group, of: nodes[nodeIndex].logPath) }
+        if let group = nodes[nodeIndex].processID { try guardian.track(group: group, of: nodes[nodeIndex].logPath) }
     }
 
     // MARK: Queries
 
-    public func standing(of nodeIndex: Int) async -> Standing? {
+    public func status(of nodeIndex: Int) async -> ReplicaStatus? {
         let request = ClientRequest(method: "GET", target: "/cluster/v1/status")
         guard let body = await json(request, nodeIndex) else { return nil }
         let number = { (key: String) in UInt64(body[key]?.integerValue ?? 0) }
         let role = body["role"]?.stringValue ?? "unknown"
-        return Standing(
+        return ReplicaStatus(
             node: name(of: nodeIndex), isLeader: role == "leader", role: role, term: number("term"),
             committed: number("commit_index"), applied: number("applied_index"), digest: body["digest"]?.stringValue)
     }

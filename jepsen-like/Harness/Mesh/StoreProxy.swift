@@ -63,7 +63,9 @@ final class StoreProxy: Sendable {
     }
 
     /// Sets the endpoints of a store. Connections to a cluster go to its nodes round-robin.
-    func lead(to storeIndex: Int, at endpoints: [Endpoint]) async { await run { $0.endpoints[storeIndex] = endpoints } }
+    func route(to storeIndex: Int, at endpoints: [Endpoint]) async {
+        await run { $0.endpoints[storeIndex] = endpoints }
+    }
 
     func set(_ links: Set<Link>, _ rule: StoreRule) async {
         await run { core in
@@ -83,7 +85,7 @@ final class StoreProxy: Sendable {
     }
 
     /// Returns the number of request chunks that have been forwarded to a store.
-    func passed(to storeIndex: Int) async -> Int { await run { $0.passed[storeIndex] ?? 0 } }
+    func forwardedChunks(to storeIndex: Int) async -> Int { await run { $0.forwardedChunks[storeIndex] ?? 0 } }
 
     func stop() async {
         await run { $0.stop() }
@@ -107,7 +109,7 @@ private final class StoreProxyCore {
     var rules: [Link: StoreRule] = [:]
     var baseDelayMilliseconds = 0
     var disturbed: [Link: Int] = [:]
-    var passed: [Int: Int] = [:]
+    var forwardedChunks: [Int: Int] = [:]
     var connections: [ObjectIdentifier: StoreConnection] = [:]
     private var turn = 0
 
@@ -193,7 +195,7 @@ private final class StoreConnection: ChannelInboundHandler {
         guard let back else { return connect() }
         let chunks = waiting
         waiting = []
-        core.passed[link.to, default: 0] += chunks.count
+        core.forwardedChunks[link.to, default: 0] += chunks.count
         delayed {
             for chunk in chunks { back.write(chunk, promise: nil) }
             back.flush()
@@ -221,7 +223,7 @@ private final class StoreConnection: ChannelInboundHandler {
             .connectTimeout(.seconds(1))
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHandler(StoreAnswers(connection: own.value))
+                    try channel.pipeline.syncOperations.addHandler(StoreResponseHandler(connection: own.value))
                 }
             }
             .connect(host: target.host, port: target.port)
@@ -236,7 +238,7 @@ private final class StoreConnection: ChannelInboundHandler {
             }
     }
 
-    fileprivate func answered(_ bytes: ByteBuffer) {
+    fileprivate func forwardResponse(_ bytes: ByteBuffer) {
         // The sender has disconnected, so the response is discarded.
         if isAbandoned { return end() }
         if rule == .mute {
@@ -250,11 +252,11 @@ private final class StoreConnection: ChannelInboundHandler {
 }
 
 /// Handles the connection to the target store and relays its responses.
-private final class StoreAnswers: ChannelInboundHandler {
+private final class StoreResponseHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     private let connection: StoreConnection
     init(connection: StoreConnection) { self.connection = connection }
-    func channelRead(context: ChannelHandlerContext, data: NIOAny) { connection.answered(unwrapInboundIn(data)) }
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) { connection.forwardResponse(unwrapInboundIn(data)) }
     func channelInactive(context: ChannelHandlerContext) {
         connection.end()
         context.fireChannelInactive()

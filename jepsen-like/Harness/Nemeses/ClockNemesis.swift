@@ -13,36 +13,36 @@ public struct ClockNemesis: Nemesis {
     private static let strobeInterval = Duration.milliseconds(20)
     /// How long to wait for the nodes to compare clocks before a large jump. Until then a node trusts its own clock,
     /// and is not guaranteed to tolerate a wrong one.
-    private static let comparisonLimit = Duration.seconds(15)
-    private let isOfLeader: Bool
+    private static let clockSyncTimeout = Duration.seconds(15)
+    private let targetsLeader: Bool
 
     public init() {
         name = "clock"
         summary =
             "the wall clock jumps by milliseconds to years, strobes back and forth, or runs up to 2.5 times too fast"
-        isOfLeader = false
+        targetsLeader = false
     }
 
     /// Creates the `clock-ahead` nemesis.
     /// - Parameter targetsLeader: Whether to change only the leader's clock, and always to set it far ahead.
-    init(isOfLeader: Bool) {
+    init(targetsLeader: Bool) {
         name = "clock-ahead"
         summary = "the leader's wall clock jumps ahead by days to years"
-        self.isOfLeader = isOfLeader
+        self.targetsLeader = targetsLeader
     }
 
-    public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
-        let nodeIndices = isOfLeader ? await bed.database.leader().map { [$0] } ?? [] : await Targets.some(bed, &rng)
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+        let nodeIndices = targetsLeader ? await bed.database.leader().map { [$0] } ?? [] : await Targets.some(bed, &rng)
         guard let shims = bed.mneme?.options.shims, !nodeIndices.isEmpty else { return nil }
-        let isStrobe = !isOfLeader && rng.chance(1, of: 4)
-        var isFar = isOfLeader || !isStrobe && rng.chance(1, of: 2)
-        if isFar { isFar = await bed.mneme?.withoutComparedClocks(within: Self.comparisonLimit).isEmpty ?? false }
+        let isStrobe = !targetsLeader && rng.chance(1, of: 4)
+        var isFar = targetsLeader || !isStrobe && rng.chance(1, of: 2)
+        if isFar { isFar = await bed.mneme?.waitForClockSync(within: Self.clockSyncTimeout).isEmpty ?? false }
         var offsets: [Int64] = []
         var readings: [UInt64] = []
         for (number, nodeIndex) in nodeIndices.enumerated() {
-            let setting = isFar ? far(number, &rng) : Self.setting(isStrobe: isStrobe, &rng)
+            let setting = isFar ? largeJump(number, &rng) : Self.setting(isStrobe: isStrobe, &rng)
             readings.append(try shims.clock(nodeIndex).counters.wall_readings)
             try shims.setClock(nodeIndex, setting)
             offsets.append(setting.wall_offset)
@@ -52,7 +52,7 @@ public struct ClockNemesis: Nemesis {
         let detail: JSONValue = [
             "offset_ms": .array(offsets.map { .integer($0 / 1_000_000) }), "back_and_forth": .bool(isStrobe),
         ]
-        return Strike(nodes: nodeIndices, detail: detail) { () async throws(HarnessError) in
+        return InjectedFault(nodes: nodeIndices, detail: detail) { () async throws(HarnessError) in
             strobing?.cancel()
             // Wait for the strobe task to end, so that two tasks never set a clock concurrently.
             let further = await strobing?.value
@@ -68,7 +68,7 @@ public struct ClockNemesis: Nemesis {
 
     /// Returns a jump of 11 ms to three minutes in either direction, uniform on a log scale, sometimes with a wrong
     /// rate.
-    private static func setting(isStrobe: Bool, _ rng: inout Dice) -> clock_shim_setting {
+    private static func setting(isStrobe: Bool, _ rng: inout SeededRNG) -> clock_shim_setting {
         var setting = clock_shim_setting()
         // A wait on the wall clock does not notice a jump and can last longer by the size of the jump. Strobing makes
         // so many jumps that some hit such a wait, so its jumps are small.
@@ -83,12 +83,12 @@ public struct ClockNemesis: Nemesis {
     /// Returns a jump of one hour to five years, usually forward.
     /// - Parameter number: The position of this clock among the wrong ones. Each gets a different offset, because the
     ///   nodes could not detect wrong clocks that agree with each other.
-    private func far(_ number: Int, _ rng: inout Dice) -> clock_shim_setting {
+    private func largeJump(_ number: Int, _ rng: inout SeededRNG) -> clock_shim_setting {
         let hour: Int64 = 3_600_000_000_000
-        let units = [48 * hour, 720 * hour, 8_760 * hour] + (isOfLeader ? [] : [hour])
+        let units = [48 * hour, 720 * hour, 8_760 * hour] + (targetsLeader ? [] : [hour])
         let size = rng.pick(units) * Int64.random(in: 1...5, using: &rng)
         var setting = clock_shim_setting()
-        setting.wall_offset = (!isOfLeader && rng.chance(1, of: 3) ? -size : size) + Int64(number) * hour / 4
+        setting.wall_offset = (!targetsLeader && rng.chance(1, of: 3) ? -size : size) + Int64(number) * hour / 4
         return setting
     }
 

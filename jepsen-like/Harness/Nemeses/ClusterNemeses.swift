@@ -12,12 +12,12 @@ public struct TransferNemesis: Nemesis {
     public let holdMilliseconds = 0...300
     public init() {}
 
-    public func problem(in bed: TestBed) async -> String? { needsMneme(bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsMneme(bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, let leader = await mneme.leader() else { return nil }
         let result = await mneme.json(.post("/cluster/v1/transfer", [:]), leader, within: .seconds(8))
-        return Strike(nodes: [leader]) { () async throws(HarnessError) in result }
+        return InjectedFault(nodes: [leader]) { () async throws(HarnessError) in result }
     }
 }
 
@@ -30,54 +30,54 @@ public struct ReplaceNemesis: Nemesis {
     /// How long a removed node may take to learn of its removal, from the leader or from a node that it asks for a
     /// vote. It is below ten seconds, when the others disconnect the node, because that would also stop a node that
     /// ignores the notice.
-    private static let hearingLimit = Duration.seconds(8)
+    private static let removalNoticeTimeout = Duration.seconds(8)
     /// The log messages of a node that has learned of its removal.
-    private static let lastWords = ["was removed from the cluster", "does not take this node"]
+    private static let removalMessages = ["was removed from the cluster", "does not take this node"]
     public init() {}
 
-    public func problem(in bed: TestBed) async -> String? {
-        if let mneme = bed.mneme, mneme.founderCount < 3 {
+    public func skipReason(in bed: TestBed) async -> String? {
+        if let mneme = bed.mneme, mneme.initialMemberCount < 3 {
             return "a cluster of fewer than three nodes cannot lose a node"
         }
         return needsMneme(bed)
     }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, let nodeIndex = await Targets.one(bed, &rng),
             let id = await mneme.nodeID(of: nodeIndex),
             let helper = Targets.running(bed).filter({ $0 != nodeIndex }).randomElement(using: &rng)
         else { return nil }
-        let heard = NodeLogs.count(Self.lastWords, in: mneme.nodes[nodeIndex].logPath)
+        let heard = NodeLogs.count(Self.removalMessages, in: mneme.nodes[nodeIndex].logPath)
         // Sometimes the node is partitioned during its removal, and must learn of it from the others afterwards.
         let leader = await mneme.leader()
         let isAway = mneme.proxy != nil && leader != nodeIndex && rng.chance(1, of: 3)
         let links = Link.around([nodeIndex], of: mneme.nodes.count)
         if isAway { await mneme.proxy?.set(links, LinkRule(cut: .drop)) }
         // The node exits by itself when it learns of its removal.
-        mneme.nodes[nodeIndex].expectItsEnd()
+        mneme.nodes[nodeIndex].allowExit()
         let request = ClientRequest.with("DELETE", "/cluster/v1/members/\(id)", ["wait_ms": 15_000])
         _ = await mneme.json(request, helper, within: .seconds(20))
         let detail: JSONValue = ["removed": .integer(Int64(id)), "away": .bool(isAway)]
-        return Strike(nodes: [nodeIndex], detail: detail) { () async throws(HarnessError) in
+        return InjectedFault(nodes: [nodeIndex], detail: detail) { () async throws(HarnessError) in
             if isAway { await mneme.proxy?.set(links, .open) }
-            return try await Self.comeBack(nodeIndex, id, heard, mneme)
+            return try await Self.rejoin(nodeIndex, id, heard, mneme)
         }
     }
 
     /// Makes sure that the node ends up as a voter again, whether or not the removal succeeded.
-    private static func comeBack(
+    private static func rejoin(
         _ nodeIndex: Int, _ id: UInt64, _ heard: Int, _ mneme: MnemeDatabase
     ) async throws(HarnessError) -> JSONValue? {
         let deadline = ContinuousClock.now + limit
         while await !mneme.hasRemoved(id) {
             guard ContinuousClock.now < deadline, await pause(.milliseconds(100)) else {
                 // The removal was refused, for example because there was no quorum.
-                mneme.nodes[nodeIndex].expectItToRun()
+                mneme.nodes[nodeIndex].disallowExit()
                 try await mneme.start(nodeIndex)
                 return nil
             }
         }
-        let violation = await deafness(nodeIndex, id, heard, mneme)
+        let violation = await checkRemovalIsNoticed(nodeIndex, id, heard, mneme)
         _ = try await mneme.nodes[nodeIndex].stop()
         try RunDirectory.remove(mneme.dataDirectory(of: nodeIndex))
         try await mneme.join(nodeIndex)
@@ -103,19 +103,19 @@ extension ReplaceNemesis {
     /// - Parameter heard: The number of removal messages that were already in the node's log.
     /// - Returns: The violation, if any. The caller throws it after replacing the node, so that the cluster is complete
     ///   again.
-    private static func deafness(
+    private static func checkRemovalIsNoticed(
         _ nodeIndex: Int, _ id: UInt64, _ heard: Int, _ mneme: MnemeDatabase
     ) async -> HarnessError? {
         let node = mneme.nodes[nodeIndex]
-        let deadline = ContinuousClock.now + hearingLimit
-        while node.isRunning, NodeLogs.count(lastWords, in: node.logPath) == heard {
+        let deadline = ContinuousClock.now + removalNoticeTimeout
+        while node.isRunning, NodeLogs.count(removalMessages, in: node.logPath) == heard {
             guard await pause(.milliseconds(100)) else { return nil }
             guard ContinuousClock.now >= deadline else { continue }
             // The leader may have failed before the removal was committed. The node is then right to keep running.
             guard await mneme.hasRemoved(id) else { return nil }
             return HarnessError(
                 """
-                \(node.name) was removed from the cluster but kept running as a member for \(hearingLimit), although \
+                \(node.name) was removed from the cluster but kept running as a member for \(removalNoticeTimeout), although \
                 it could reach all other nodes
                 """,
                 isFinding: true)

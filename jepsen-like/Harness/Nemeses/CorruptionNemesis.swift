@@ -11,25 +11,25 @@ public struct CorruptionNemesis: Nemesis {
     public let holdMilliseconds = 0...300
     public init() {}
 
-    public func problem(in bed: TestBed) async -> String? {
-        if let mneme = bed.mneme, mneme.founderCount < 3 {
+    public func skipReason(in bed: TestBed) async -> String? {
+        if let mneme = bed.mneme, mneme.initialMemberCount < 3 {
             return "a cluster of fewer than three nodes cannot lose a replica"
         }
         return needsMneme(bed)
     }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, let nodeIndex = await Targets.one(bed, &rng) else { return nil }
         // All nodes must be running, so that the corrupted copy is the only one that is lost.
-        guard Targets.running(bed).count == mneme.founderCount else { return nil }
+        guard Targets.running(bed).count == mneme.initialMemberCount else { return nil }
         try await mneme.nodes[nodeIndex].kill()
         guard let damage = try Self.damage(mneme.dataDirectory(of: nodeIndex), &rng) else {
             try await mneme.start(nodeIndex)
             return nil
         }
-        return Strike(nodes: [nodeIndex], detail: damage) { () async throws(HarnessError) in
+        return InjectedFault(nodes: [nodeIndex], detail: damage) { () async throws(HarnessError) in
             try await mneme.start(nodeIndex)
-            mneme.nodes[nodeIndex].expectItsEnd()
+            mneme.nodes[nodeIndex].allowExit()
             let refused = try await mneme.repair(nodeIndex)
             return ["damage": damage, "refused_to_start": .bool(refused)]
         }
@@ -37,7 +37,7 @@ public struct CorruptionNemesis: Nemesis {
 
     /// Corrupts one random file in the directory.
     /// - Returns: A description of the file and the damage, or nil if there is no non-empty file.
-    static func damage(_ directory: String, _ rng: inout Dice) throws(HarnessError) -> JSONValue? {
+    static func damage(_ directory: String, _ rng: inout SeededRNG) throws(HarnessError) -> JSONValue? {
         // Skip spare files and lock files, which hold no data.
         let files = RunDirectory.files(below: directory).filter {
             !$0.hasSuffix(".tmp") && !$0.hasSuffix("lock") && hasBytes($0)

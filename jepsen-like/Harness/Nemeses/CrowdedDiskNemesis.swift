@@ -14,14 +14,14 @@ public struct CrowdedDiskNemesis: Nemesis {
     public let holdMilliseconds = 1_500...4_000
     private static let limit = Duration.seconds(30)
     public init() {}
-    public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, let shims = mneme.options.shims else { return nil }
         // Target only nodes that are serving. A starting node has released its spare files and may refuse to start on a
         // full disk.
         var serving: [Int] = []
-        for nodeIndex in await Targets.some(bed, &rng) where await mneme.isLow(nodeIndex) == false {
+        for nodeIndex in await Targets.some(bed, &rng) where await mneme.isLowOnSpace(nodeIndex) == false {
             serving.append(nodeIndex)
         }
         let nodeIndices = serving
@@ -30,21 +30,21 @@ public struct CrowdedDiskNemesis: Nemesis {
         for nodeIndex in nodeIndices {
             try shims.setCapacity(nodeIndex, DISK_SHIM_LEFT, bytes: mneme.fileBytes(nodeIndex) + leftBytes)
         }
-        return Strike(nodes: nodeIndices, detail: ["left_bytes": .unsigned(leftBytes)]) {
+        return InjectedFault(nodes: nodeIndices, detail: ["left_bytes": .unsigned(leftBytes)]) {
             () async throws(HarnessError) in
             var lowCount: Int64 = 0
             for nodeIndex in nodeIndices {
-                if await mneme.isLow(nodeIndex) == true { lowCount += 1 }
+                if await mneme.isLowOnSpace(nodeIndex) == true { lowCount += 1 }
                 try shims.setCapacity(nodeIndex, DISK_SHIM_LEFT, bytes: 0)
             }
-            for nodeIndex in nodeIndices { try await Self.awaitRoom(nodeIndex, mneme) }
+            for nodeIndex in nodeIndices { try await Self.waitForFreeSpace(nodeIndex, mneme) }
             return lowCount > 0 ? ["nodes_without_room": .integer(lowCount)] : nil
         }
     }
 
-    private static func awaitRoom(_ nodeIndex: Int, _ mneme: MnemeDatabase) async throws(HarnessError) {
+    private static func waitForFreeSpace(_ nodeIndex: Int, _ mneme: MnemeDatabase) async throws(HarnessError) {
         let deadline = ContinuousClock.now + limit
-        while await mneme.isLow(nodeIndex) != false {
+        while await mneme.isLowOnSpace(nodeIndex) != false {
             guard mneme.nodes[nodeIndex].isRunning, ContinuousClock.now < deadline else {
                 throw HarnessError(
                     "\(mneme.name(of: nodeIndex)) did not recover after its disk was temporarily full:"
@@ -58,7 +58,7 @@ public struct CrowdedDiskNemesis: Nemesis {
 
 extension MnemeDatabase {
     /// Returns whether the node reports too little disk space for new writes, or nil if it does not respond.
-    fileprivate func isLow(_ nodeIndex: Int) async -> Bool? {
+    fileprivate func isLowOnSpace(_ nodeIndex: Int) async -> Bool? {
         let status = await json(ClientRequest(method: "GET", target: "/cluster/v1/status"), nodeIndex)
         return status.map { $0["storage"]?["low"]?.boolValue ?? false }
     }

@@ -22,11 +22,11 @@ public struct CutElectionNemesis: Nemesis {
     private static let startLimit = Duration.seconds(5)
     public init() {}
 
-    public func problem(in bed: TestBed) async -> String? {
+    public func skipReason(in bed: TestBed) async -> String? {
         needsShims(bed) ?? needsProxy(bed) ?? needsNodes(3, bed)
     }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, let proxy = mneme.proxy, let shims = mneme.options.shims,
             Targets.running(bed).count == mneme.nodes.count, let leader = await mneme.leader()
         else { return nil }
@@ -40,9 +40,9 @@ public struct CutElectionNemesis: Nemesis {
             throw error
         }
         guard let result = outcome else { return nil }
-        return Strike(nodes: everybody) { () async throws(HarnessError) in
+        return InjectedFault(nodes: everybody) { () async throws(HarnessError) in
             for nodeIndex in everybody { try await mneme.start(nodeIndex) }
-            try await mneme.settled(everybody, within: .seconds(60))
+            try await mneme.waitUntilSettled(everybody, within: .seconds(60))
             guard result.stalls > 0 || result.loss.evidence != nil else { return nil }
             return ["syncs_stalled": .integer(Int64(result.stalls)), "lost": result.loss.evidence ?? .null]
         }
@@ -51,7 +51,7 @@ public struct CutElectionNemesis: Nemesis {
     /// Performs steps 1 to 3.
     /// - Returns: Nil if the old leader did not restart in time. The links are then already healed.
     private static func elect(
-        _ mneme: MnemeDatabase, _ proxy: FaultProxy, _ shims: Shims, _ leader: Int, _ rng: inout Dice
+        _ mneme: MnemeDatabase, _ proxy: FaultProxy, _ shims: Shims, _ leader: Int, _ rng: inout SeededRNG
     ) async throws(HarnessError) -> (loss: UnsyncedLoss, stalls: UInt64)? {
         let everybody = Array(mneme.nodes.indices)
         let links = Link.all(of: everybody.count)
@@ -63,7 +63,7 @@ public struct CutElectionNemesis: Nemesis {
         try await mneme.nodes[leader].kill()
         try await mneme.start(leader)
         let deadline = ContinuousClock.now + startLimit
-        while await mneme.standing(of: leader) == nil {
+        while await mneme.status(of: leader) == nil {
             guard ContinuousClock.now < deadline, await pause(.milliseconds(20)) else {
                 await proxy.set(links, .open)
                 return nil
@@ -81,7 +81,7 @@ public struct CutElectionNemesis: Nemesis {
         await pause(.milliseconds(Int.random(in: 1_200...1_600, using: &rng)))
         var stalls: UInt64 = 0
         for nodeIndex in everybody { stalls += try shims.diskCounters(nodeIndex).stalls }
-        let loss = try await UnsyncedLoss.take(from: everybody, mneme, shims, isTotal: true, &rng)
+        let loss = try await UnsyncedLoss.cutPower(from: everybody, mneme, shims, isTotal: true, &rng)
         return (loss, stalls - before)
     }
 }

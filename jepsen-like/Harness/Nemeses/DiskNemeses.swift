@@ -10,19 +10,19 @@ extension Nemesis {
     /// - Parameters:
     ///   - nodeIndices: The nodes whose disks get the faults.
     ///   - count: Selects the shim counter that proves that the fault occurred.
-    fileprivate func hurt(
+    fileprivate func injectDiskFaults(
         _ nodeIndices: [Int], _ faults: disk_shim_faults, _ bed: TestBed, _ what: String,
         count: @escaping @Sendable (disk_shim_counters) -> UInt64
-    ) async throws(HarnessError) -> Strike? {
+    ) async throws(HarnessError) -> InjectedFault? {
         guard let shims = bed.mneme?.options.shims, !nodeIndices.isEmpty else { return nil }
         var before: [UInt64] = []
         for nodeIndex in nodeIndices {
             before.append(count(try shims.diskCounters(nodeIndex)))
-            bed.database.nodes[nodeIndex].expectItsEnd()
+            bed.database.nodes[nodeIndex].allowExit()
             try shims.setDisk(nodeIndex, faults)
         }
         let counts = before
-        return Strike(nodes: nodeIndices) { () async throws(HarnessError) in
+        return InjectedFault(nodes: nodeIndices) { () async throws(HarnessError) in
             var injected: UInt64 = 0
             for (nodeIndex, count0) in zip(nodeIndices, counts) {
                 injected += count(try shims.diskCounters(nodeIndex)) - count0
@@ -38,9 +38,9 @@ extension Nemesis {
     }
 
     /// Picks a minority of the nodes, with a bias towards the leader.
-    fileprivate func minority(_ bed: TestBed, _ rng: inout Dice) async -> [Int] {
+    fileprivate func minority(_ bed: TestBed, _ rng: inout SeededRNG) async -> [Int] {
         guard let first = await Targets.one(bed, &rng) else { return [] }
-        let most = (bed.database.founderCount - 1) / 2
+        let most = (bed.database.initialMemberCount - 1) / 2
         let others = Targets.running(bed).filter { $0 != first }.shuffled(using: &rng)
         return [first] + others.prefix(max(0, Int.random(in: 0..<max(1, most), using: &rng)))
     }
@@ -52,15 +52,17 @@ public struct DiskFullNemesis: Nemesis {
     public let summary = "a node's disk is full"
     public let holdMilliseconds = 2_000...6_000
     public init() {}
-    public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         var faults = disk_shim_faults()
         faults.space_is_limited = 1
         faults.space_is_copied = rng.chance(1, of: 2) ? 1 : 0
         // The disk can fill up at any byte, including in the middle of a record.
         faults.space_bytes = UInt64.random(in: 0...50_000, using: &rng)
-        return try await hurt(await minority(bed, &rng), faults, bed, "writes_refused") { $0.space_errors_injected }
+        return try await injectDiskFaults(await minority(bed, &rng), faults, bed, "writes_refused") {
+            $0.space_errors_injected
+        }
     }
 }
 
@@ -70,13 +72,15 @@ public struct SyncErrorNemesis: Nemesis {
     public let summary = "a disk sync fails, and the unsynced data is lost"
     public let holdMilliseconds = 500...2_000
     public init() {}
-    public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         var faults = disk_shim_faults()
         faults.sync_errors_next = UInt64.random(in: 1...3, using: &rng)
         faults.seed = rng.next()
-        return try await hurt(await minority(bed, &rng), faults, bed, "syncs_failed") { $0.sync_errors_injected }
+        return try await injectDiskFaults(await minority(bed, &rng), faults, bed, "syncs_failed") {
+            $0.sync_errors_injected
+        }
     }
 }
 
@@ -86,11 +90,11 @@ public struct DiskStallNemesis: Nemesis {
     public let summary = "every disk sync on a node stalls for up to a few seconds"
     public let holdMilliseconds = 1_000...6_000
     public init() {}
-    public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         var faults = disk_shim_faults()
         faults.sync_stall_milliseconds = UInt64(30) << UInt64.random(in: 0...6, using: &rng)
-        return try await hurt(await minority(bed, &rng), faults, bed, "syncs_stalled") { $0.stalls }
+        return try await injectDiskFaults(await minority(bed, &rng), faults, bed, "syncs_stalled") { $0.stalls }
     }
 }

@@ -17,7 +17,7 @@ public struct FailpointNemesis: Nemesis {
         "checkpoint.done", "log.cut", "log.segment-made", "log.written", "log.synced",
     ]
     private static let limit = Duration.seconds(8)
-    private static let outrunLimit = Duration.seconds(12)
+    private static let truncationTimeout = Duration.seconds(12)
     private let points: [String]
 
     /// - Parameter isOnlyInstalls: Whether to leave out the failpoints that ordinary writes reach.
@@ -29,32 +29,32 @@ public struct FailpointNemesis: Nemesis {
         points = Self.snapshotPoints + (isOnlyInstalls ? [] : Self.writingPoints)
     }
 
-    public func problem(in bed: TestBed) async -> String? {
+    public func skipReason(in bed: TestBed) async -> String? {
         if let mneme = bed.mneme, !mneme.options.isTestBuild {
             return "failpoints require a test build and --test-build"
         }
         return needsMneme(bed) ?? needsNodes(3, bed)
     }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, Targets.running(bed).count == mneme.nodes.count,
             let nodeIndex = await Targets.one(bed, &rng)
         else { return nil }
         let point = rng.pick(points)
         let node = mneme.nodes[nodeIndex]
         try await node.kill()
-        if Self.snapshotPoints.contains(point), await !Self.outrun(nodeIndex, mneme) {
+        if Self.snapshotPoints.contains(point), await !Self.forceSnapshot(nodeIndex, mneme) {
             try await mneme.start(nodeIndex)
             return nil
         }
-        let before = Self.deaths(node, at: point)
+        let before = Self.hitCount(node, at: point)
         try await mneme.start(nodeIndex, dyingAt: point)
         // Log segments are created and removed only after megabytes of writes.
-        let bytes = point.hasPrefix("log.") ? Ballast.bytesMax : 3_000
-        let isDead = await Ballast.write(mneme, bytes: bytes, within: Self.limit) { !node.isRunning }
-        let isReached = Self.deaths(node, at: point) > before
+        let bytes = point.hasPrefix("log.") ? FillerWrites.bytesMax : 3_000
+        let isDead = await FillerWrites.write(mneme, bytes: bytes, within: Self.limit) { !node.isRunning }
+        let isReached = Self.hitCount(node, at: point) > before
         let detail: JSONValue = ["point": .string(point)]
-        return Strike(nodes: [nodeIndex], detail: detail) { () async throws(HarnessError) in
+        return InjectedFault(nodes: [nodeIndex], detail: detail) { () async throws(HarnessError) in
             // Restart the node even if it never reached the failpoint, or it would die at some later time.
             try await node.kill()
             try await mneme.start(nodeIndex)
@@ -68,16 +68,16 @@ public struct FailpointNemesis: Nemesis {
     }
 
     /// Makes the stopped node need a snapshot. It may have been the leader, so this first waits for an election.
-    private static func outrun(_ nodeIndex: Int, _ mneme: MnemeDatabase) async -> Bool {
+    private static func forceSnapshot(_ nodeIndex: Int, _ mneme: MnemeDatabase) async -> Bool {
         let deadline = ContinuousClock.now + .seconds(5)
         while await mneme.leader() == nil {
             guard ContinuousClock.now < deadline, await pause(.milliseconds(50)) else { return false }
         }
-        return await mneme.outrun(nodeIndex, within: outrunLimit) != nil
+        return await mneme.truncateLogBeyond(nodeIndex, within: truncationTimeout) != nil
     }
 
     /// Counts the log messages in which the node reported reaching this failpoint.
-    private static func deaths(_ node: NodeProcess, at point: String) -> Int {
+    private static func hitCount(_ node: NodeProcess, at point: String) -> Int {
         NodeLogs.count(["failpoint \(point) reached"], in: node.logPath)
     }
 }

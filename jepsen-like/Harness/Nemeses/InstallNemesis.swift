@@ -5,7 +5,7 @@ import JSON
 ///
 /// The evidence is that its applied index jumped over entries that were no longer in the leader's log.
 public struct InstallNemesis: Nemesis {
-    enum Fate: String {
+    enum Interruption: String {
         case power
         case kill
         /// The node keeps running, to check that the installed state is correct too.
@@ -16,10 +16,10 @@ public struct InstallNemesis: Nemesis {
     public let holdMilliseconds = 100...800
     /// Over a minute, because a leader keeps its log for a minute after sending a snapshot, for example after a recent
     /// partition.
-    private static let outrunLimit = Duration.seconds(75)
+    private static let truncationTimeout = Duration.seconds(75)
     private static let installLimit = Duration.seconds(30)
     /// Nil picks a random interruption each time.
-    private let interruption: Fate?
+    private let interruption: Interruption?
 
     public init() {
         name = "install-cut"
@@ -29,32 +29,33 @@ public struct InstallNemesis: Nemesis {
 
     /// Creates the `install` nemesis, which checks that state from a snapshot works as well as state built from the
     /// log.
-    init(then interruption: Fate) {
+    init(then interruption: Interruption) {
         name = "install"
         summary = "a follower is isolated until it needs a snapshot"
         self.interruption = interruption
     }
 
-    public func problem(in bed: TestBed) async -> String? { needsProxy(bed) ?? needsNodes(3, bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsProxy(bed) ?? needsNodes(3, bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, let proxy = mneme.proxy, Targets.running(bed).count == mneme.nodes.count,
             let leader = await mneme.leader()
         else { return nil }
         let nodeIndex = rng.pick(mneme.nodes.indices.filter { $0 != leader })
         let links = Link.around([nodeIndex], of: mneme.nodes.count)
-        let interruptions: [Fate] = mneme.options.shims == nil ? [.kill, .nothing] : [.power, .power, .kill, .nothing]
+        let interruptions: [Interruption] =
+            mneme.options.shims == nil ? [.kill, .nothing] : [.power, .power, .kill, .nothing]
         let interruption = interruption ?? rng.pick(interruptions)
         await proxy.set(links, LinkRule(cut: .drop))
-        let logBegins = await mneme.outrun(nodeIndex, within: Self.outrunLimit)
-        let old = await mneme.standing(of: nodeIndex)?.applied
+        let logBegins = await mneme.truncateLogBeyond(nodeIndex, within: Self.truncationTimeout)
+        let old = await mneme.status(of: nodeIndex)?.applied
         await proxy.set(links, .open)
         guard let first = logBegins, let before = old,
-            let after = await Self.installed(mneme, nodeIndex, beyond: first)
+            let after = await Self.waitForSnapshot(mneme, nodeIndex, beyond: first)
         else { return nil }
-        let isPowerLost = try await Self.end(nodeIndex, interruption, mneme, &rng)
+        let isPowerLost = try await Self.interrupt(nodeIndex, interruption, mneme, &rng)
         let detail: JSONValue = ["then": .string(interruption.rawValue)]
-        return Strike(nodes: [nodeIndex], detail: detail) { () async throws(HarnessError) in
+        return InjectedFault(nodes: [nodeIndex], detail: detail) { () async throws(HarnessError) in
             try await mneme.start(nodeIndex)
             return [
                 "applied_before": .integer(Int64(before)), "applied_after": .integer(Int64(after)),
@@ -66,18 +67,19 @@ public struct InstallNemesis: Nemesis {
     /// Waits until the node has applied everything before the log index `first`, which is possible only through a
     /// snapshot.
     /// - Returns: The node's applied index, or nil on timeout.
-    private static func installed(_ mneme: MnemeDatabase, _ nodeIndex: Int, beyond first: UInt64) async -> UInt64? {
+    private static func waitForSnapshot(_ mneme: MnemeDatabase, _ nodeIndex: Int, beyond first: UInt64) async -> UInt64?
+    {
         let deadline = ContinuousClock.now + installLimit
         while ContinuousClock.now < deadline {
-            if let applied = await mneme.standing(of: nodeIndex)?.applied, applied + 1 >= first { return applied }
+            if let applied = await mneme.status(of: nodeIndex)?.applied, applied + 1 >= first { return applied }
             guard await pause(.milliseconds(20)) else { return nil }
         }
         return nil
     }
 
     /// - Returns: Whether unsynced data was lost.
-    private static func end(
-        _ nodeIndex: Int, _ interruption: Fate, _ mneme: MnemeDatabase, _ rng: inout Dice
+    private static func interrupt(
+        _ nodeIndex: Int, _ interruption: Interruption, _ mneme: MnemeDatabase, _ rng: inout SeededRNG
     ) async throws(HarnessError) -> Bool {
         switch interruption {
         case .nothing: return false
@@ -86,7 +88,7 @@ public struct InstallNemesis: Nemesis {
             return false
         case .power:
             guard let shims = mneme.options.shims else { return false }
-            let loss = try await UnsyncedLoss.take(from: [nodeIndex], mneme, shims, isTotal: true, &rng)
+            let loss = try await UnsyncedLoss.cutPower(from: [nodeIndex], mneme, shims, isTotal: true, &rng)
             return loss.evidence != nil
         }
     }
@@ -103,13 +105,13 @@ extension MnemeDatabase {
 
     /// Writes until the leader has truncated log entries that the given unreachable node still needs.
     /// - Returns: The new first index of the leader's log, or nil if the log was not truncated in time.
-    func outrun(_ nodeIndex: Int, within limit: Duration) async -> UInt64? {
+    func truncateLogBeyond(_ nodeIndex: Int, within limit: Duration) async -> UInt64? {
         guard let leader = await leader(), leader != nodeIndex, let begun = await logExtent(of: leader) else {
             return nil
         }
         // The writes must be many, because a fixed number of entries is retained, and fairly large, because checkpoints
         // are triggered by bytes.
-        let isOutrun = await Ballast.write(self, bytes: 3_000, within: limit) { [self] in
+        let isOutrun = await FillerWrites.write(self, bytes: 3_000, within: limit) { [self] in
             await (logExtent(of: leader)?.first ?? 0) > begun.last + 1
         }
         return isOutrun ? await logExtent(of: leader)?.first : nil

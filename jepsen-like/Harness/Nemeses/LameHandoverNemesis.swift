@@ -16,9 +16,9 @@ public struct LameHandoverNemesis: Nemesis {
     private static let late = 150...250
     public init() {}
 
-    public func problem(in bed: TestBed) async -> String? { needsProxy(bed) ?? needsNodes(3, bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsProxy(bed) ?? needsNodes(3, bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         let count = bed.database.nodes.count
         guard let proxy = bed.database.proxy, Targets.running(bed).count == count,
             let leader = await bed.database.leader()
@@ -26,9 +26,9 @@ public struct LameHandoverNemesis: Nemesis {
         let links = Link.all(of: count)
         let before = await proxy.disturbed(on: links)
         // Raise the delay in two steps, so that the leader never goes a whole election timeout without responses.
-        await proxy.set(links, .late(Self.halfway))
+        await proxy.set(links, .delayed(Self.halfway))
         await pause(.milliseconds(300))
-        await proxy.set(links, .late(Self.late))
+        await proxy.set(links, .delayed(Self.late))
         await pause(.milliseconds(1_200))
         guard await bed.database.leader() == leader, let killed = bed.database.nodes[leader].processID else {
             await proxy.set(links, .open)
@@ -38,7 +38,7 @@ public struct LameHandoverNemesis: Nemesis {
             await proxy.set(links, .open)
             throw error
         }
-        return Strike(nodes: [leader]) { () async throws(HarnessError) in
+        return InjectedFault(nodes: [leader]) { () async throws(HarnessError) in
             let disturbed = await proxy.disturbed(on: links) - before
             await proxy.set(links, .open)
             try await bed.database.start(leader)

@@ -25,7 +25,7 @@ struct CopyRoles: Hashable, Sendable {
     var others: [Int]
 
     /// - Returns: Nil for an even node count, where the witness and the lagging nodes would not form a majority.
-    init?(count: Int, leader: Int, _ rng: inout Dice) {
+    init?(count: Int, leader: Int, _ rng: inout SeededRNG) {
         guard count >= 3, count % 2 == 1 else { return nil }
         let followers = (0..<count).filter { $0 != leader }.shuffled(using: &rng)
         laggards = followers.prefix(count / 2).sorted()
@@ -41,7 +41,7 @@ struct CopyRoles: Hashable, Sendable {
 /// Leaves the only reachable copy of the latest writes on a node that has just lost power.
 public struct LastCopiesNemesis: Nemesis {
     /// The fault on the witness's disk.
-    public enum Ailment: String, Sendable, CaseIterable {
+    public enum DiskFault: String, Sendable, CaseIterable {
         case well
         /// Syncs stall for less than half an election timeout, because a write may have to wait for two syncs.
         case stall
@@ -55,10 +55,10 @@ public struct LastCopiesNemesis: Nemesis {
     public let name: String
     public let summary: String
     public let holdMilliseconds = 2_800...3_200
-    private let diskFault: Ailment?
+    private let diskFault: DiskFault?
 
     /// - Parameter diskFault: The disk fault to inject, or nil to pick a random one each time.
-    public init(_ diskFault: Ailment? = nil) {
+    public init(_ diskFault: DiskFault? = nil) {
         self.diskFault = diskFault
         name = "last-copies" + (diskFault.map { "-\($0.rawValue)" } ?? "")
         summary =
@@ -66,23 +66,23 @@ public struct LastCopiesNemesis: Nemesis {
             + (diskFault.map { " (disk: \($0.rawValue))" } ?? "")
     }
 
-    public func problem(in bed: TestBed) async -> String? {
+    public func skipReason(in bed: TestBed) async -> String? {
         if bed.database.nodes.count % 2 == 0 { return "needs an odd number of nodes" }
         return needsShims(bed) ?? needsProxy(bed) ?? needsNodes(3, bed)
     }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, let proxy = mneme.proxy, let shims = mneme.options.shims,
             Targets.running(bed).count == mneme.nodes.count, let leader = await mneme.leader(),
             let roles = CopyRoles(count: mneme.nodes.count, leader: leader, &rng)
         else { return nil }
         // `full` simulates a copy-on-write disk that fails an append partway. That stops the node, which small-disk
         // runs do not allow.
-        let diskFault = diskFault ?? rng.pick(Ailment.allCases.filter { $0 != .full || !mneme.options.hasSmallDisks })
+        let diskFault = diskFault ?? rng.pick(DiskFault.allCases.filter { $0 != .full || !mneme.options.hasSmallDisks })
         let links = Link.all(of: mneme.nodes.count)
         let harm: [(String, JSONValue)]
         do throws(HarnessError) {
-            harm = try await Self.harm(roles, diskFault, mneme, proxy, shims, &rng)
+            harm = try await Self.injectFaults(roles, diskFault, mneme, proxy, shims, &rng)
             try await mneme.start(roles.witness)
         } catch {
             shims.healDisks([roles.witness])
@@ -91,24 +91,24 @@ public struct LastCopiesNemesis: Nemesis {
         }
         let isDamaged = harm.contains { $0.0 == "damage" }
         // A node with a damaged log may either behave correctly or refuse to start. Without damage it must start.
-        if isDamaged { mneme.nodes[roles.witness].expectItsEnd() }
+        if isDamaged { mneme.nodes[roles.witness].allowExit() }
         let detail: JSONValue = ["disk": .string(diskFault.rawValue), "led": .bool(roles.witness == leader)]
-        return Strike(nodes: [roles.witness], detail: detail) { () async throws(HarnessError) in
+        return InjectedFault(nodes: [roles.witness], detail: detail) { () async throws(HarnessError) in
             await proxy.set(links, .open)
             var evidence = harm
             if isDamaged {
                 let hasRefused = try await mneme.repair(roles.witness)
                 evidence.append(("refused_to_start", .bool(hasRefused)))
             }
-            try await mneme.settled(Array(mneme.nodes.indices), within: .seconds(60))
+            try await mneme.waitUntilSettled(Array(mneme.nodes.indices), within: .seconds(60))
             return evidence.isEmpty ? nil : .object(JSONObject(evidence))
         }
     }
 
     /// Performs steps 1 to 3 and returns the evidence.
-    private static func harm(
-        _ roles: CopyRoles, _ diskFault: Ailment, _ mneme: MnemeDatabase, _ proxy: FaultProxy, _ shims: Shims,
-        _ rng: inout Dice
+    private static func injectFaults(
+        _ roles: CopyRoles, _ diskFault: DiskFault, _ mneme: MnemeDatabase, _ proxy: FaultProxy, _ shims: Shims,
+        _ rng: inout SeededRNG
     ) async throws(HarnessError) -> [(String, JSONValue)] {
         let count = mneme.nodes.count
         await proxy.set(Link.around(roles.laggards, of: count), LinkRule(cut: .drop))
@@ -116,7 +116,7 @@ public struct LastCopiesNemesis: Nemesis {
         let before = try shims.diskCounters(roles.witness)
         if let faults = faults(of: diskFault, &rng) {
             // The node is allowed to exit when its disk fails.
-            mneme.nodes[roles.witness].expectItsEnd()
+            mneme.nodes[roles.witness].allowExit()
             try shims.setDisk(roles.witness, faults)
         }
         if diskFault == .newFile {
@@ -124,12 +124,12 @@ public struct LastCopiesNemesis: Nemesis {
         } else {
             await pause(.milliseconds(1_200))
         }
-        mneme.nodes[roles.witness].killAtOnce()
+        mneme.nodes[roles.witness].killWithoutWaiting()
         let severed = Link.around(roles.others, of: count)
         let rules = Link.all(of: count).map { ($0, severed.contains($0) ? LinkRule(cut: .drop) : .open) }
         await proxy.set(Dictionary(uniqueKeysWithValues: rules))
         let after = try shims.diskCounters(roles.witness)
-        let loss = try await UnsyncedLoss.take(from: [roles.witness], mneme, shims, isTotal: true, &rng)
+        let loss = try await UnsyncedLoss.cutPower(from: [roles.witness], mneme, shims, isTotal: true, &rng)
         var harm: [(String, JSONValue)] = []
         if let evidence = loss.evidence { harm.append(("lost", evidence)) }
         let injected =
@@ -137,13 +137,13 @@ public struct LastCopiesNemesis: Nemesis {
             - (before.stalls + before.sync_errors_injected + before.space_errors_injected)
         if injected > 0 { harm.append(("disk_faults", .integer(Int64(injected)))) }
         // Damage the log only now, when the database has lost its unsynced data and the log holds the only copy.
-        if diskFault == .damage, let damage = try LogDamage.strike(mneme.dataDirectory(of: roles.witness), &rng) {
+        if diskFault == .damage, let damage = try LogDamage.flipBit(mneme.dataDirectory(of: roles.witness), &rng) {
             harm.append(("damage", damage))
         }
         return harm
     }
 
-    private static func faults(of diskFault: Ailment, _ rng: inout Dice) -> disk_shim_faults? {
+    private static func faults(of diskFault: DiskFault, _ rng: inout SeededRNG) -> disk_shim_faults? {
         var faults = disk_shim_faults()
         switch diskFault {
         case .well, .damage, .newFile: return nil
@@ -169,7 +169,7 @@ public struct LastCopiesNemesis: Nemesis {
             RunDirectory.files(below: directory).last { $0.hasSuffix(".log") }
         }
         let old = newest()
-        _ = await Ballast.write(mneme, bytes: Ballast.bytesMax, within: .seconds(8)) { newest() != old }
+        _ = await FillerWrites.write(mneme, bytes: FillerWrites.bytesMax, within: .seconds(8)) { newest() != old }
         await pause(.milliseconds(150))
     }
 }

@@ -12,13 +12,13 @@ public struct LateCutNemesis: Nemesis {
     private static let beforeCut = Duration.milliseconds(300)
     public init() {}
 
-    public func problem(in bed: TestBed) async -> String? { needsProxy(bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsProxy(bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         guard let proxy = bed.database.proxy, let leader = await bed.database.leader() else { return nil }
         let links = Link.around([leader], of: bed.database.nodes.count)
         guard !links.isEmpty else { return nil }
-        await proxy.set(links.filter { $0.to == leader }, .late(Self.lateMilliseconds...Self.lateMilliseconds))
+        await proxy.set(links.filter { $0.to == leader }, .delayed(Self.lateMilliseconds...Self.lateMilliseconds))
         await pause(Self.beforeCut)
         // Messages that are already in flight still arrive.
         return await PartitionNemesis.disturb(

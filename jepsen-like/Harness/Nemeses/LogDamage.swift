@@ -42,7 +42,7 @@ enum LogDamage {
     }
 
     /// Returns the offset of the byte to damage, or nil if the segment has too few records.
-    static func place(in segment: Data, _ rng: inout Dice) -> Int? {
+    static func damageOffset(in segment: Data, _ rng: inout SeededRNG) -> Int? {
         let entries = records(in: segment).filter(\.isEntries)
         let candidates = entries.dropLast(following).suffix(newest - following).filter { $0.body.count > fieldBytes }
         guard !candidates.isEmpty else { return nil }
@@ -53,12 +53,12 @@ enum LogDamage {
     /// Flips one bit in the newest log segment.
     /// - Parameter directory: The data directory of a stopped node.
     /// - Returns: A description of the damage, or nil if the segment has too few records.
-    static func strike(_ directory: String, _ rng: inout Dice) throws(HarnessError) -> JSONValue? {
+    static func flipBit(_ directory: String, _ rng: inout SeededRNG) throws(HarnessError) -> JSONValue? {
         // Segment numbers are zero-padded, so the last name in sort order is the newest segment.
         let segments = RunDirectory.files(below: directory + "/log").filter { $0.hasSuffix(".log") }
         guard let path = segments.last else { throw HarnessError("\(directory) has no log") }
         guard let bytes = FileManager.default.contents(atPath: path) else { throw HarnessError("cannot read \(path)") }
-        guard let offset = place(in: bytes, &rng) else { return nil }
+        guard let offset = damageOffset(in: bytes, &rng) else { return nil }
         let file = open(path, O_WRONLY | O_CLOEXEC)
         guard file >= 0 else { throw HarnessError("cannot open \(path)") }
         defer { close(file) }

@@ -17,9 +17,9 @@ public struct StoreLinksNemesis: Nemesis {
     public let summary = "links between stores are reset, held, muted or slowed, in one direction or both"
     public let holdMilliseconds = 1_500...7_000
     public init() {}
-    public func problem(in bed: TestBed) async -> String? { needsMesh(bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsMesh(bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         guard let mesh = bed.mesh else { return nil }
         let count = StoreMesh.names.count
         let first = Int.random(in: 0..<count, using: &rng)
@@ -46,7 +46,7 @@ public struct StoreLinksNemesis: Nemesis {
             "links": .array(
                 links.map { "\(StoreMesh.names[$0.from])→\(StoreMesh.names[$0.to])" }.sorted().map { .string($0) }),
         ]
-        return Strike(nodes: leader.map { [$0] } ?? [], detail: detail) { () async throws(HarnessError) in
+        return InjectedFault(nodes: leader.map { [$0] } ?? [], detail: detail) { () async throws(HarnessError) in
             let disturbed = await mesh.proxy.disturbed(on: links) - before
             await mesh.proxy.set(links, .open)
             if let leader { try await bed.database.start(leader) }
@@ -61,15 +61,15 @@ public struct StoreKillNemesis: Nemesis {
     public let summary = "stores outside the cluster are killed with SIGKILL and restarted"
     public let holdMilliseconds = 300...6_000
     public init() {}
-    public func problem(in bed: TestBed) async -> String? { needsMesh(bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsMesh(bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         guard let mesh = bed.mesh else { return nil }
         let storeIndices = Array((1..<StoreMesh.names.count).shuffled(using: &rng).prefix(rng.chance(1, of: 4) ? 3 : 1))
         let before = storeIndices.map { mesh.process(of: $0).processID }
         for storeIndex in storeIndices { try await mesh.process(of: storeIndex).kill() }
         let names = JSONValue.array(storeIndices.map { .string(StoreMesh.names[$0]) })
-        return Strike(nodes: [], detail: ["stores": names]) { () async throws(HarnessError) in
+        return InjectedFault(nodes: [], detail: ["stores": names]) { () async throws(HarnessError) in
             for storeIndex in storeIndices { try await mesh.start(storeIndex) }
             let after = storeIndices.map { mesh.process(of: $0).processID }
             let isNew = zip(before, after).allSatisfy { $0 != nil && $0 != $1 }
@@ -79,11 +79,11 @@ public struct StoreKillNemesis: Nemesis {
 }
 
 /// Makes a v0.6.3 node fail, delay or reject the requests of its peers.
-public struct StoreTroubleNemesis: Nemesis {
-    public static let errors = StoreTroubleNemesis(
+public struct LegacyPeerFaultNemesis: Nemesis {
+    public static let errors = LegacyPeerFaultNemesis(
         name: "stores-trouble", summary: "a v0.6.3 node responds to its peers with 500 or 401, late, or not at all",
         faults: ["error", "unauthorized", "hang", "hold", "slow-answer", "lost-answer", "cut-off"])
-    public static let rejections = StoreTroubleNemesis(
+    public static let rejections = LegacyPeerFaultNemesis(
         name: "stores-reject", summary: "a v0.6.3 node rejects every push with 413", faults: ["rejection"])
 
     public let name: String
@@ -91,17 +91,17 @@ public struct StoreTroubleNemesis: Nemesis {
     public let holdMilliseconds = 1_500...6_000
     private let faults: [String]
 
-    public func problem(in bed: TestBed) async -> String? { needsMesh(bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsMesh(bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         guard let mesh = bed.mesh else { return nil }
-        let storeIndex = rng.pick(StoreMesh.formerPlaces)
+        let storeIndex = rng.pick(StoreMesh.legacyIndices)
         let fault = rng.pick(faults)
-        let before = await mesh.proxy.passed(to: storeIndex)
+        let before = await mesh.proxy.forwardedChunks(to: storeIndex)
         try await mesh.setFault(fault, at: storeIndex)
         let detail: JSONValue = ["store": .string(StoreMesh.names[storeIndex]), "fault": .string(fault)]
-        return Strike(nodes: [], detail: detail) { () async throws(HarnessError) in
-            let asked = await mesh.proxy.passed(to: storeIndex) - before
+        return InjectedFault(nodes: [], detail: detail) { () async throws(HarnessError) in
+            let asked = await mesh.proxy.forwardedChunks(to: storeIndex) - before
             try await mesh.setFault("none", at: storeIndex)
             return asked > 0 ? ["requests": .integer(Int64(asked))] : nil
         }

@@ -1,7 +1,7 @@
 import JSON
 
 /// A fault that has been injected and not yet healed.
-public struct Strike: Sendable {
+public struct InjectedFault: Sendable {
     /// The indices of the affected nodes.
     public var nodes: [Int]
     public var detail: JSONValue
@@ -30,14 +30,14 @@ public protocol Nemesis: Sendable {
     /// The range of time for which the fault stays active before it is healed.
     var holdMilliseconds: ClosedRange<Int> { get }
     /// Returns the reason why this run cannot inject the fault, or nil if it can.
-    func problem(in bed: TestBed) async -> String?
+    func skipReason(in bed: TestBed) async -> String?
     /// Injects the fault, or returns nil if there is currently no suitable target.
-    func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike?
+    func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault?
 }
 
 extension Nemesis {
     public var holdMilliseconds: ClosedRange<Int> { 300...4_000 }
-    public func problem(in bed: TestBed) async -> String? { nil }
+    public func skipReason(in bed: TestBed) async -> String? { nil }
 
     func needsMneme(_ bed: TestBed) -> String? {
         bed.mneme == nil ? "\(bed.database.name) does not support this operation" : nil
@@ -60,21 +60,21 @@ extension Nemesis {
 
 /// The registry of all nemeses.
 public enum Nemeses {
-    public static let all: [any Nemesis] = broad + directed
+    public static let all: [any Nemesis] = randomized + directed
 
     /// Nemeses that pick their targets and timing at random.
-    private static let broad: [any Nemesis] = [
-        KillNemesis(), StopNemesis(), PauseNemesis(), PartitionNemesis(), PoorLinkNemesis(), LateCutNemesis(),
+    private static let randomized: [any Nemesis] = [
+        KillNemesis(), StopNemesis(), PauseNemesis(), PartitionNemesis(), FlakyLinkNemesis(), LateCutNemesis(),
         TransferNemesis(), ReplaceNemesis(), ClockNemesis(), DiskFullNemesis(), SyncErrorNemesis(), DiskStallNemesis(),
         CrowdedDiskNemesis(),
         PowerLossNemesis(), BlackoutNemesis(), CorruptionNemesis(), RestoredNemesis(), StoreLinksNemesis(),
-        StoreKillNemesis(), StoreTroubleNemesis.errors, StoreTroubleNemesis.rejections,
+        StoreKillNemesis(), LegacyPeerFaultNemesis.errors, LegacyPeerFaultNemesis.rejections,
     ]
     /// Nemeses that each set up one specific situation, which random faults rarely produce.
     private static let directed: [any Nemesis] = [
         PartitionNemesis(always: .isolate), StaleLeaderNemesis(), LameHandoverNemesis(), CutElectionNemesis(),
         InstallNemesis(), InstallNemesis(then: .nothing), FailpointNemesis(), FailpointNemesis(isOnlyInstalls: true),
-        ClockNemesis(isOfLeader: true), LastCopiesNemesis(),
+        ClockNemesis(targetsLeader: true), LastCopiesNemesis(),
         LastCopiesNemesis(.stall), LastCopiesNemesis(.syncError), LastCopiesNemesis(.full),
         LastCopiesNemesis(.damage), LastCopiesNemesis(.newFile),
         StrangerNemesis(), SilentLogNemesis(),

@@ -20,7 +20,7 @@ enum PartitionShape: String, CaseIterable {
 
     /// Returns the links to cut.
     /// - Parameter first: The node that the shape singles out, if it singles one out.
-    func links(_ count: Int, first: Int, _ rng: inout Dice) -> Set<Link> {
+    func links(_ count: Int, first: Int, _ rng: inout SeededRNG) -> Set<Link> {
         let others = (0..<count).filter { $0 != first }.shuffled(using: &rng)
         switch self {
         case .isolate: return Link.between([first], others)
@@ -71,7 +71,7 @@ public struct PartitionNemesis: Nemesis {
         self.shape = shape
     }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         let count = bed.database.nodes.count
         guard count > 1, let first = await Targets.one(bed, &rng) else { return nil }
         // With three nodes a ring cuts no link, and a bridge may only separate two followers, which exchange no
@@ -82,13 +82,13 @@ public struct PartitionNemesis: Nemesis {
         let detail: JSONValue = ["shape": .string(shape.rawValue)]
         if let namespaces = bed.mneme?.options.namespaces {
             try await namespaces.cut(links)
-            let fault = Strike(nodes: [first], detail: detail) { () async throws(HarnessError) in
+            let fault = InjectedFault(nodes: [first], detail: detail) { () async throws(HarnessError) in
                 var dropped = 0
                 for nodeIndex in 0..<count { dropped += try await namespaces.droppedPackets(at: nodeIndex) }
                 try await namespaces.cut([])
                 return dropped > 0 ? ["packets_dropped": .integer(Int64(dropped))] : nil
             }
-            return Self.watched(fault, shape, first, bed)
+            return Self.monitored(fault, shape, first, bed)
         }
         guard let proxy = bed.database.proxy else { return nil }
         // Another database's byte stream has no known message boundaries, so it can be held or reset but not dropped.
@@ -96,21 +96,23 @@ public struct PartitionNemesis: Nemesis {
         let cut = bed.sabotage == .idlePartitions ? .open : rng.pick(cuts)
         let fault = await Self.disturb(
             proxy, links, LinkRule(cut: cut), [first], ["shape": .string(shape.rawValue), "by": .string(cut.rawValue)])
-        return cut == .open ? fault : Self.watched(fault, shape, first, bed)
+        return cut == .open ? fault : Self.monitored(fault, shape, first, bed)
     }
 
     /// Adds the check that a fully isolated Mneme node does not raise its term.
-    private static func watched(_ fault: Strike, _ shape: PartitionShape, _ nodeIndex: Int, _ bed: TestBed) -> Strike {
+    private static func monitored(
+        _ fault: InjectedFault, _ shape: PartitionShape, _ nodeIndex: Int, _ bed: TestBed
+    ) -> InjectedFault {
         guard shape == .isolate, let mneme = bed.mneme else { return fault }
-        return LoneTerm.watched(fault, nodeIndex, mneme)
+        return IsolatedTermCheck.monitored(fault, nodeIndex, mneme)
     }
 
     static func disturb(
         _ proxy: FaultProxy, _ links: Set<Link>, _ rule: LinkRule, _ nodes: [Int], _ detail: JSONValue
-    ) async -> Strike {
+    ) async -> InjectedFault {
         let before = await proxy.counters()
         await proxy.set(Dictionary(uniqueKeysWithValues: links.map { ($0, rule) }))
-        return Strike(nodes: nodes, detail: detail) { () async throws(HarnessError) in
+        return InjectedFault(nodes: nodes, detail: detail) { () async throws(HarnessError) in
             let after = await proxy.counters()
             await proxy.set(Dictionary(uniqueKeysWithValues: links.map { ($0, .open) }))
             let disturbed = links.reduce(0) { $0 + (after[$1]?.disturbed ?? 0) - (before[$1]?.disturbed ?? 0) }
@@ -120,23 +122,23 @@ public struct PartitionNemesis: Nemesis {
 }
 
 /// Delays, drops, duplicates, reorders and corrupts messages on the links of one node or of all nodes.
-public struct PoorLinkNemesis: Nemesis {
+public struct FlakyLinkNemesis: Nemesis {
     public let name = "slow"
     public let summary = "messages are delayed, dropped, duplicated, reordered or corrupted"
     public let holdMilliseconds = 2_000...8_000
     public init() {}
 
-    public func problem(in bed: TestBed) async -> String? {
+    public func skipReason(in bed: TestBed) async -> String? {
         bed.database.proxy == nil ? "needs the proxy, which this run does not use" : nil
     }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         guard let proxy = bed.database.proxy, let first = await Targets.one(bed, &rng) else { return nil }
         let count = bed.database.nodes.count
         let isAll = rng.chance(1, of: 2)
         let links = (0..<count).flatMap { from in (0..<count).map { Link(from, $0) } }
             .filter { $0.from != $0.to && (isAll || $0.from == first || $0.to == first) }
-        var rule = LinkRule.poor
+        var rule = LinkRule.flaky
         if rng.chance(1, of: 3) { rule.delayMilliseconds = 50...400 }
         // A corrupted message closes its connection, so a low rate is enough.
         if rng.chance(1, of: 3) { rule.corruptedPerMille = 3 }

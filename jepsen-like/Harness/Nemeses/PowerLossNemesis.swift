@@ -10,15 +10,17 @@ public struct PowerLossNemesis: Nemesis {
     public let summary = "one, some or all nodes lose power, and with it their unsynced data"
     public let holdMilliseconds = 100...2_000
     public init() {}
-    public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         let nodeIndices = await Targets.some(bed, &rng)
         return nodeIndices.isEmpty ? nil : try await Self.cut(nodeIndices, bed, &rng)
     }
 
     /// Cuts the power of these nodes, either simultaneously or staggered by up to three seconds each.
-    static func cut(_ nodeIndices: [Int], _ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike {
+    static func cut(
+        _ nodeIndices: [Int], _ bed: TestBed, _ rng: inout SeededRNG
+    ) async throws(HarnessError) -> InjectedFault {
         guard let mneme = bed.mneme, let shims = mneme.options.shims else {
             throw HarnessError("a power loss needs the disk shim")
         }
@@ -34,11 +36,12 @@ public struct PowerLossNemesis: Nemesis {
             await pause(.milliseconds(Int.random(in: 50...700, using: &rng)))
         }
         for nodeIndex in nodeIndices {
-            mneme.nodes[nodeIndex].killAtOnce()
-            if isStaggered { await pause(rng.wait(meanMilliseconds: 300)) }
+            mneme.nodes[nodeIndex].killWithoutWaiting()
+            if isStaggered { await pause(rng.exponentialDelay(meanMilliseconds: 300)) }
         }
-        let loss = try await UnsyncedLoss.take(from: nodeIndices, mneme, shims, &rng)
-        return Strike(nodes: nodeIndices, detail: ["staggered": .bool(isStaggered)]) { () async throws(HarnessError) in
+        let loss = try await UnsyncedLoss.cutPower(from: nodeIndices, mneme, shims, &rng)
+        return InjectedFault(nodes: nodeIndices, detail: ["staggered": .bool(isStaggered)]) {
+            () async throws(HarnessError) in
             for nodeIndex in nodeIndices { try await bed.database.start(nodeIndex) }
             return loss.evidence
         }
@@ -59,10 +62,10 @@ struct UnsyncedLoss: Sendable {
 
     /// Kills the nodes, discards their unsynced data and clears their disk faults.
     /// - Parameter isTotal: Whether all unsynced data is lost. Otherwise a random part of it survives.
-    static func take(
-        from nodeIndices: [Int], _ mneme: MnemeDatabase, _ shims: Shims, isTotal: Bool = false, _ rng: inout Dice
+    static func cutPower(
+        from nodeIndices: [Int], _ mneme: MnemeDatabase, _ shims: Shims, isTotal: Bool = false, _ rng: inout SeededRNG
     ) async throws(HarnessError) -> UnsyncedLoss {
-        for nodeIndex in nodeIndices { mneme.nodes[nodeIndex].killAtOnce() }
+        for nodeIndex in nodeIndices { mneme.nodes[nodeIndex].killWithoutWaiting() }
         var loss = UnsyncedLoss()
         for nodeIndex in nodeIndices {
             try await mneme.nodes[nodeIndex].kill()
@@ -83,15 +86,15 @@ public struct BlackoutNemesis: Nemesis {
     public let summary = "all nodes lose power at once, and with it their unsynced data"
     public let holdMilliseconds = 0...300
     public init() {}
-    public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsShims(bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
-        let nodeIndices = Array(0..<bed.database.founderCount)
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
+        let nodeIndices = Array(0..<bed.database.initialMemberCount)
         var fault = try await PowerLossNemesis.cut(nodeIndices, bed, &rng)
         let start = fault.undo
         fault.undo = { () async throws(HarnessError) in
             let evidence = try await start()
-            try await bed.database.settled(nodeIndices, within: .seconds(60))
+            try await bed.database.waitUntilSettled(nodeIndices, within: .seconds(60))
             return evidence
         }
         return fault

@@ -8,15 +8,15 @@ public struct KillNemesis: Nemesis {
     public let summary = "one, some or all nodes are killed with SIGKILL and restarted"
     public init() {}
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         let nodeIndices = await Targets.some(bed, &rng)
         guard !nodeIndices.isEmpty else { return nil }
         let before = nodeIndices.map { bed.database.nodes[$0].processID }
         if bed.sabotage != .deadTargets {
-            for nodeIndex in nodeIndices { bed.database.nodes[nodeIndex].killAtOnce() }
+            for nodeIndex in nodeIndices { bed.database.nodes[nodeIndex].killWithoutWaiting() }
             for nodeIndex in nodeIndices { try await bed.database.nodes[nodeIndex].kill() }
         }
-        return Strike(nodes: nodeIndices) { () async throws(HarnessError) in
+        return InjectedFault(nodes: nodeIndices) { () async throws(HarnessError) in
             for nodeIndex in nodeIndices { try await bed.database.start(nodeIndex) }
             let after = nodeIndices.map { bed.database.nodes[$0].processID }
             let isNew = zip(before, after).allSatisfy { $0 != nil && $0 != $1 }
@@ -32,7 +32,7 @@ public struct StopNemesis: Nemesis {
     public let holdMilliseconds = 0...500
     public init() {}
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         let isRolling = rng.chance(1, of: 3)
         let running = Targets.running(bed).shuffled(using: &rng)
         let nodeIndices = isRolling ? running : await Targets.one(bed, &rng).map { [$0] } ?? []
@@ -42,11 +42,12 @@ public struct StopNemesis: Nemesis {
             exits.append(try await Self.stop(nodeIndex, bed))
             try await bed.database.start(nodeIndex)
             // As in a real rolling restart, stop the next node only after this one has caught up.
-            try await bed.database.settled(running, within: .seconds(30))
+            try await bed.database.waitUntilSettled(running, within: .seconds(30))
         }
         exits.append(try await Self.stop(first, bed))
         let ended = exits
-        return Strike(nodes: nodeIndices, detail: ["rolling": .bool(isRolling)]) { () async throws(HarnessError) in
+        return InjectedFault(nodes: nodeIndices, detail: ["rolling": .bool(isRolling)]) {
+            () async throws(HarnessError) in
             try await bed.database.start(first)
             return ["exits": .array(ended)]
         }
@@ -73,11 +74,11 @@ public struct PauseNemesis: Nemesis {
     public let holdMilliseconds = 500...6_000
     public init() {}
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         let nodeIndices = await Targets.some(bed, &rng)
         let paused = nodeIndices.filter { bed.database.nodes[$0].pause() }
         guard !paused.isEmpty else { return nil }
-        return Strike(nodes: paused) { () async throws(HarnessError) in
+        return InjectedFault(nodes: paused) { () async throws(HarnessError) in
             let states = paused.map { bed.database.nodes[$0].systemState }
             for nodeIndex in paused { _ = bed.database.nodes[nodeIndex].resume() }
             return states.allSatisfy { $0 == "T" } ? ["state": "T"] : nil

@@ -26,9 +26,9 @@ extension MnemeDatabase {
                     continue
                 }
                 try await start(nodeIndex)
-                nodes[nodeIndex].expectItsEnd()
+                nodes[nodeIndex].allowExit()
             }
-            let found = await standings()
+            let found = await statuses()
             let leading = found.compactMap(\.self).filter(\.isLeader).max { $0.term < $1.term }
             if let own = found[nodeIndex], let leading, own.applied + 50 >= leading.committed {
                 // Damage is detected only when it is read, so read every table before treating the node as healthy.
@@ -55,7 +55,7 @@ extension MnemeDatabase {
             command += options.serveArguments[flagIndex...flagIndex + 1]
         }
         _ = try await SystemCommand.run(command, environment: tls?.environment ?? [:])
-        becameAnother(nodeIndex)
+        markAsReplaced(nodeIndex)
     }
 
     /// Returns the member ids, keyed by address.

@@ -14,14 +14,14 @@ public struct RestoredNemesis: Nemesis {
     public let summary =
         "one node's data directory is restored from an older copy, sometimes while other nodes are down"
     public let holdMilliseconds = 1_000...4_000
-    private static let endLimit = Duration.seconds(30)
+    private static let exitTimeout = Duration.seconds(30)
     /// The exit code of a node that must not be restarted.
-    private static let endCode: Int32 = 78
+    private static let expectedExitCode: Int32 = 78
     public init() {}
 
-    public func problem(in bed: TestBed) async -> String? { needsMneme(bed) ?? needsNodes(3, bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsMneme(bed) ?? needsNodes(3, bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         guard let mneme = bed.mneme, Targets.running(bed).count == mneme.nodes.count,
             let nodeIndex = await Targets.one(bed, &rng)
         else { return nil }
@@ -32,7 +32,7 @@ public struct RestoredNemesis: Nemesis {
         try await mneme.start(nodeIndex)
         // A peer can recognize the copy as outdated only if it has seen this restart. The pause lets the peers persist
         // that.
-        try await mneme.settled(Array(mneme.nodes.indices), within: .seconds(60))
+        try await mneme.waitUntilSettled(Array(mneme.nodes.indices), within: .seconds(60))
         await pause(.milliseconds(300))
         // This variant needs an odd node count, because half of an even count is not a quorum.
         let isNeeded = mneme.proxy != nil && mneme.nodes.count % 2 == 1 && rng.chance(1, of: 2)
@@ -41,15 +41,15 @@ public struct RestoredNemesis: Nemesis {
         let links = Link.around(Array(behind), of: mneme.nodes.count)
         await mneme.proxy?.set(links, LinkRule(cut: .drop))
         let detail: JSONValue = ["down_meanwhile": .array(down.map { .string(mneme.name(of: $0)) })]
-        return Strike(nodes: [nodeIndex], detail: detail) { () async throws(HarnessError) in
+        return InjectedFault(nodes: [nodeIndex], detail: detail) { () async throws(HarnessError) in
             for node in [nodeIndex] + down { try await mneme.nodes[node].kill() }
             try Self.replace(directory, by: copy)
             await mneme.proxy?.set(links, .open)
             try await mneme.start(nodeIndex)
-            mneme.nodes[nodeIndex].expectItsEnd()
+            mneme.nodes[nodeIndex].allowExit()
             try await Self.awaitRefusal(of: nodeIndex, mneme)
             for node in down { try await mneme.start(node) }
-            try await mneme.settled(mneme.nodes.indices.filter { $0 != nodeIndex }, within: .seconds(60))
+            try await mneme.waitUntilSettled(mneme.nodes.indices.filter { $0 != nodeIndex }, within: .seconds(60))
             _ = try await mneme.repair(nodeIndex)
             try Self.remove(copy)
             return ["refused": true, "others_down": .integer(Int64(down.count))]
@@ -57,7 +57,7 @@ public struct RestoredNemesis: Nemesis {
     }
 
     private static func awaitRefusal(of nodeIndex: Int, _ mneme: MnemeDatabase) async throws(HarnessError) {
-        let deadline = ContinuousClock.now + endLimit
+        let deadline = ContinuousClock.now + exitTimeout
         while mneme.nodes[nodeIndex].isRunning {
             guard ContinuousClock.now < deadline, await pause(.milliseconds(50)) else {
                 throw HarnessError(
@@ -66,7 +66,7 @@ public struct RestoredNemesis: Nemesis {
         }
         let log = FileManager.default.contents(atPath: mneme.nodes[nodeIndex].logPath) ?? Data()
         let exit = mneme.nodes[nodeIndex].exit
-        guard exit == .code(endCode), String(decoding: log, as: UTF8.self).contains("older copy") else {
+        guard exit == .code(expectedExitCode), String(decoding: log, as: UTF8.self).contains("older copy") else {
             throw HarnessError(
                 """
                 \(mneme.name(of: nodeIndex)) exited with \(exit?.description ?? "nothing") on an older copy of its \

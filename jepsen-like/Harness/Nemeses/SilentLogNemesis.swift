@@ -9,17 +9,18 @@ public struct SilentLogNemesis: Nemesis {
     public let summary = "a node's log output is blocked; it must still serve requests and stop cleanly"
     public init() {}
 
-    public func problem(in bed: TestBed) async -> String? { needsMneme(bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsMneme(bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         guard let nodeIndex = await Targets.one(bed, &rng) else { return nil }
         let node = bed.database.nodes[nodeIndex]
         let pipe = try FullPipe(path: "\(bed.directory)/silent-\(bed.uniqueNumber()).pipe")
         try await node.kill()
         node.divertNextOutput(to: pipe.path)
         try await bed.database.start(nodeIndex)
-        return Strike(nodes: [nodeIndex]) { () async throws(HarnessError) in
-            try await bed.database.settled(Array(Set(Targets.running(bed) + [nodeIndex])), within: .seconds(60))
+        return InjectedFault(nodes: [nodeIndex]) { () async throws(HarnessError) in
+            try await bed.database.waitUntilSettled(
+                Array(Set(Targets.running(bed) + [nodeIndex])), within: .seconds(60))
             let exit = try await node.stop()
             guard exit == .code(0) else {
                 let end = exit?.description ?? "nothing"

@@ -19,7 +19,7 @@ struct StaleSides: Hashable, Sendable {
     var others: [Int]
 
     /// - Returns: Nil if the cluster is too small to form a majority without the leader.
-    init?(count: Int, leader: Int, _ rng: inout Dice) {
+    init?(count: Int, leader: Int, _ rng: inout SeededRNG) {
         let majority = count / 2 + 1
         let rest = (0..<count).filter { $0 != leader }.shuffled(using: &rng)
         guard rest.count >= majority else { return nil }
@@ -29,7 +29,7 @@ struct StaleSides: Hashable, Sendable {
     }
 
     /// The links that carry the majority's responses to the old leader.
-    var answers: Set<Link> { Set(others.map { Link($0, leader) }) }
+    var responseLinks: Set<Link> { Set(others.map { Link($0, leader) }) }
     /// The links to cut. The companions must not learn of the new term either, or they would pass it on to the old
     /// leader.
     var severed: Set<Link> { Set(others.map { Link(leader, $0) }).union(Link.between(companions, others)) }
@@ -45,33 +45,33 @@ public struct StaleLeaderNemesis: Nemesis {
     private static let stepMilliseconds = 100
     public init() {}
 
-    public func problem(in bed: TestBed) async -> String? { needsProxy(bed) ?? needsNodes(3, bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsProxy(bed) ?? needsNodes(3, bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         let count = bed.database.nodes.count
         guard let proxy = bed.database.proxy, Targets.running(bed).count == count,
             let leader = await bed.database.leader(), let sides = StaleSides(count: count, leader: leader, &rng)
         else { return nil }
-        let before = await proxy.disturbed(on: sides.answers.union(sides.severed))
+        let before = await proxy.disturbed(on: sides.responseLinks.union(sides.severed))
         // Raise the delay gradually. A single step would leave the leader without responses for more than an election
         // timeout.
         for late in stride(from: Self.stepMilliseconds, through: Self.latestMilliseconds, by: Self.stepMilliseconds) {
-            await proxy.set(sides.answers, .late(late...late))
+            await proxy.set(sides.responseLinks, .delayed(late...late))
             await pause(.milliseconds(Self.stepMilliseconds))
         }
         guard await bed.database.leader() == leader else {
-            await proxy.renew(sides.answers)
+            await proxy.resetAndHeal(sides.responseLinks)
             return nil
         }
         await proxy.set(sides.severed, LinkRule(cut: .drop))
         let monitor = Task { await Self.seesTwoLeaders(bed.database) }
         let detail: JSONValue = ["late_ms": .integer(Int64(Self.latestMilliseconds))]
-        return Strike(nodes: [leader] + sides.companions, detail: detail) { () async throws(HarnessError) in
+        return InjectedFault(nodes: [leader] + sides.companions, detail: detail) { () async throws(HarnessError) in
             monitor.cancel()
             let hadTwo = await monitor.value
-            let disturbed = await proxy.disturbed(on: sides.answers.union(sides.severed)) - before
+            let disturbed = await proxy.disturbed(on: sides.responseLinks.union(sides.severed)) - before
             await proxy.set(sides.severed, .open)
-            await proxy.renew(sides.answers)
+            await proxy.resetAndHeal(sides.responseLinks)
             guard disturbed > 0 else { return nil }
             return ["messages_disturbed": .integer(Int64(disturbed)), "two_leaders_at_once": .bool(hadTwo)]
         }
@@ -80,7 +80,7 @@ public struct StaleLeaderNemesis: Nemesis {
     /// Polls until two nodes claim leadership in different terms, or until the task is cancelled.
     private static func seesTwoLeaders(_ database: any Database) async -> Bool {
         repeat {
-            let leading = await database.standings().compactMap(\.self).filter(\.isLeader)
+            let leading = await database.statuses().compactMap(\.self).filter(\.isLeader)
             if Set(leading.map(\.term)).count > 1 { return true }
         } while await pause(.milliseconds(100))
         return false

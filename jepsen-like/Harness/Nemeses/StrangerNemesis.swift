@@ -17,9 +17,9 @@ public struct StrangerNemesis: Nemesis {
     public let holdMilliseconds = 1_500...4_000
     public init() {}
 
-    public func problem(in bed: TestBed) async -> String? { needsProxy(bed) ?? needsNodes(3, bed) }
+    public func skipReason(in bed: TestBed) async -> String? { needsProxy(bed) ?? needsNodes(3, bed) }
 
-    public func strike(_ bed: TestBed, _ rng: inout Dice) async throws(HarnessError) -> Strike? {
+    public func inject(_ bed: TestBed, _ rng: inout SeededRNG) async throws(HarnessError) -> InjectedFault? {
         let status = ClientRequest(method: "GET", target: "/cluster/v1/status")
         guard let mneme = bed.mneme, let nodeIndex = await Targets.one(bed, &rng),
             let other = Targets.running(bed).first(where: { $0 != nodeIndex }),
@@ -27,7 +27,7 @@ public struct StrangerNemesis: Nemesis {
         else { return nil }
         let directory = "\(bed.directory)/stranger-\(bed.uniqueNumber())"
         let stranger = NodeProcess(name: "the stranger", logPath: directory + ".log")
-        let port = try operating { () throws(ToolError) in try LoopbackPorts.free(1)[0] }
+        let port = try mappingToolErrors { () throws(ToolError) in try LoopbackPorts.free(1)[0] }
         var arguments: [String] = [
             "serve", "--exit-with-parent", "--no-embeddings", "--data-dir", directory, "--segment-bytes", "9437184",
             "--cluster-id", mneme.clusterName, "--node-id", "\(id)", "--port", "\(port)", "--raft-port",
@@ -40,11 +40,11 @@ public struct StrangerNemesis: Nemesis {
         try await mneme.nodes[nodeIndex].kill()
         try stranger.start(NodeProcess.Launch(executable: mneme.options.executable, arguments: arguments))
         let hasAdded = await Self.add("127.0.0.1:\(mneme.raftPorts[other])", throughPort: port)
-        return Strike(nodes: [nodeIndex]) { () async throws(HarnessError) in
+        return InjectedFault(nodes: [nodeIndex]) { () async throws(HarnessError) in
             try await stranger.kill()
             // Any leftovers are removed with the run's directory.
             try? FileManager.default.removeItem(atPath: directory)
-            if let end = stranger.unexpectedEnds.first {
+            if let end = stranger.unexpectedExits.first {
                 throw HarnessError(end + NodeLogs.tail(stranger.logPath), isFinding: true)
             }
             try await mneme.start(nodeIndex)

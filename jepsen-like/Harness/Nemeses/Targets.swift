@@ -8,16 +8,16 @@ enum Targets {
     }
 
     /// Picks the leader with probability 2/5, and otherwise a random running node.
-    static func one(_ bed: TestBed, _ rng: inout Dice) async -> Int? {
+    static func one(_ bed: TestBed, _ rng: inout SeededRNG) async -> Int? {
         if rng.chance(2, of: 5), let leader = await bed.database.leader() { return leader }
         let running = running(bed)
         return running.isEmpty ? nil : rng.pick(running)
     }
 
     /// Picks one node, a minority, a majority or all nodes.
-    static func some(_ bed: TestBed, _ rng: inout Dice) async -> [Int] {
+    static func some(_ bed: TestBed, _ rng: inout SeededRNG) async -> [Int] {
         let running = running(bed)
-        let majority = bed.database.founderCount / 2 + 1
+        let majority = bed.database.initialMemberCount / 2 + 1
         switch Int.random(in: 0..<20, using: &rng) {
         case 0..<13: return await one(bed, &rng).map { [$0] } ?? []
         case 13..<16: return Array(running.shuffled(using: &rng).prefix(majority - 1))

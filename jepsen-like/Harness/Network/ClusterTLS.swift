@@ -21,7 +21,7 @@ struct ClusterTLS: Sendable {
             CertificateFolder.Holder(
                 name: "n\(nodeIndex + 1)", kind: .node(numbers: Array(1...Self.numberMax), hosts: [host]))
         }
-        try operating { () throws(ToolError) in try folder.create(holders, valid: Self.validity) }
+        try mappingToolErrors { () throws(ToolError) in try folder.create(holders, valid: Self.validity) }
         nodeDirectories = holders.map { folder.files(of: $0).directory }
         // The top-level folder holds the CA but no client certificate, so clients are identified by their requests
         // alone.

@@ -18,7 +18,7 @@ public final class FaultProxy: Sendable {
         let loop = group.next()
         eventLoop = loop
         core = NIOLoopBoundBox.makeBoxSendingValue(
-            ProxyCore(dialect: dialect, dice: Dice(seed: seed, stream: "proxy"), loop: loop), eventLoop: loop)
+            ProxyCore(dialect: dialect, rng: SeededRNG(seed: seed, stream: "proxy"), loop: loop), eventLoop: loop)
     }
 
     /// Accepts connections for the node at `nodeIndex` and forwards them to `target`, where the node actually listens.
@@ -55,7 +55,7 @@ public final class FaultProxy: Sendable {
 
     /// Heals the links by resetting their connections, which discards delayed messages. The nodes reconnect
     /// immediately.
-    func renew(_ links: Set<Link>) async {
+    func resetAndHeal(_ links: Set<Link>) async {
         await set(links, LinkRule(cut: .reset))
         await set(links, .open)
     }
@@ -92,17 +92,17 @@ public final class FaultProxy: Sendable {
 final class ProxyCore {
     let dialect: PeerDialect
     let loop: any EventLoop
-    var dice: Dice
+    var rng: SeededRNG
     var listeners: [any Channel] = []
     private(set) var rules: [Link: LinkRule] = [:]
     var counters: [Link: LinkCounters] = [:]
     var connections: [ObjectIdentifier: ProxyConnection] = [:]
-    var wire = WireWatch()
+    var wire = WireMonitor()
     private var isStopped = false
 
-    init(dialect: PeerDialect, dice: Dice, loop: any EventLoop) {
+    init(dialect: PeerDialect, rng: SeededRNG, loop: any EventLoop) {
         self.dialect = dialect
-        self.dice = dice
+        self.rng = rng
         self.loop = loop
     }
 

@@ -29,14 +29,14 @@ public struct LinkRule: Hashable, Sendable {
     public var isOpen: Bool { self == .open }
 
     /// Returns a rule that delays every message without reordering any.
-    static func late(_ milliseconds: ClosedRange<Int>) -> LinkRule {
+    static func delayed(_ milliseconds: ClosedRange<Int>) -> LinkRule {
         var rule = LinkRule()
         rule.delayMilliseconds = milliseconds
         return rule
     }
 
     /// A link that delays every message slightly and drops, duplicates or reorders a few percent of them.
-    public static let poor: LinkRule = {
+    public static let flaky: LinkRule = {
         var rule = LinkRule()
         rule.delayMilliseconds = 5...60
         rule.lossPerMille = 30

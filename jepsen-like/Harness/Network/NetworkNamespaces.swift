@@ -20,13 +20,13 @@ public struct NetworkNamespaces: Sendable {
     }
 
     /// Returns the reason why this machine cannot use network namespaces, or nil if it can.
-    public static func problem() async -> String? {
+    public static func unavailableReason() async -> String? {
         guard getuid() == 0 else { return "network namespaces need root" }
-        return await problem(system)
+        return await unavailableReason(system)
     }
 
     /// Checks the prerequisites other than being root.
-    static func problem(_ command: Runner) async -> String? {
+    static func unavailableReason(_ command: Runner) async -> String? {
         for (tool, version) in [("ip", "-V"), ("nft", "-v")] where await !succeeds([tool, version], command) {
             return "\(tool) is not installed (Debian packages iproute2 and nftables)"
         }
@@ -41,11 +41,11 @@ public struct NetworkNamespaces: Sendable {
 
     /// Creates a namespace for each node.
     /// - Throws: If a command fails. Everything created up to that point is removed.
-    public init(count: Int, guardian: Guardian) async throws(HarnessError) {
+    public init(count: Int, guardian: CleanupGuardian) async throws(HarnessError) {
         try await self.init(count: count, guardian: guardian, command: Self.system)
     }
 
-    init(count: Int, guardian: Guardian, command: @escaping Runner) async throws(HarnessError) {
+    init(count: Int, guardian: CleanupGuardian, command: @escaping Runner) async throws(HarnessError) {
         self.count = count
         self.command = command
         prefix = "mn\(getpid())"
@@ -59,10 +59,10 @@ public struct NetworkNamespaces: Sendable {
         }
     }
 
-    private func make(_ guardian: Guardian) async throws(HarnessError) {
+    private func make(_ guardian: CleanupGuardian) async throws(HarnessError) {
         // The bridge is in a namespace too, so that removing the namespaces removes everything.
         for name in [hub] + (0..<count).map(name) {
-            try guardian.watch(namespace: name)
+            try guardian.track(namespace: name)
             try await run(["ip", "netns", "add", name])
             try await run(["ip", "-n", name, "link", "set", "lo", "up"])
         }

@@ -8,7 +8,7 @@ public enum PeerDialect: Sendable {
     /// (docs/internals/wire-format.md), which is a port of the proxy. `nodesByPort` maps these ports to node indices.
     /// Node ids
     /// would not work, because a replaced node gets a new one.
-    case mneme(places: [Int: Int])
+    case mneme(nodesByPort: [Int: Int])
     /// TLS records, which are forwarded unread. They do not identify the sender, so every pair of nodes needs its own
     /// port.
     case tls
@@ -20,7 +20,7 @@ public enum PeerDialect: Sendable {
         case unknownYet
         case from(Int)
         /// The sender is not a node of the cluster.
-        case stranger
+        case foreign
     }
 
     /// Identifies the sender of a connection.
@@ -28,7 +28,7 @@ public enum PeerDialect: Sendable {
     func identity(_ bytes: ByteBuffer) -> Identity {
         switch self {
         case .mneme(let nodesByPort): Self.mnemeIdentity(bytes, nodesByPort)
-        case .tls: .stranger
+        case .tls: .foreign
         case .etcd(let members): Self.etcdIdentity(bytes, members)
         }
     }
@@ -40,11 +40,11 @@ public enum PeerDialect: Sendable {
         guard let length = bytes.getInteger(at: body + 53, endianness: .little, as: UInt16.self) else {
             return .unknownYet
         }
-        guard bytes.getInteger(at: body, as: UInt8.self) == 0xF0, length <= 300 else { return .stranger }
+        guard bytes.getInteger(at: body, as: UInt8.self) == 0xF0, length <= 300 else { return .foreign }
         guard let address = bytes.getString(at: body + 55, length: Int(length)) else { return .unknownYet }
         guard let port = address.split(separator: ":").last.flatMap({ Int($0) }), let nodeIndex = nodesByPort[port]
         else {
-            return .stranger
+            return .foreign
         }
         return .from(nodeIndex)
     }
@@ -52,14 +52,14 @@ public enum PeerDialect: Sendable {
     private static func etcdIdentity(_ bytes: ByteBuffer, _ members: (String) -> Int?) -> Identity {
         let text = String(buffer: bytes)
         guard let end = text.range(of: "\r\n\r\n") else {
-            return bytes.readableBytes < 16_384 ? .unknownYet : .stranger
+            return bytes.readableBytes < 16_384 ? .unknownYet : .foreign
         }
         for line in text[..<end.lowerBound].split(separator: "\r\n") {
             let parts = line.split(separator: ":", maxSplits: 1)
             guard parts.count == 2, parts[0].lowercased() == "x-server-from" else { continue }
-            return members(parts[1].filter { $0 != " " }).map { .from($0) } ?? .stranger
+            return members(parts[1].filter { $0 != " " }).map { .from($0) } ?? .foreign
         }
-        return .stranger
+        return .foreign
     }
 
     /// Returns the length of the first message in `bytes`, or nil if it is incomplete. If the protocol has no message
@@ -87,7 +87,7 @@ public enum PeerDialect: Sendable {
 
     /// The denominator of a rule's per-mille rates. It is ten times larger for TLS, where a dropped, duplicated or
     /// reordered record closes the connection, so the full rate would make a flaky link unusable.
-    var mille: Int {
+    var rateDenominator: Int {
         if case .tls = self { return 10_000 }
         return 1_000
     }

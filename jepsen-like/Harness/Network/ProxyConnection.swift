@@ -15,7 +15,7 @@ final class ProxyConnection: ChannelInboundHandler {
     /// The sending node, if the port identifies it.
     private let sender: Int?
     /// The placeholder node index for a connection whose sender is not known.
-    private static let nobody = -1
+    private static let unknownSender = -1
     private var link: Link?
     /// The first bytes of a connection with an unknown sender, kept because the member id in them may be recognized
     /// later.
@@ -31,7 +31,7 @@ final class ProxyConnection: ChannelInboundHandler {
     private var overtaken: ByteBuffer?
     /// The time at which the last delayed message is sent. Later messages must not overtake it.
     private var lastDeparture = NIODeadline.now()
-    private var terms = WireWatch.Connection()
+    private var terms = WireMonitor.Connection()
 
     init(core: ProxyCore, from sender: Int?, to nodeIndex: Int, target: Endpoint) {
         self.sender = sender
@@ -113,10 +113,10 @@ final class ProxyConnection: ChannelInboundHandler {
         if link == nil {
             switch sender.map(PeerDialect.Identity.from) ?? core.dialect.identity(received) {
             case .unknownYet: return
-            case .stranger:
+            case .foreign:
                 // Other databases also open connections without a sender, such as version queries. Those are never cut.
                 guard !core.dialect.hasMessages else { return end() }
-                link = Link(Self.nobody, to)
+                link = Link(Self.unknownSender, to)
                 opening = received
             case .from(let from): link = Link(from, to)
             }
@@ -147,7 +147,7 @@ final class ProxyConnection: ChannelInboundHandler {
             .connectTimeout(.seconds(1))
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHandler(ProxyAnswers(connection: bound.value))
+                    try channel.pipeline.syncOperations.addHandler(ProxyResponseHandler(connection: bound.value))
                 }
             }
             .connect(host: target.host, port: target.port)
@@ -166,29 +166,31 @@ final class ProxyConnection: ChannelInboundHandler {
     }
 
     private func pass(_ message: ByteBuffer, _ link: Link, _ rule: LinkRule) {
-        if core.dialect.isReadable { core.wire.see(message, on: &terms) }
+        if core.dialect.isReadable { core.wire.observe(message, on: &terms) }
         var counters = core.counters[link] ?? LinkCounters()
         defer { core.counters[link] = counters }
         // The hello message identifies the sender. It is exempt from random faults, or no connection would be left to
         // disrupt.
         let isHello = core.dialect.isReadable && message.getInteger(at: message.readerIndex + 8, as: UInt8.self) == 0xF0
-        if rule.cut == .drop || isHalfOpen || !isHello && core.dice.chance(rule.lossPerMille, of: core.dialect.mille) {
+        if rule.cut == .drop || isHalfOpen
+            || !isHello && core.rng.chance(rule.lossPerMille, of: core.dialect.rateDenominator)
+        {
             counters.dropped += 1
             return
         }
         var message = message
         if core.dialect.hasMessages, !isHello {
-            if core.dice.chance(rule.corruptedPerMille, of: 1_000) {
+            if core.rng.chance(rule.corruptedPerMille, of: 1_000) {
                 counters.corrupted += 1
                 let offset = min(message.readerIndex + 8, message.writerIndex - 1)
                 message.setInteger((message.getInteger(at: offset, as: UInt8.self) ?? 0) ^ 0x10, at: offset)
             }
-            if overtaken == nil, core.dice.chance(rule.reorderedPerMille, of: core.dialect.mille) {
+            if overtaken == nil, core.rng.chance(rule.reorderedPerMille, of: core.dialect.rateDenominator) {
                 counters.reordered += 1
                 overtaken = message
                 return
             }
-            if core.dice.chance(rule.duplicatesPerMille, of: core.dialect.mille) {
+            if core.rng.chance(rule.duplicatesPerMille, of: core.dialect.rateDenominator) {
                 counters.duplicated += 1
                 send(message, rule, &counters)
             }
@@ -207,7 +209,7 @@ final class ProxyConnection: ChannelInboundHandler {
             return
         }
         if rule.delayMilliseconds.upperBound > 0 { counters.delayed += 1 }
-        let delay = Int.random(in: rule.delayMilliseconds, using: &core.dice)
+        let delay = Int.random(in: rule.delayMilliseconds, using: &core.rng)
         lastDeparture = max(lastDeparture, .now() + .milliseconds(Int64(delay)))
         core.loop.assumeIsolated().scheduleTask(deadline: lastDeparture) {
             self.back?.writeAndFlush(message, promise: nil)
@@ -215,15 +217,15 @@ final class ProxyConnection: ChannelInboundHandler {
     }
 
     /// Forwards the target's response to the sender unchanged.
-    fileprivate func answered(_ bytes: ByteBuffer) { front?.writeAndFlush(bytes, promise: nil) }
+    fileprivate func forwardResponse(_ bytes: ByteBuffer) { front?.writeAndFlush(bytes, promise: nil) }
 }
 
 /// Handles the connection to the target node and relays its responses.
-private final class ProxyAnswers: ChannelInboundHandler {
+private final class ProxyResponseHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     private let connection: ProxyConnection
     init(connection: ProxyConnection) { self.connection = connection }
-    func channelRead(context: ChannelHandlerContext, data: NIOAny) { connection.answered(unwrapInboundIn(data)) }
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) { connection.forwardResponse(unwrapInboundIn(data)) }
     func channelInactive(context: ChannelHandlerContext) {
         connection.targetEnded()
         context.fireChannelInactive()

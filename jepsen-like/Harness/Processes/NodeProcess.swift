@@ -25,10 +25,10 @@ public final class NodeProcess: Sendable {
         var child: ChildProcess?
         var isPaused = false
         /// Whether the current process is allowed to exit by itself. A crash is never allowed.
-        var endIsExpected = false
+        var isExitExpected = false
         /// The signals sent to the current process. Dying of one of them is not a crash.
         var signals: Set<Int32> = []
-        var unexpectedEnds: [String] = []
+        var unexpectedExits: [String] = []
         var nextOutputPath: String?
     }
 
@@ -53,9 +53,9 @@ public final class NodeProcess: Sendable {
 
     /// Descriptions of the exits that the harness did not cause or allow, such as crashes, failed assertions and fatal
     /// errors.
-    public var unexpectedEnds: [String] {
-        noteEnd()
-        return state.withLock { $0.unexpectedEnds }
+    public var unexpectedExits: [String] {
+        recordExit()
+        return state.withLock { $0.unexpectedExits }
     }
 
     /// Redirects the output of the next process only, from the log file to this path.
@@ -64,9 +64,9 @@ public final class NodeProcess: Sendable {
     /// Starts the process, unless it is already running.
     public func start(_ launch: Launch) throws(HarnessError) {
         guard !isRunning else { return }
-        noteEnd()
+        recordExit()
         let outputPath = state.withLock { $0.nextOutputPath.take() } ?? logPath
-        let child = try operating { () throws(ToolError) in
+        let child = try mappingToolErrors { () throws(ToolError) in
             try ChildProcess(
                 executable: launch.executable, arguments: launch.arguments, outputPath: outputPath,
                 environment: launch.environment)
@@ -74,7 +74,7 @@ public final class NodeProcess: Sendable {
         state.withLock { state in
             state.child = child
             state.isPaused = false
-            state.endIsExpected = launch.killsItself
+            state.isExitExpected = launch.killsItself
             state.signals = launch.killsItself ? [SIGKILL] : []
         }
     }
@@ -83,7 +83,7 @@ public final class NodeProcess: Sendable {
     /// - Returns: Whether there was a process to kill.
     @discardableResult
     public func kill() async throws(HarnessError) -> Bool {
-        guard let child = expectEnd(of: SIGKILL) else { return false }
+        guard let child = expectExit(of: SIGKILL) else { return false }
         child.send(SIGKILL)
         guard await child.exited(within: .seconds(10)) != nil else {
             throw HarnessError("\(name) did not exit within 10 s of SIGKILL")
@@ -94,7 +94,7 @@ public final class NodeProcess: Sendable {
     /// Sends SIGTERM and waits for the process to exit. If it exceeds the limit, kills it and throws a finding.
     /// - Returns: The exit status, or nil if no process was running.
     public func stop(within limit: Duration = .seconds(20)) async throws(HarnessError) -> ChildExit? {
-        guard let child = expectEnd(of: SIGTERM) else { return nil }
+        guard let child = expectExit(of: SIGTERM) else { return nil }
         child.send(SIGCONT)
         child.send(SIGTERM)
         if let exit = await child.exited(within: limit) { return exit }
@@ -105,11 +105,11 @@ public final class NodeProcess: Sendable {
     }
 
     /// Allows the node to exit by itself, for example because it is being removed or its disk was damaged.
-    public func expectItsEnd() { state.withLock { $0.endIsExpected = true } }
+    public func allowExit() { state.withLock { $0.isExitExpected = true } }
     /// Requires the node to keep running again. An exit before this call is still not reported.
-    public func expectItToRun() {
-        noteEnd()
-        state.withLock { $0.endIsExpected = false }
+    public func disallowExit() {
+        recordExit()
+        state.withLock { $0.isExitExpected = false }
     }
 
     public func pause() -> Bool { signal(SIGSTOP, paused: true) }
@@ -125,7 +125,7 @@ public final class NodeProcess: Sendable {
     }
 
     /// Sends SIGKILL without waiting, for signal handlers and error paths.
-    public func killAtOnce() { expectEnd(of: SIGKILL)?.send(SIGKILL) }
+    public func killWithoutWaiting() { expectExit(of: SIGKILL)?.send(SIGKILL) }
 
     private func signal(_ number: Int32, paused: Bool) -> Bool {
         state.withLock { state in
@@ -135,24 +135,24 @@ public final class NodeProcess: Sendable {
         }
     }
 
-    private func expectEnd(of signal: Int32) -> ChildProcess? {
-        noteEnd()
+    private func expectExit(of signal: Int32) -> ChildProcess? {
+        recordExit()
         return state.withLock { state in
             guard let child = state.child, child.exit == nil else { return nil }
-            state.endIsExpected = true
+            state.isExitExpected = true
             state.signals.insert(signal)
             return child
         }
     }
 
     /// Checks whether the process has exited, and records the exit if it was unexpected.
-    private func noteEnd() {
+    private func recordExit() {
         state.withLock { state in
             guard let exit = state.child?.exit else { return }
             var isCrash = false
             if case .signal(let number) = exit { isCrash = !state.signals.contains(number) }
-            if isCrash || !state.endIsExpected {
-                state.unexpectedEnds.append("\(name) exited unexpectedly with \(exit)")
+            if isCrash || !state.isExitExpected {
+                state.unexpectedExits.append("\(name) exited unexpectedly with \(exit)")
             }
             state.child = nil
             state.isPaused = false

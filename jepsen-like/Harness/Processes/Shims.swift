@@ -71,7 +71,7 @@ public struct Shims: Sendable {
     ///   - data: The directory whose I/O the disk shim intercepted.
     ///   - isTotal: Whether all unsynced data is lost. Otherwise a random part of it survives.
     func losePower(
-        _ nodeIndex: Int, data: String, isTotal: Bool = false, _ rng: inout Dice
+        _ nodeIndex: Int, data: String, isTotal: Bool = false, _ rng: inout SeededRNG
     ) throws(HarnessError) -> power_loss_report {
         let modes = [POWER_LOSS_EVERYTHING, POWER_LOSS_RANDOM, POWER_LOSS_TORN, POWER_LOSS_PREFIX]
         let mode = isTotal ? POWER_LOSS_EVERYTHING : rng.pick(modes)

@@ -12,7 +12,7 @@ enum SystemCommand {
     static func run(_ command: [String], environment: [String: String] = [:]) async throws(HarnessError) -> String {
         let output = NSTemporaryDirectory() + "mneme-command-\(UInt64.random(in: .min ... .max))"
         defer { unlink(output) }
-        let child = try operating { () throws(ToolError) in
+        let child = try mappingToolErrors { () throws(ToolError) in
             try ChildProcess(
                 executable: command[0], arguments: Array(command.dropFirst()), outputPath: output,
                 environment: environment)

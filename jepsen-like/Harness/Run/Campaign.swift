@@ -33,7 +33,7 @@ public struct Campaign: Sendable {
             self.directory = directory
         }
 
-        public var verdict: Judgement.Result { result?.verdict ?? .unknown }
+        public var verdict: CheckResult.Validity { result?.verdict ?? .unknown }
         /// The p99 time from a fault to the first successful request that began after it, for the slowest kind of
         /// fault.
         public var recoveryMilliseconds: Double? {

@@ -7,19 +7,19 @@ enum Convergence {
     private static let limit = Duration.seconds(30)
 
     /// - Returns: Nil for a database without state digests. Only its final reads are checked.
-    static func judge(_ bed: TestBed) async -> Judgement? {
+    static func check(_ bed: TestBed) async -> CheckResult? {
         guard let mneme = bed.mneme else { return nil }
-        var judgement = Judgement("convergence")
-        var nodeIndices = Array(0..<mneme.founderCount)
+        var judgement = CheckResult("convergence")
+        var nodeIndices = Array(0..<mneme.initialMemberCount)
         if bed.sabotage == .partialDigest { nodeIndices.removeLast() }
         do throws(ToolError) {
             let report = try await DigestComparison(nodeIndices.map(mneme.endpoint), within: limit).run(content: true)
-            for difference in report.differences { judgement.violated(difference) }
-            judgement.fact("tables", report.tablesCompared)
-            judgement.need(report.tablesCompared, "table to compare between the nodes")
-            judgement.fact("index", Int(clamping: report.index ?? 0))
+            for difference in report.differences { judgement.addViolation(difference) }
+            judgement.addStatistic("tables", report.tablesCompared)
+            judgement.requireAny(report.tablesCompared, "table to compare between the nodes")
+            judgement.addStatistic("index", Int(clamping: report.index ?? 0))
         } catch {
-            judgement.doubt("the nodes could not be compared: \(error)")
+            judgement.markUnknown("the nodes could not be compared: \(error)")
         }
         return judgement
     }

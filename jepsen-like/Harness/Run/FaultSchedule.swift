@@ -9,7 +9,7 @@ import Synchronization
 public final class FaultSchedule: Sendable {
     /// The counts for one kind of fault.
     public struct Tally: Hashable, Sendable {
-        public var strikes = 0
+        public var injected = 0
         /// The number of injected faults with evidence that they took effect.
         public var proven = 0
     }
@@ -17,14 +17,14 @@ public final class FaultSchedule: Sendable {
     private let bed: TestBed
     private let nemeses: [any Nemesis]
     private let quietMilliseconds: Double
-    private let goal: StrikeGoal?
+    private let goal: FaultGoal?
     private let tallies = Mutex<[String: Tally]>([:])
     /// The faults that this run cannot inject, with the reasons.
     public let skipped: [(name: String, reason: String)]
 
     /// - Parameter goal: If set, the schedule runs until this many faults are proven instead of for a fixed time.
     public init(
-        bed: TestBed, names: [String], quietMilliseconds: Double, goal: StrikeGoal? = nil
+        bed: TestBed, names: [String], quietMilliseconds: Double, goal: FaultGoal? = nil
     ) async throws(HarnessError) {
         self.bed = bed
         self.quietMilliseconds = quietMilliseconds
@@ -32,7 +32,7 @@ public final class FaultSchedule: Sendable {
         var (usable, skipped): ([any Nemesis], [(name: String, reason: String)]) = ([], [])
         for name in names {
             let nemesis = try Nemeses.named(name)
-            if let problem = await nemesis.problem(in: bed) {
+            if let problem = await nemesis.skipReason(in: bed) {
                 skipped.append((name, problem))
             } else {
                 usable.append(nemesis)
@@ -46,7 +46,7 @@ public final class FaultSchedule: Sendable {
 
     /// The minimum total time allowed for a fault that is not proven yet. Some faults need seconds of preparation, and
     /// a snapshot that follows another takes over a minute.
-    private static let patience = Duration.seconds(100)
+    private static let minimumOvertime = Duration.seconds(100)
 
     /// Injects faults until the time is up and every kind is proven, or until the goal is reached, and heals the last
     /// one.
@@ -60,35 +60,36 @@ public final class FaultSchedule: Sendable {
         }
         let begun = ContinuousClock.now
         let deadline = begun + (goal == nil ? time : .seconds(86_400))
-        var rng = Dice(seed: bed.seed, stream: "faults")
+        var rng = SeededRNG(seed: bed.seed, stream: "faults")
         // Cycle through the kinds, reshuffled each round, so that even a short run covers all of them.
         var order: [any Nemesis] = []
-        while goal?.isOpen(after: results) ?? true {
+        while goal?.shouldContinue(after: results) ?? true {
             let missing = nemeses.filter { results[$0.name]?.proven ?? 0 == 0 }
             if ContinuousClock.now >= deadline {
-                if goal != nil || missing.isEmpty || ContinuousClock.now >= begun + max(time * 3, Self.patience) {
+                if goal != nil || missing.isEmpty || ContinuousClock.now >= begun + max(time * 3, Self.minimumOvertime)
+                {
                     return
                 }
                 order = missing
             }
-            guard await pause(rng.wait(meanMilliseconds: quietMilliseconds)) else { return }
+            guard await pause(rng.exponentialDelay(meanMilliseconds: quietMilliseconds)) else { return }
             if order.isEmpty { order = nemeses.shuffled(using: &rng) }
             let nemesis = order.removeLast()
             let hold = Duration.milliseconds(Int.random(in: nemesis.holdMilliseconds, using: &rng))
-            guard let fault = try await nemesis.strike(bed, &rng) else { continue }
-            note(nemesis.name, "start", fault, evidence: nil)
+            guard let fault = try await nemesis.inject(bed, &rng) else { continue }
+            record(nemesis.name, "start", fault, evidence: nil)
             await pause(hold)
             // Heal even after cancellation, because a paused node must be resumed before the run can clean up.
             let evidence = try await fault.undo()
-            note(nemesis.name, "stop", fault, evidence: evidence)
+            record(nemesis.name, "stop", fault, evidence: evidence)
             tallies.withLock { tallies in
-                tallies[nemesis.name, default: Tally()].strikes += 1
+                tallies[nemesis.name, default: Tally()].injected += 1
                 if evidence != nil { tallies[nemesis.name, default: Tally()].proven += 1 }
             }
         }
     }
 
-    private func note(_ kind: String, _ phase: String, _ fault: Strike, evidence: JSONValue?) {
+    private func record(_ kind: String, _ phase: String, _ fault: InjectedFault, evidence: JSONValue?) {
         bed.recorder.nemesis(
             phase == "start" ? kind : "end-\(kind)",
             [
@@ -99,22 +100,24 @@ public final class FaultSchedule: Sendable {
     }
 
     /// Reports the run as inconclusive if a requested fault was skipped or never proven.
-    public func judge(skippedCountsAsDone: Bool = false) -> Judgement {
-        var judgement = Judgement("faults")
-        for (name, reason) in skipped where !skippedCountsAsDone { judgement.doubt("\(name) was skipped: \(reason)") }
+    public func check(skippedCountsAsDone: Bool = false) -> CheckResult {
+        var judgement = CheckResult("faults")
+        for (name, reason) in skipped where !skippedCountsAsDone {
+            judgement.markUnknown("\(name) was skipped: \(reason)")
+        }
         let found = results
         for nemesis in nemeses {
             let tally = found[nemesis.name] ?? Tally()
-            judgement.facts.append(
-                (nemesis.name, ["strikes": .integer(Int64(tally.strikes)), "proven": .integer(Int64(tally.proven))]))
-            if tally.strikes == 0 {
-                judgement.doubt("\(nemesis.name) was never scheduled")
+            judgement.statistics.append(
+                (nemesis.name, ["strikes": .integer(Int64(tally.injected)), "proven": .integer(Int64(tally.proven))]))
+            if tally.injected == 0 {
+                judgement.markUnknown("\(nemesis.name) was never scheduled")
             } else if tally.proven == 0 {
-                judgement.doubt(
-                    "\(nemesis.name) was injected \(tally.strikes) times, with no evidence that it took effect")
+                judgement.markUnknown(
+                    "\(nemesis.name) was injected \(tally.injected) times, with no evidence that it took effect")
             }
         }
-        if let doubt = goal?.doubt(after: found) { judgement.doubt(doubt) }
+        if let doubt = goal?.shortfall(after: found) { judgement.markUnknown(doubt) }
         return judgement
     }
 }

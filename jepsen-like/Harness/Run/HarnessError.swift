@@ -15,7 +15,7 @@ public struct HarnessError: Error, Sendable, CustomStringConvertible {
 }
 
 /// Runs code from `ClusterTools` and converts its errors to `HarnessError`.
-func operating<Value>(_ body: () throws(ToolError) -> Value) throws(HarnessError) -> Value {
+func mappingToolErrors<Value>(_ body: () throws(ToolError) -> Value) throws(HarnessError) -> Value {
     do throws(ToolError) { return try body() } catch { throw HarnessError(error) }
 }
 

@@ -5,25 +5,25 @@ import HistoryCheckers
 ///
 /// A node that exited by itself fails the run, unless a fault explains the exit.
 enum NodeLogs {
-    private static let words = [
+    private static let crashMarkers = [
         "Fatal error", "Program crashed", "invariant ", "Precondition failed", "Assertion failed", "Index out of range",
         "AddressSanitizer",
         "panic:", "Segmentation fault",
     ]
 
-    static func judge(_ nodes: [NodeProcess]) -> Judgement {
-        var judgement = Judgement("processes")
+    static func check(_ nodes: [NodeProcess]) -> CheckResult {
+        var judgement = CheckResult("processes")
         var lines = 0
         for node in nodes {
-            for end in node.unexpectedEnds { judgement.violated("\(end)\(tail(node.logPath))") }
+            for end in node.unexpectedExits { judgement.addViolation("\(end)\(tail(node.logPath))") }
             guard let data = FileManager.default.contents(atPath: node.logPath) else { continue }
             for line in String(decoding: data, as: UTF8.self).split(separator: "\n") {
                 lines += 1
-                guard let word = words.first(where: { line.contains($0) }) else { continue }
-                judgement.violated("\(node.name) wrote '\(word)': \(line.prefix(300))")
+                guard let word = crashMarkers.first(where: { line.contains($0) }) else { continue }
+                judgement.addViolation("\(node.name) wrote '\(word)': \(line.prefix(300))")
             }
         }
-        judgement.fact("log_lines", lines)
+        judgement.addStatistic("log_lines", lines)
         return judgement
     }
 

@@ -36,17 +36,17 @@ public final class Recorder: Sendable {
     }
 
     /// Appends an event, replacing its timestamp with the current time.
-    public func note(_ event: Event) { note([event]) }
+    public func record(_ event: Event) { record([event]) }
 
     /// Records an unsolicited event, such as a webhook delivery, as an invocation and a completion at the same instant.
-    public func note(arrival event: Event) {
+    public func record(arrival event: Event) {
         var begin = event
         begin.kind = .invoke
         begin.value = .null
-        note([begin, event])
+        record([begin, event])
     }
 
-    private func note(_ events: [Event]) {
+    private func record(_ events: [Event]) {
         state.withLock { state in
             let now = nanoseconds
             for var event in events {
@@ -60,7 +60,7 @@ public final class Recorder: Sendable {
 
     /// Records an action or observation of the nemesis.
     public func nemesis(_ function: String, _ value: JSONValue) {
-        note(Event(process: Event.nemesis, nanoseconds: 0, kind: .info, function: function, value: value))
+        record(Event(process: Event.nemesis, nanoseconds: 0, kind: .info, function: function, value: value))
     }
 
     public var events: [Event] { state.withLock { $0.events } }
@@ -68,7 +68,7 @@ public final class Recorder: Sendable {
     /// Appends the checkers' results and flushes the file.
     public func finish(_ verdicts: JSONValue) throws(HarnessError) {
         let failure = state.withLock { state -> String? in
-            state.unwritten += RunHistory.verdictsLine(verdicts)
+            state.unwritten += RunHistory.resultsLine(verdicts)
             write(&state)
             return state.failure
         }

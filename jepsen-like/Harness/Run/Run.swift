@@ -7,7 +7,7 @@ import Report
 /// The checkers' results and the operation and fault counts of a finished run.
 public struct RunResult: Sendable {
     public var options: RunOptions
-    public var judgements: [Judgement]
+    public var judgements: [CheckResult]
     public var recoveries: [FaultRecovery]
     public var faults: [String: FaultSchedule.Tally]
     public var calls: Int
@@ -15,7 +15,7 @@ public struct RunResult: Sendable {
     /// The number of operations with an unknown outcome.
     public var unknown: Int
 
-    public var verdict: Judgement.Result { judgements.overallResult }
+    public var verdict: CheckResult.Validity { judgements.overallValidity }
 }
 
 /// One test run: starts a cluster, runs a workload under faults, heals the cluster, reads it a final time and checks
@@ -24,31 +24,34 @@ public struct RunResult: Sendable {
 /// The run always cleans up its processes and namespaces. It does not pass if something could not be checked.
 public struct Run: Sendable {
     public let options: RunOptions
-    private let say: @Sendable (String) -> Void
+    private let log: @Sendable (String) -> Void
 
     /// - Parameter log: Receives short progress messages.
-    public init(_ options: RunOptions, say: @escaping @Sendable (String) -> Void) {
+    public init(_ options: RunOptions, log: @escaping @Sendable (String) -> Void) {
         self.options = options
-        self.say = say
+        self.log = log
     }
 
     /// Performs the run, and writes its history and report to the run's directory.
     /// - Throws: If the harness itself fails. A failure of the database is returned in the result instead.
     public func run() async throws(HarnessError) -> RunResult {
-        if let problem = options.problem() { throw HarnessError(problem) }
+        if let problem = options.validationError() { throw HarnessError(problem) }
         let workload = try Workloads.named(options.workload)
         let data = options.directory + "/data"
         try RunDirectory.remove(data)
         try RunDirectory.make(data)
         // Remove the output of an earlier run with the same name, which could be mistaken for this run's.
         for name in ["history.jsonl", "report.html"] { try RunDirectory.remove("\(options.directory)/\(name)") }
-        let guardian = try Guardian(listPath: options.directory + "/running", removing: options.keepsData ? "" : data)
+        let guardian = try CleanupGuardian(
+            listPath: options.directory + "/running", removing: options.keepsData ? "" : data)
         var namespaces: NetworkNamespaces?
         var mesh: StoreMesh?
         let outcome: Result<RunResult, HarnessError>
         do throws(HarnessError) {
             if options.usesNamespaces {
-                if let problem = await NetworkNamespaces.problem() { throw HarnessError("--namespaces: \(problem)") }
+                if let problem = await NetworkNamespaces.unavailableReason() {
+                    throw HarnessError("--namespaces: \(problem)")
+                }
                 namespaces = try await NetworkNamespaces(count: options.nodes, guardian: guardian)
             }
             if workload.isInMesh { mesh = try await StoreMesh(options, directory: data + "/mesh", guardian: guardian) }
@@ -69,8 +72,8 @@ public struct Run: Sendable {
         guardian.dismiss()
         // Nodes that fail to start are a violation too, although there is no history to check.
         if case .failure(let error) = outcome, error.isFinding {
-            var recovery = Judgement("recovery")
-            recovery.violated(error.description)
+            var recovery = CheckResult("recovery")
+            recovery.addViolation(error.description)
             return RunResult(
                 options: options, judgements: [recovery], recoveries: [], faults: [:], calls: 0, acknowledged: 0,
                 unknown: 0)
@@ -85,17 +88,17 @@ public struct Run: Sendable {
     }
 
     private func makeDatabase(
-        _ data: String, _ guardian: Guardian, _ namespaces: NetworkNamespaces?, _ mesh: StoreMesh?
+        _ data: String, _ guardian: CleanupGuardian, _ namespaces: NetworkNamespaces?, _ mesh: StoreMesh?
     ) async throws(HarnessError) -> any Database {
         if options.database == .etcd {
             var etcd = EtcdDatabase.Options(directory: data)
-            etcd.founders = options.nodes
+            etcd.initialMemberCount = options.nodes
             etcd.seed = options.seed
             etcd.readsAreSerializable = options.readsAreSerializable
             return try await EtcdDatabase(etcd, guardian: guardian)
         }
         var mneme = MnemeDatabase.Options(executable: options.executable, directory: data)
-        mneme.founders = options.nodes
+        mneme.initialMemberCount = options.nodes
         mneme.seed = options.seed
         mneme.modelDirectory = options.modelDirectory
         mneme.usesTLS = options.usesTLS
@@ -103,7 +106,7 @@ public struct Run: Sendable {
         if options.usesTLS, mesh != nil { mneme.serveArguments += ["--allow-plain", "clients"] }
         mneme.namespaces = namespaces
         mneme.mutant = options.mutant
-        mneme.mutantPlaces = options.mutantPlaces
+        mneme.mutantNodes = options.mutantNodes
         mneme.isTestBuild = options.isTestBuild || options.mutant != nil
         let wanted = try Workloads.named(options.workload).serveArguments
         mneme.serveArguments += options.serveArguments + wanted.filter { !options.serveArguments.contains($0) }
@@ -123,9 +126,9 @@ public struct Run: Sendable {
     // MARK: Phases of a run
 
     private func run(
-        _ workload: any Workload, _ database: any Database, _ guardian: Guardian, _ mesh: StoreMesh?
+        _ workload: any Workload, _ database: any Database, _ guardian: CleanupGuardian, _ mesh: StoreMesh?
     ) async throws(HarnessError) -> RunResult {
-        if let problem = workload.problem(with: database) { throw HarnessError(problem) }
+        if let problem = workload.unsupportedReason(with: database) { throw HarnessError(problem) }
         let recorder = try Recorder(path: options.directory + "/history.jsonl", header: try await header(database))
         let bed = TestBed(
             database: database, recorder: recorder, guardian: guardian, seed: options.seed,
@@ -136,28 +139,28 @@ public struct Run: Sendable {
 
         let schedule = try await FaultSchedule(
             bed: bed, names: options.faults, quietMilliseconds: options.quietMilliseconds, goal: options.goal)
-        for skipped in schedule.skipped { say("\(skipped.name) is skipped: \(skipped.reason)") }
-        let monitor = StandingWatch(bed: bed)
-        say("\(options.clients) clients: \(workload.summary)")
+        for skipped in schedule.skipped { log("\(skipped.name) is skipped: \(skipped.reason)") }
+        let monitor = StatusMonitor(bed: bed)
+        log("\(options.clients) clients: \(workload.summary)")
         async let monitoring: Void = monitor.run()
-        let following = Task { await disks?.follow(bed) }
+        let following = Task { await disks?.growWithData(bed) }
         defer { following.cancel() }
-        async let working: [Worker] = ClientCrew(bed: bed, workload: workload, options: options).work()
+        async let working: [Worker] = ClientPool(bed: bed, workload: workload, options: options).work()
         await pause(.seconds(1))
         let injecting = await attempt { () async throws(HarnessError) in
             try await schedule.run(for: .seconds(options.seconds))
         }
-        bed.calmDown()
+        bed.stopClients()
         var workers = await working
-        say("healing the cluster and running the final reads")
-        var recovery = Judgement("recovery")
+        log("healing the cluster and running the final reads")
+        var recovery = CheckResult("recovery")
         do throws(HarnessError) {
             // A node that failed to recover during the run may still recover now, but the earlier failure remains a
             // violation.
             let healing = await attempt { () async throws(HarnessError) in try await heal(bed) }
             for case .failure(let error) in [injecting, healing] {
                 guard error.isFinding else { throw error }
-                recovery.violated(error.description)
+                recovery.addViolation(error.description)
             }
         } catch {
             bed.end()
@@ -165,30 +168,30 @@ public struct Run: Sendable {
             throw error
         }
         recorder.nemesis("final", [:])
-        workers = await ClientCrew(bed: bed, workload: workload, options: options).finish(workers)
-        let last = await [Convergence.judge(bed), disks?.judge(bed)].compactMap(\.self)
+        workers = await ClientPool(bed: bed, workload: workload, options: options).finish(workers)
+        let last = await [Convergence.check(bed), disks?.check(bed)].compactMap(\.self)
         bed.end()
         await monitoring
         await bed.stopReceivers()
-        let ends = await orderlyEnds(database.nodes + (mesh?.single.nodes ?? []))
-        return try await judge(
-            workload, bed, schedule, [recovery, monitor.judge(), ends] + last)
+        let ends = await checkCleanShutdown(database.nodes + (mesh?.single.nodes ?? []))
+        return try await check(
+            workload, bed, schedule, [recovery, monitor.check(), ends] + last)
     }
 
     private func begin(_ workload: any Workload, _ bed: TestBed, _ disks: SmallDisks?) async throws(HarnessError) {
         let database = bed.database
-        say("starting \(options.nodes) nodes of \(database.name)")
-        for nodeIndex in 0..<database.founderCount { try await database.start(nodeIndex) }
-        try await database.settled(Array(0..<database.founderCount), within: .seconds(60))
+        log("starting \(options.nodes) nodes of \(database.name)")
+        for nodeIndex in 0..<database.initialMemberCount { try await database.start(nodeIndex) }
+        try await database.waitUntilSettled(Array(0..<database.initialMemberCount), within: .seconds(60))
         if let mutant = options.mutant { try requireMutant(mutant, database) }
-        try await disks?.writeStock()
+        try await disks?.preload()
         try await workload.prepare(bed)
     }
 
     /// Verifies that the nodes enabled the mutant. A normal build ignores the variable and would look like an
     /// undetected mutant.
     private func requireMutant(_ mutant: String, _ database: any Database) throws(HarnessError) {
-        for (nodeIndex, node) in database.nodes.enumerated() where options.mutantPlaces?.contains(nodeIndex) ?? true {
+        for (nodeIndex, node) in database.nodes.enumerated() where options.mutantNodes?.contains(nodeIndex) ?? true {
             let log = String(decoding: FileManager.default.contents(atPath: node.logPath) ?? Data(), as: UTF8.self)
             guard log.contains("a bug on purpose: \(mutant)") else {
                 throw HarnessError("\(options.executable) has no mutants: build it with MNEME_MUTANTS=1")
@@ -200,26 +203,26 @@ public struct Run: Sendable {
     private func heal(_ bed: TestBed) async throws(HarnessError) {
         let database = bed.database
         await database.proxy?.healAll()
-        for nodeIndex in 0..<database.founderCount {
+        for nodeIndex in 0..<database.initialMemberCount {
             if database.nodes[nodeIndex].isPaused { _ = database.nodes[nodeIndex].resume() }
             try await database.start(nodeIndex)
         }
-        try await database.settled(Array(0..<database.founderCount), within: .seconds(60))
+        try await database.waitUntilSettled(Array(0..<database.initialMemberCount), within: .seconds(60))
         try await bed.mesh?.heal()
     }
 
     /// Stops the nodes with SIGTERM, and checks that each exits in time and, for Mneme, with status 0.
-    private func orderlyEnds(_ nodes: [NodeProcess]) async -> Judgement {
-        var judgement = Judgement("orderly-end")
+    private func checkCleanShutdown(_ nodes: [NodeProcess]) async -> CheckResult {
+        var judgement = CheckResult("orderly-end")
         for node in nodes where node.isRunning {
             do throws(HarnessError) {
                 let exit = try await node.stop()
                 if exit != .code(0), options.database == .mneme {
-                    judgement.violated(
+                    judgement.addViolation(
                         "\(node.name) was asked to stop and exited with \(exit?.description ?? "nothing")")
                 }
             } catch {
-                judgement.violated(error.description)
+                judgement.addViolation(error.description)
             }
         }
         return judgement
@@ -244,23 +247,23 @@ public struct Run: Sendable {
 
     // MARK: Checking
 
-    private func judge(
-        _ workload: any Workload, _ bed: TestBed, _ schedule: FaultSchedule, _ others: [Judgement]
+    private func check(
+        _ workload: any Workload, _ bed: TestBed, _ schedule: FaultSchedule, _ others: [CheckResult]
     ) async throws(HarnessError) -> RunResult {
-        say("checking \(bed.recorder.events.count) events")
+        log("checking \(bed.recorder.events.count) events")
         let events = options.sabotage == .blindJudges ? [] : bed.recorder.events
-        let history = HistoryJudges(workload: workload, sabotage: options.sabotage)
-        var (judgements, calls, recoveries) = history.judge(events)
+        let history = CheckerSuite(workload: workload, sabotage: options.sabotage)
+        var (judgements, calls, recoveries) = history.check(events)
         judgements += others
-        judgements.append(schedule.judge(skippedCountsAsDone: options.sabotage == .skippedCountsAsDone))
-        judgements.append(NodeLogs.judge(bed.database.nodes + (bed.mesh?.processes ?? [])))
+        judgements.append(schedule.check(skippedCountsAsDone: options.sabotage == .skippedCountsAsDone))
+        judgements.append(NodeLogs.check(bed.database.nodes + (bed.mesh?.processes ?? [])))
         // With TLS the proxy cannot read messages, so a passing wire check would be misleading.
         if let proxy = bed.database.proxy, !options.usesTLS {
-            var wire = Judgement("wire")
-            for violation in await proxy.violations() { wire.violated(violation) }
+            var wire = CheckResult("wire")
+            for violation in await proxy.violations() { wire.addViolation(violation) }
             judgements.append(wire)
         }
-        judgements.append(HarnessJudge.judge(events, calls, bed.database, schedule, options))
+        judgements.append(HarnessChecker.check(events, calls, bed.database, schedule, options))
         try bed.recorder.finish(.array(judgements.map(\.json)))
         try writeReport(bed.recorder, judgements, schedule)
         return RunResult(
@@ -270,7 +273,7 @@ public struct Run: Sendable {
     }
 
     private func writeReport(
-        _ recorder: Recorder, _ judgements: [Judgement], _ schedule: FaultSchedule
+        _ recorder: Recorder, _ judgements: [CheckResult], _ schedule: FaultSchedule
     ) throws(HarnessError) {
         let path = options.directory + "/history.jsonl"
         guard let bytes = FileManager.default.contents(atPath: path) else { throw HarnessError("cannot read \(path)") }

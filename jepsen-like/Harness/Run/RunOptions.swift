@@ -14,7 +14,7 @@ public struct RunOptions: Sendable {
     /// The duration of the fault phase, which follows one second without faults.
     public var seconds = 30
     /// If set, the run ends after this many proven faults instead of after `seconds`.
-    public var goal: StrikeGoal?
+    public var goal: FaultGoal?
     /// The total operations per second of all clients.
     public var rate = 150
     public var clients = 10
@@ -44,7 +44,7 @@ public struct RunOptions: Sendable {
     /// The deliberate bug to enable in a test build, such as `M12`.
     public var mutant: String?
     /// The indices of the nodes that have the bug, or nil for all nodes.
-    public var mutantPlaces: Set<Int>?
+    public var mutantNodes: Set<Int>?
     /// Whether the deliberate bug is in the clients instead of the nodes.
     public var clientMutant = false
     /// Whether the nodes support failpoints. Setting `mutant` implies this.
@@ -84,8 +84,8 @@ public struct RunOptions: Sendable {
         if let modelDirectory { arguments += ["--model", modelDirectory] }
         if readsAreSerializable { arguments.append("--serializable-reads") }
         if let mutant { arguments += ["--mutant", mutant] }
-        if let mutantPlaces {
-            arguments += ["--mutant-nodes", mutantPlaces.sorted().map { "\($0 + 1)" }.joined(separator: ",")]
+        if let mutantNodes {
+            arguments += ["--mutant-nodes", mutantNodes.sorted().map { "\($0 + 1)" }.joined(separator: ",")]
         }
         if clientMutant { arguments.append("--client-mutant") }
         if isTestBuild { arguments.append("--test-build") }
@@ -93,7 +93,7 @@ public struct RunOptions: Sendable {
         return arguments.joined(separator: " ")
     }
 
-    func problem() -> String? {
+    func validationError() -> String? {
         if usesTLS, database != .mneme { return "--tls is for Mneme only" }
         if !(1...9).contains(nodes) { return "--nodes must be 1 to 9 (got \(nodes))" }
         if !(1...86_400).contains(seconds) { return "--seconds must be 1 to 86400 (got \(seconds))" }

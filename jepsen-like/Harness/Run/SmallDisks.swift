@@ -17,9 +17,9 @@ struct SmallDisks: Sendable {
 
     private let mneme: MnemeDatabase
     private let shims: Shims
-    private let stockBytes: Int
+    private let preloadBytes: Int
     private let noise: [UInt8]
-    private var stockCount: Int { stockBytes / Self.valueBytes }
+    private var preloadCount: Int { preloadBytes / Self.valueBytes }
 
     /// Sets the disk sizes before any node starts. Returns nil for a run on normal disks.
     init?(_ options: RunOptions, _ bed: TestBed) throws(HarnessError) {
@@ -27,12 +27,12 @@ struct SmallDisks: Sendable {
         guard let mneme = bed.mneme, let shims = mneme.options.shims else {
             throw HarnessError("--small-disks requires Mneme nodes that run with the disk shim")
         }
-        var rng = Dice(seed: bed.seed, stream: "stock")
+        var rng = SeededRNG(seed: bed.seed, stream: "stock")
         self.mneme = mneme
         self.shims = shims
-        stockBytes = mebibytes << 20
+        preloadBytes = mebibytes << 20
         noise = (0..<Self.valueBytes).map { _ in UInt8(truncatingIfNeeded: rng.next()) }
-        try resize(dataBytes: UInt64(stockBytes))
+        try resize(dataBytes: UInt64(preloadBytes))
     }
 
     private func resize(dataBytes: UInt64) throws(HarnessError) {
@@ -44,7 +44,7 @@ struct SmallDisks: Sendable {
     private func value(_ number: Int) -> [UInt8] { Array("\(number) ".utf8) + noise }
 
     /// Returns the first response that is not a transient failure, or nil if there is none within 30 seconds.
-    private func ask(_ method: String, _ number: Int, _ connection: NodeConnection) async -> HTTPResponse? {
+    private func sendWithRetries(_ method: String, _ number: Int, _ connection: NodeConnection) async -> HTTPResponse? {
         let request = ClientRequest(
             method: method, target: "/cluster/v1/registers/stock-\(number)", body: method == "PUT" ? value(number) : nil
         )
@@ -52,20 +52,20 @@ struct SmallDisks: Sendable {
         while ContinuousClock.now < deadline {
             // Writing the same value twice is harmless, so any error is retried.
             let response = try? await connection.send(request, within: .seconds(10))
-            if let response, response.status < 500 || Self.isForRoom(response.bodyText) { return response }
+            if let response, response.status < 500 || Self.isOutOfSpace(response.bodyText) { return response }
             guard await pause(.milliseconds(100)) else { break }
         }
         return nil
     }
 
-    func writeStock() async throws(HarnessError) {
+    func preload() async throws(HarnessError) {
         let endpoint = mneme.endpoint(of: await mneme.leader() ?? 0)
         let refusal = await withTaskGroup(of: String?.self, returning: String?.self) { group in
             for writer in 0..<Self.writerCount {
                 group.addTask {
                     let connection = NodeConnection(endpoint)
-                    for number in stride(from: writer, to: stockCount, by: Self.writerCount) {
-                        let response = await ask("PUT", number, connection)
+                    for number in stride(from: writer, to: preloadCount, by: Self.writerCount) {
+                        let response = await sendWithRetries("PUT", number, connection)
                         if response?.status != 200 { return "register \(number): \(response?.bodyText ?? "no answer")" }
                     }
                     return nil
@@ -78,8 +78,8 @@ struct SmallDisks: Sendable {
     }
 
     /// Grows the disks with the largest database until the run is over.
-    func follow(_ bed: TestBed) async {
-        var dataBytes = UInt64(stockBytes)
+    func growWithData(_ bed: TestBed) async {
+        var dataBytes = UInt64(preloadBytes)
         while !bed.isOver, await pause(.seconds(1)) {
             for nodeIndex in mneme.nodes.indices {
                 let files = mneme.fileSizes(nodeIndex)
@@ -93,53 +93,53 @@ struct SmallDisks: Sendable {
 
     /// Checks the history, the logs and the preloaded registers. The workload's checkers cover the clients' writes, and
     /// `Convergence` checks that the nodes agree.
-    func judge(_ bed: TestBed) async -> Judgement {
+    func check(_ bed: TestBed) async -> CheckResult {
         let logs = mneme.nodes.map {
             String(decoding: FileManager.default.contents(atPath: $0.logPath) ?? Data(), as: UTF8.self)
         }
-        var judgement = Self.judge(bed.recorder.events, logs: logs)
+        var judgement = Self.check(bed.recorder.events, logs: logs)
         let connection = NodeConnection(mneme.endpoint(of: 0))
-        for number in 0..<stockCount {
-            guard let response = await ask("GET", number, connection) else {
-                judgement.doubt("preloaded register \(number) could not be read")
+        for number in 0..<preloadCount {
+            guard let response = await sendWithRetries("GET", number, connection) else {
+                judgement.markUnknown("preloaded register \(number) could not be read")
                 break
             }
-            if response.bodyBytes != value(number) { judgement.violated("preloaded register \(number) is lost") }
+            if response.bodyBytes != value(number) { judgement.addViolation("preloaded register \(number) is lost") }
         }
         return judgement
     }
 
     /// Checks that writes are refused for lack of space only during a `crowded-disk` fault. At other times the disks
     /// are large enough for the whole space budget.
-    static func judge(_ events: [Event], logs: [String]) -> Judgement {
-        var judgement = Judgement("small-disks")
+    static func check(_ events: [Event], logs: [String]) -> CheckResult {
+        var judgement = CheckResult("small-disks")
         var (excusedUntil, refusedCount) = (Int64.min, 0)
         for (position, event) in events.enumerated() {
             if event.function == CrowdedDiskNemesis.kind { excusedUntil = .max }
             if event.function == "end-\(CrowdedDiskNemesis.kind)" {
                 excusedUntil = event.nanoseconds + graceNanoseconds
             }
-            guard let error = event.error, isForRoom(error) else { continue }
+            guard let error = event.error, isOutOfSpace(error) else { continue }
             refusedCount += 1
             if event.nanoseconds > excusedUntil {
-                judgement.violated(
+                judgement.addViolation(
                     "a write was refused although the disk budget had free space: \(error)", events: [position])
             }
         }
         // `NodeLogs` reports exits that no fault explains. Lack of space is not a valid reason to exit even during a
         // fault.
         let lines = logs.flatMap { $0.split(separator: "\n") }
-        for line in lines where (line.contains("stopping at once") || line.hasPrefix("Error")) && isForRoom(line) {
-            judgement.violated("a node exited because its disk was full: \(line.prefix(400))")
+        for line in lines where (line.contains("stopping at once") || line.hasPrefix("Error")) && isOutOfSpace(line) {
+            judgement.addViolation("a node exited because its disk was full: \(line.prefix(400))")
         }
         let installedCount = lines.count { $0.contains("installed a snapshot") }
-        judgement.fact("writes_refused", refusedCount)
-        judgement.fact("snapshots_installed", installedCount)
-        judgement.need(installedCount, "follower that caught up from a snapshot")
+        judgement.addStatistic("writes_refused", refusedCount)
+        judgement.addStatistic("snapshots_installed", installedCount)
+        judgement.requireAny(installedCount, "follower that caught up from a snapshot")
         return judgement
     }
 
-    private static func isForRoom(_ text: some StringProtocol) -> Bool {
+    private static func isOutOfSpace(_ text: some StringProtocol) -> Bool {
         ["nearly full", "disk is full", "No space left", "no room"].contains { text.contains($0) }
     }
 }

@@ -6,7 +6,7 @@ import Synchronization
 public final class TestBed: Sendable {
     public let database: any Database
     public let recorder: Recorder
-    public let guardian: Guardian
+    public let guardian: CleanupGuardian
     public let seed: UInt64
     public let directory: String
     public let sabotage: Sabotage?
@@ -15,11 +15,11 @@ public final class TestBed: Sendable {
     /// The stores that federate with the cluster, if the workload has any.
     public let mesh: StoreMesh?
     private let over = Atomic<Bool>(false)
-    private let calm = Atomic<Bool>(false)
+    private let stopping = Atomic<Bool>(false)
     private let numbers = Atomic<Int>(1)
 
     public init(
-        database: any Database, recorder: Recorder, guardian: Guardian, seed: UInt64, directory: String,
+        database: any Database, recorder: Recorder, guardian: CleanupGuardian, seed: UInt64, directory: String,
         sabotage: Sabotage? = nil, isClientBroken: Bool = false, mesh: StoreMesh? = nil
     ) {
         self.mesh = mesh
@@ -33,13 +33,13 @@ public final class TestBed: Sendable {
     }
 
     /// Whether the fault phase is over. Clients then finish their current operation and start no new one.
-    public var isCalm: Bool { calm.load(ordering: .relaxed) }
-    public func calmDown() { calm.store(true, ordering: .relaxed) }
+    public var isStoppingClients: Bool { stopping.load(ordering: .relaxed) }
+    public func stopClients() { stopping.store(true, ordering: .relaxed) }
     /// Whether the run is over, including its final reads.
     public var isOver: Bool { over.load(ordering: .relaxed) }
     /// Signals the clients and monitors that the run is over.
     public func end() {
-        calmDown()
+        stopClients()
         over.store(true, ordering: .relaxed)
     }
 
@@ -49,15 +49,17 @@ public final class TestBed: Sendable {
     // MARK: State shared between clients
 
     /// Values that clients have shared during the run, such as memory ids, keyed by kind.
-    private let made = Mutex<[String: [JSONValue]]>([:])
+    private let sharedValues = Mutex<[String: [JSONValue]]>([:])
 
     /// Shares a value with the other clients under the given kind.
-    public func remember(_ kind: String, _ value: JSONValue) { made.withLock { $0[kind, default: []].append(value) } }
+    public func remember(_ kind: String, _ value: JSONValue) {
+        sharedValues.withLock { $0[kind, default: []].append(value) }
+    }
     /// Returns all shared values of a kind, oldest first.
-    public func remembered(_ kind: String) -> [JSONValue] { made.withLock { $0[kind] ?? [] } }
+    public func remembered(_ kind: String) -> [JSONValue] { sharedValues.withLock { $0[kind] ?? [] } }
     /// Returns a random one of the last `among` values of a kind, or nil if there is none yet.
-    public func recent(_ kind: String, among: Int, _ rng: inout Dice) -> JSONValue? {
-        made.withLock { made in
+    public func recent(_ kind: String, among: Int, _ rng: inout SeededRNG) -> JSONValue? {
+        sharedValues.withLock { made in
             let all = made[kind] ?? []
             return all.isEmpty
                 ? nil : all.suffix(among)[all.count - 1 - Int.random(in: 0..<min(among, all.count), using: &rng)]
@@ -67,7 +69,7 @@ public final class TestBed: Sendable {
     // MARK: Webhook receivers
 
     private let receivers = Mutex<[HookReceiver]>([])
-    func keep(_ receiver: HookReceiver) { receivers.withLock { $0.append(receiver) } }
+    func addReceiver(_ receiver: HookReceiver) { receivers.withLock { $0.append(receiver) } }
     func stopReceivers() async {
         for receiver in receivers.withLock({ $0 }) { await receiver.stop() }
     }

@@ -13,7 +13,7 @@ public struct Worker: Sendable {
     /// The index of the node that this client uses. A roaming client picks a random node for each operation instead.
     public private(set) var home: Int
     public private(set) var roams: Bool
-    public var dice: Dice
+    public var rng: SeededRNG
     private let workerCount: Int
     private var connections: [Int: NodeConnection] = [:]
 
@@ -26,8 +26,8 @@ public struct Worker: Sendable {
         self.roams = roams
         process = bed.sabotage == .sharedProcess ? 0 : number
         workerCount = count
-        home = number % bed.database.founderCount
-        dice = Dice(seed: bed.seed, stream: "worker \(number)")
+        home = number % bed.database.initialMemberCount
+        rng = SeededRNG(seed: bed.seed, stream: "worker \(number)")
     }
 
     /// Performs an operation on a node, and records its invocation and completion.
@@ -38,11 +38,11 @@ public struct Worker: Sendable {
     @discardableResult
     public mutating func perform(
         _ function: String, key: String? = nil, _ input: JSONValue = .null, at nodeIndex: Int? = nil,
-        shown: (JSONValue) -> JSONValue = { $0 }, _ action: (NodeConnection) async -> Answer
-    ) async -> Answer {
-        let nodeIndex = nodeIndex ?? nextPlace()
+        summarize: (JSONValue) -> JSONValue = { $0 }, _ action: (NodeConnection) async -> OperationResult
+    ) async -> OperationResult {
+        let nodeIndex = nodeIndex ?? nextNode()
         let connection = connection(to: nodeIndex)
-        return await perform(function, key: key, input, named: bed.database.name(of: nodeIndex), shown: shown) {
+        return await perform(function, key: key, input, named: bed.database.name(of: nodeIndex), summarize: summarize) {
             await action(connection)
         }
     }
@@ -52,18 +52,18 @@ public struct Worker: Sendable {
     @discardableResult
     mutating func perform(
         _ function: String, key: String? = nil, _ input: JSONValue = .null, named node: String,
-        shown: (JSONValue) -> JSONValue = { $0 }, _ action: () async -> Answer
-    ) async -> Answer {
+        summarize: (JSONValue) -> JSONValue = { $0 }, _ action: () async -> OperationResult
+    ) async -> OperationResult {
         var event = Event(
             process: process, nanoseconds: 0, kind: .invoke, function: function, key: key, value: input, node: node)
-        if bed.sabotage != .lateInvocations { bed.recorder.note(event) }
+        if bed.sabotage != .lateInvocations { bed.recorder.record(event) }
         let result = await action()
-        if bed.sabotage == .lateInvocations { bed.recorder.note(event) }
+        if bed.sabotage == .lateInvocations { bed.recorder.record(event) }
         event.value = .null
         switch result {
         case .ok(let value, _, let index):
             event.kind = .ok
-            event.value = shown(value)
+            event.value = summarize(value)
             event.index = index
         case .mismatch:
             event.kind = .fail
@@ -75,21 +75,21 @@ public struct Worker: Sendable {
             event.kind = bed.sabotage == .unknownAsFailed ? .fail : .info
             event.error = reason
         }
-        bed.recorder.note(event)
+        bed.recorder.record(event)
         if event.kind == .info { process += workerCount }
         return result
     }
 
     /// Returns the index of the node for the next operation: a random one if the client roams, and otherwise `home`.
-    public mutating func nextPlace() -> Int {
-        roams ? Int.random(in: 0..<bed.database.founderCount, using: &dice) : home
+    public mutating func nextNode() -> Int {
+        roams ? Int.random(in: 0..<bed.database.initialMemberCount, using: &rng) : home
     }
 
     /// Pins the client to this node.
-    mutating func settle(at nodeIndex: Int) { (home, roams) = (nodeIndex, false) }
+    mutating func pin(to nodeIndex: Int) { (home, roams) = (nodeIndex, false) }
 
     /// Moves the client to a random new home node.
-    public mutating func move() { home = Int.random(in: 0..<bed.database.founderCount, using: &dice) }
+    public mutating func move() { home = Int.random(in: 0..<bed.database.initialMemberCount, using: &rng) }
 
     /// Returns this client's connection to a node, creating it on first use.
     public mutating func connection(to nodeIndex: Int) -> NodeConnection {

@@ -8,13 +8,13 @@ import JSON
 /// `UntilKnown` methods retry a write.
 struct CaseNode: Sendable {
     /// Longer than a node takes to report that it cannot serve a request.
-    private static let answerLimit = Duration.seconds(15)
-    private static let patience = Duration.seconds(20)
+    private static let responseTimeout = Duration.seconds(15)
+    private static let retryTimeout = Duration.seconds(20)
     static let namespace = "cases"
 
     /// The node's name in the case: A, B, C or D.
     let name: String
-    let place: Int
+    let index: Int
     let bed: TestBed
 
     /// - Parameters:
@@ -23,22 +23,22 @@ struct CaseNode: Sendable {
     ///   - limit: The time after which the client gives up.
     func send(
         _ method: String, _ path: String, _ body: JSONValue? = nil, headers: [String: String] = [:],
-        key: String? = nil, within limit: Duration = CaseNode.answerLimit
+        key: String? = nil, within limit: Duration = CaseNode.responseTimeout
     ) async -> CaseReply {
         let lines = headers.sorted { $0.key < $1.key }.map { ClientRequest.Header($0.key, $0.value) }
         let request = ClientRequest(
             method: method, target: path, headers: lines, body: body?.encoded(), idempotencyKey: key)
         var event = Event(
             process: bed.uniqueNumber(), nanoseconds: 0, kind: .invoke, function: "\(method) \(path)", key: key,
-            value: body ?? .null, node: bed.database.name(of: place))
-        bed.recorder.note(event)
+            value: body ?? .null, node: bed.database.name(of: index))
+        bed.recorder.record(event)
         let begun = ContinuousClock.now
         let reply = CaseReply("\(method) \(path) at \(name)", begun: begun, await exchange(request, limit))
         event.kind = reply.isSuccess ? .ok : reply.status == nil || reply.status == 503 ? .info : .fail
         event.value = reply.body
         event.index = reply.index
         if !reply.isSuccess { event.error = reply.summary }
-        bed.recorder.note(event)
+        bed.recorder.record(event)
         return reply
     }
 
@@ -46,7 +46,7 @@ struct CaseNode: Sendable {
         // Send no new requests after Ctrl-C, so that the case ends quickly.
         guard !Task.isCancelled else { return .failure(.connectFailed("the run was interrupted")) }
         do throws(ExchangeError) {
-            return .success(try await NodeConnection(bed.database.endpoint(of: place)).send(request, within: limit))
+            return .success(try await NodeConnection(bed.database.endpoint(of: index)).send(request, within: limit))
         } catch {
             return .failure(error)
         }
@@ -56,11 +56,11 @@ struct CaseNode: Sendable {
     func sendUntilKnown(
         _ method: String, _ path: String, _ body: JSONValue? = nil, key: String
     ) async -> CaseReply {
-        await patiently { await send(method, path, body, key: key) }
+        await retrying { await send(method, path, body, key: key) }
     }
 
-    private func patiently(_ attempt: () async -> CaseReply) async -> CaseReply {
-        let deadline = ContinuousClock.now + CaseNode.patience
+    private func retrying(_ attempt: () async -> CaseReply) async -> CaseReply {
+        let deadline = ContinuousClock.now + CaseNode.retryTimeout
         while true {
             let reply = await attempt()
             guard reply.isTemporary, ContinuousClock.now < deadline, await pause(.milliseconds(50)) else {
@@ -73,7 +73,8 @@ struct CaseNode: Sendable {
 
     /// - Parameter fields: Additional fields of the memory, which override the defaults.
     func store(
-        _ title: String, _ fields: JSONValue = [:], key: String? = nil, within limit: Duration = CaseNode.answerLimit
+        _ title: String, _ fields: JSONValue = [:], key: String? = nil,
+        within limit: Duration = CaseNode.responseTimeout
     ) async -> CaseReply {
         await send("POST", "/api/v1/memories", Self.memory(title, fields), key: key, within: limit)
     }
@@ -94,7 +95,7 @@ struct CaseNode: Sendable {
     func create(_ title: String, _ fields: JSONValue = [:]) async throws(CaseFailure) -> String {
         let reply = try await store(title, fields).expect(201)
         guard let id = reply["id"].stringValue else {
-            throw .broken("\(reply.question) returned no id: \(reply.summary)")
+            throw .broken("\(reply.request) returned no id: \(reply.summary)")
         }
         return id
     }
@@ -111,7 +112,7 @@ struct CaseNode: Sendable {
     func read(_ path: String, _ level: ReadLevel = .linearizable) async -> CaseReply {
         let headers = ["X-Consistency": level.rawValue]
         if level == .stale { return await send("GET", path, headers: headers) }
-        return await patiently { await send("GET", path, headers: headers) }
+        return await retrying { await send("GET", path, headers: headers) }
     }
 
     /// Returns a field of the response. Returns null for a 404, and the error text for any other failure.

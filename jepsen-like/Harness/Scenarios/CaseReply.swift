@@ -6,7 +6,7 @@ import JSON
 /// A missing response does not count as a refusal.
 struct CaseReply: Sendable {
     /// The method, path and node, for use in messages.
-    let question: String
+    let request: String
     /// The HTTP status, or nil if there was no response.
     let status: Int?
     /// The JSON body, or null if there is none.
@@ -23,7 +23,7 @@ struct CaseReply: Sendable {
     init(
         _ question: String, begun: ContinuousClock.Instant, _ outcome: Result<HTTPResponse, ExchangeError>
     ) {
-        self.question = question
+        self.request = question
         self.begun = begun
         ended = .now
         switch outcome {
@@ -57,7 +57,7 @@ struct CaseReply: Sendable {
     /// - Throws: `broken` if the status differs.
     @discardableResult
     func expect(_ wanted: Int) throws(CaseFailure) -> CaseReply {
-        guard status == wanted else { throw .broken("\(question): expected \(wanted), saw \(summary)") }
+        guard status == wanted else { throw .broken("\(request): expected \(wanted), saw \(summary)") }
         return self
     }
 }

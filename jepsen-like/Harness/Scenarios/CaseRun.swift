@@ -40,7 +40,8 @@ public struct CaseRun: Sendable {
         let data = options.directory + "/data"
         try RunDirectory.remove(data)
         try RunDirectory.make(data)
-        let guardian = try Guardian(listPath: options.directory + "/running", removing: options.keepsData ? "" : data)
+        let guardian = try CleanupGuardian(
+            listPath: options.directory + "/running", removing: options.keepsData ? "" : data)
         let outcome: Result<CaseResult, HarnessError>
         do throws(HarnessError) {
             let database = try await makeDatabase(data, guardian)
@@ -65,27 +66,27 @@ public struct CaseRun: Sendable {
         return try outcome.get()
     }
 
-    private func makeDatabase(_ data: String, _ guardian: Guardian) async throws(HarnessError) -> MnemeDatabase {
+    private func makeDatabase(_ data: String, _ guardian: CleanupGuardian) async throws(HarnessError) -> MnemeDatabase {
         var mneme = MnemeDatabase.Options(executable: options.executable, directory: data)
-        mneme.founders = scenario.founders
-        mneme.joiners = scenario.joiners
+        mneme.initialMemberCount = scenario.initialMemberCount
+        mneme.joinerCount = scenario.joinerCount
         mneme.seed = options.seed
         if scenario.hasShims { mneme.shims = try Shims(libraries: options.libraries, directory: data + "/shims") }
         return try await MnemeDatabase(mneme, guardian: guardian)
     }
 
-    private func run(_ database: MnemeDatabase, _ guardian: Guardian) async throws(HarnessError) -> CaseResult {
+    private func run(_ database: MnemeDatabase, _ guardian: CleanupGuardian) async throws(HarnessError) -> CaseResult {
         let header = JSONObject([("case", .string(scenario.number)), ("title", .string(scenario.title))])
         let recorder = try Recorder(path: options.directory + "/history.jsonl", header: header)
         let bed = TestBed(
             database: database, recorder: recorder, guardian: guardian, seed: options.seed,
             directory: options.directory + "/data")
-        let initialMembers = Array(0..<scenario.founders)
+        let initialMembers = Array(0..<scenario.initialMemberCount)
         for nodeIndex in initialMembers { try await database.start(nodeIndex) }
-        try await database.settled(initialMembers, within: Self.settleLimit)
-        let fixture = CaseStage(bed: bed, mneme: database)
+        try await database.waitUntilSettled(initialMembers, within: Self.settleLimit)
+        let fixture = CaseFixture(bed: bed, mneme: database)
         let begun = ContinuousClock.now
-        let failure = await play(fixture)
+        let failure = await runCase(fixture)
         var result = CaseResult(
             number: scenario.number, failure: failure, milliseconds: (ContinuousClock.now - begun).milliseconds)
         if failure == nil {
@@ -102,29 +103,29 @@ public struct CaseRun: Sendable {
     }
 
     /// Runs the case. On Ctrl-C the nodes are killed immediately, which ends any request that the case is waiting for.
-    private func play(_ fixture: CaseStage) async -> CaseFailure? {
+    private func runCase(_ fixture: CaseFixture) async -> CaseFailure? {
         await withTaskCancellationHandler {
             do throws(CaseFailure) {
-                try await scenario.play(fixture)
+                try await scenario.run(fixture)
                 return nil
             } catch {
                 return error
             }
         } onCancel: {
-            for node in fixture.mneme.nodes { node.killAtOnce() }
+            for node in fixture.mneme.nodes { node.killWithoutWaiting() }
         }
     }
 
     /// Heals the cluster and checks that all nodes hold identical rows, which every case requires.
-    private static func compare(_ fixture: CaseStage) async throws(CaseFailure) {
+    private static func compare(_ fixture: CaseFixture) async throws(CaseFailure) {
         let mneme = fixture.mneme
         await fixture.heal()
-        for nodeIndex in 0..<mneme.founderCount {
+        for nodeIndex in 0..<mneme.initialMemberCount {
             try await CaseFailure.harness { () async throws(HarnessError) in try await mneme.start(nodeIndex) }
         }
-        let nodeIndices = fixture.running.map(\.place)
+        let nodeIndices = fixture.running.map(\.index)
         try await CaseFailure.harness { () async throws(HarnessError) in
-            try await mneme.settled(nodeIndices, within: settleLimit)
+            try await mneme.waitUntilSettled(nodeIndices, within: settleLimit)
         }
         let report: DigestComparison.Report
         do throws(ToolError) {
@@ -138,6 +139,6 @@ public struct CaseRun: Sendable {
     /// Returns the first violation seen on the wire or in the nodes' logs and exits.
     private static func violation(_ mneme: MnemeDatabase) async -> String? {
         if let violation = await mneme.proxy?.violations().first { return violation }
-        return NodeLogs.judge(mneme.nodes).violations.first?.text
+        return NodeLogs.check(mneme.nodes).violations.first?.text
     }
 }

@@ -5,24 +5,27 @@ extension NamedCase {
     static let catchingUp = [
         NamedCase(
             "S15", "a node missed a thousand rows with the same timestamp",
-            before: "it gets the first page and never the rest",
-            play: thousandRows),
+            legacyBehaviour: "it gets the first page and never the rest",
+            run: thousandRows),
         NamedCase(
-            "S16", "a node missed one good row behind 500 bad ones", before: "it fetches the bad ones for ever",
-            play: poisonRows),
+            "S16", "a node missed one good row behind 500 bad ones",
+            legacyBehaviour: "it fetches the bad ones for ever",
+            run: poisonRows),
         NamedCase(
-            "S17", "a clock was an hour ahead for a single write", before: "nothing written in the next hour arrives",
-            hasShims: true, play: futureTime),
+            "S17", "a clock was an hour ahead for a single write",
+            legacyBehaviour: "nothing written in the next hour arrives",
+            hasShims: true, run: futureTime),
         NamedCase(
             "S18", "a restart names the peers in another order",
-            before: "rows are skipped: the peers' cursors are mixed up",
-            play: peerOrder),
+            legacyBehaviour: "rows are skipped: the peers' cursors are mixed up",
+            run: peerOrder),
         NamedCase(
-            "S19", "an empty node joins while others write", before: "what is written at that moment never arrives",
-            joiners: 1, hasShims: true, play: firstContact),
+            "S19", "an empty node joins while others write",
+            legacyBehaviour: "what is written at that moment never arrives",
+            joinerCount: 1, hasShims: true, run: firstContact),
     ]
 
-    @Sendable private static func thousandRows(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func thousandRows(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, c) = (fixture.a, fixture.c)
         // A newly bootstrapped cluster accepts no import until it has heard from every node. This write gets it past
         // that point.
@@ -30,7 +33,7 @@ extension NamedCase {
         try await a.sendUntilKnown("POST", "/api/v1/agents", agent, key: "ada").expect(201)
         // 1. C is cut off, and ten requests import a thousand rows with the same timestamp. At 3 MB they do not fit
         // into a single message to C.
-        try await fixture.lead(a)
+        try await fixture.makeLeader(a)
         await fixture.isolate(c)
         let titles = (1_000..<2_000).map { "row \($0)" }
         for first in stride(from: 0, to: titles.count, by: 100) {
@@ -40,9 +43,9 @@ extension NamedCase {
         }
         let all = await a.read("/api/v1/memories?limit=1000&namespace=bulk")
         let times = Set((all["memories"].arrayValue ?? []).map { $0["updated_at"] })
-        try fixture.provoked("all rows have the same timestamp", times.count == 1)
-        try fixture.provoked("C has none of them", await c.titles(in: "bulk", .stale) == [])
-        try fixture.provoked("C lacks ten entries of the log", await fixture.entriesLacking(at: c, upTo: all) >= 10)
+        try fixture.requireSetup("all rows have the same timestamp", times.count == 1)
+        try fixture.requireSetup("C has none of them", await c.titles(in: "bulk", .stale) == [])
+        try fixture.requireSetup("C lacks ten entries of the log", await fixture.entriesLacking(at: c, upTo: all) >= 10)
         // 2. The links are healed, and C must get every row.
         await fixture.heal()
         try await fixture.everywhere("the rows", is: .array(titles.map { .string($0) })) { await $0.titles(in: "bulk") }
@@ -69,13 +72,13 @@ extension NamedCase {
         ]
     }
 
-    @Sendable private static func poisonRows(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func poisonRows(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, b) = (fixture.a, fixture.b)
         // 1. A is cut off. B gets 500 deletions of ids that never existed, and then stores a valid row. A request with
         // a full id goes into the log, so every node must reject it when applying it.
-        try await fixture.lead(b)
+        try await fixture.makeLeader(b)
         await fixture.isolate(a)
-        let refused = await fixture.atOnce(Array(0..<20)) { client -> [CaseReply] in
+        let refused = await fixture.concurrently(Array(0..<20)) { client -> [CaseReply] in
             var replies: [CaseReply] = []
             for number in 0..<25 {
                 let path = "/api/v1/memories/00000000-0000-4000-8000-\(100_000_000_000 + 25 * client + number)"
@@ -86,18 +89,18 @@ extension NamedCase {
         for reply in refused.joined() { try reply.expect(404) }
         let stored = try await b.store("good").expect(201)
         let good = stored["id"].stringValue ?? ""
-        try fixture.provoked("A lacks the good row", await a.memory(good, nil, .stale) == .null)
-        try fixture.provoked("A lacks the 500 before it", await fixture.entriesLacking(at: a, upTo: stored) > 500)
+        try fixture.requireSetup("A lacks the good row", await a.memory(good, nil, .stale) == .null)
+        try fixture.requireSetup("A lacks the 500 before it", await fixture.entriesLacking(at: a, upTo: stored) > 500)
         // 2. The links are healed. A must get past the rejected entries promptly and have the valid row.
         await fixture.heal()
         try fixture.expect("the good row at A", await a.memory(good, "title"), is: "good")
         try await fixture.everywhere("all titles", is: ["good"]) { await $0.titles() }
     }
 
-    @Sendable private static func futureTime(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func futureTime(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, b) = (fixture.a, fixture.b)
         // 1. B's clock is an hour ahead for a single write, which A receives.
-        try await fixture.lead(b)
+        try await fixture.makeLeader(b)
         try await fixture.setClock(b, secondsAhead: 3_600)
         let first = try await b.create("of the future")
         try await fixture.setClock(b, secondsAhead: 0)
@@ -109,25 +112,25 @@ extension NamedCase {
             await b.memory(first, "updated_at").stringValue ?? "",
             await b.memory(second, "updated_at").stringValue ?? ""
         )
-        try fixture.provoked("the second row has the earlier timestamp", times.1 < times.0)
-        try fixture.provoked("A lacks the second row", await a.memory(second, nil, .stale) == .null)
+        try fixture.requireSetup("the second row has the earlier timestamp", times.1 < times.0)
+        try fixture.requireSetup("A lacks the second row", await a.memory(second, nil, .stale) == .null)
         // 3. The links are healed, and A must have both rows.
         await fixture.heal()
         try await fixture.everywhere("all titles", is: ["of the future", "of today"]) { await $0.titles() }
     }
 
-    @Sendable private static func peerOrder(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func peerOrder(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, b, c) = (fixture.a, fixture.b, fixture.c)
         // 1. A leads and C is cut off, so A's replication progress for B gets far ahead of that for C.
-        try await fixture.lead(a)
+        try await fixture.makeLeader(a)
         try await fixture.everywhere("all titles", is: []) { await $0.titles() }
         await fixture.isolate(c)
         let titles = (100..<160).map { "row \($0)" }
         for title in titles { _ = try await a.create(title) }
-        try fixture.provoked("C has none of the rows", await c.titles(in: CaseNode.namespace, .stale) == [])
+        try fixture.requireSetup("C has none of the rows", await c.titles(in: CaseNode.namespace, .stale) == [])
         // 2. A is restarted with its peers in reverse order and leads again. Now B is cut off instead of C.
         try await fixture.restart(a, naming: [c, b, a])
-        try await fixture.lead(a)
+        try await fixture.makeLeader(a)
         await fixture.heal()
         await fixture.isolate(b)
         // 3. C must get every row, although only A can send them. B must have them all after it reconnects.
@@ -139,7 +142,7 @@ extension NamedCase {
         }
     }
 
-    @Sendable private static func firstContact(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func firstContact(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, b, d) = (fixture.a, fixture.b, fixture.d)
         // 1. The clocks of B and D are an hour behind. A has one row. D is empty and requests to join.
         for node in [b, d] { try await fixture.setClock(node, secondsAhead: -3_600) }
@@ -156,14 +159,14 @@ extension NamedCase {
                 let title = "\(titles.count)"
                 let stored = try await node.storeUntilKnown(title, key: title).expect(201)
                 titles.append(title)
-                if node.place == d.place { ofD = stored["id"].stringValue ?? "" }
+                if node.index == d.index { ofD = stored["id"].stringValue ?? "" }
             }
             return membership == "voter"
         }
         let times = (
             await a.memory(first, "created_at").stringValue ?? "", await a.memory(ofD, "created_at").stringValue ?? ""
         )
-        try fixture.provoked("D's later write has the earlier timestamp", !ofD.isEmpty && times.1 < times.0)
+        try fixture.requireSetup("D's later write has the earlier timestamp", !ofD.isEmpty && times.1 < times.0)
         // 3. Every node, including D, must have all rows.
         let all = JSONValue.array(titles.sorted().map { .string($0) })
         try await fixture.everywhere("all titles", is: all) { await $0.titles() }

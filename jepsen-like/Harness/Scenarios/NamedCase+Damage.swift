@@ -18,7 +18,8 @@ extension NamedCase {
     static let damage = Damage.allCases.enumerated().flatMap { index, damage in
         ["leader", "follower"].enumerated().map { offset, role in
             NamedCase(
-                "D\(2 * index + offset + 1)", "a bit flips in the \(role)'s \(damage.rawValue)", before: "not tried"
+                "D\(2 * index + offset + 1)", "a bit flips in the \(role)'s \(damage.rawValue)",
+                legacyBehaviour: "not tried"
             ) { fixture async throws(CaseFailure) in
                 try await flipBit(fixture, damage, leader: offset == 0 ? fixture.a : fixture.b)
             }
@@ -28,25 +29,25 @@ extension NamedCase {
     private static let marker = "a-marker-that-is-in-one-memory-only"
 
     /// Runs one damage case. The damaged node is always A.
-    private static func flipBit(_ fixture: CaseStage, _ damage: Damage, leader: CaseNode) async throws(CaseFailure) {
+    private static func flipBit(_ fixture: CaseFixture, _ damage: Damage, leader: CaseNode) async throws(CaseFailure) {
         let victim = fixture.a
-        let process = fixture.mneme.nodes[victim.place]
+        let process = fixture.mneme.nodes[victim.index]
         // The padding puts the marker on an overflow page, which writes to other memories do not touch.
         let padding = String(repeating: "x", count: 6_000)
         let note = JSONValue.string(padding + marker + padding)
-        try await fixture.lead(leader)
+        try await fixture.makeLeader(leader)
         let id = try await leader.create("marked", ["metadata": ["note": note]])
         try await fixture.everywhere("the note", is: note) { await $0.memory(id, "metadata")["note"] ?? .null }
-        let path = try file(damage.fileName, in: fixture.mneme.dataDirectory(of: victim.place))
+        let path = try file(damage.fileName, in: fixture.mneme.dataDirectory(of: victim.index))
         if damage != .writeAheadFile { try await checkpoint(fixture, database: path) }
         if damage == .uncheckedDatabase {
             try await fixture.kill(victim)
             try flipMarker(in: path)
-            try fixture.provoked("the checksums are removed", unlink(path + "-sums") == 0)
+            try fixture.requireSetup("the checksums are removed", unlink(path + "-sums") == 0)
             try await fixture.start(victim)
         }
-        try await fixture.lead(leader)
-        process.expectItsEnd()
+        try await fixture.makeLeader(leader)
+        process.allowExit()
         if damage == .uncheckedDatabase {
             try await fixture.c.sendUntilKnown("PUT", "/api/v1/memories/\(id)", ["priority": 9], key: "priority")
                 .expect(
@@ -73,11 +74,11 @@ extension NamedCase {
     }
 
     /// Writes until the marker is in the database, and the write-ahead file has been restarted without it.
-    private static func checkpoint(_ fixture: CaseStage, database: String) async throws(CaseFailure) {
+    private static func checkpoint(_ fixture: CaseFixture, database: String) async throws(CaseFailure) {
         func salt() -> Data? { FileManager.default.contents(atPath: database + "-wal")?.dropFirst(16).prefix(8) }
         let first = salt()
         // Checkpoints are triggered by compressed bytes, so the filler is random.
-        var rng = Dice(seed: 1)
+        var rng = SeededRNG(seed: 1)
         let content = JSONValue.string((0..<3_000).map { _ in String(rng.next(), radix: 36) }.joined(separator: " "))
         try await fixture.until("A has made a checkpoint") { () async throws(CaseFailure) in
             _ = try await fixture.a.create("filler \(fixture.bed.uniqueNumber())", ["content": content])
@@ -87,11 +88,11 @@ extension NamedCase {
     }
 
     /// Rebuilds the node with `mneme recover`, as its last log message advises.
-    private static func rebuild(_ node: CaseNode, _ fixture: CaseStage) async throws(CaseFailure) {
-        try await CaseFailure.harness { () async throws(HarnessError) in try await fixture.mneme.rebuild(node.place) }
+    private static func rebuild(_ node: CaseNode, _ fixture: CaseFixture) async throws(CaseFailure) {
+        try await CaseFailure.harness { () async throws(HarnessError) in try await fixture.mneme.rebuild(node.index) }
         try await fixture.start(node)
         try await fixture.eventually("the rebuilt node has replaced the damaged one") { () async throws(CaseFailure) in
-            await fixture.atOnce(fixture.nodes) { await $0.value("/cluster/v1/members", "members", .stale) }
+            await fixture.concurrently(fixture.nodes) { await $0.value("/cluster/v1/members", "members", .stale) }
                 .allSatisfy { $0.arrayValue?.map { $0["id"] } == [2, 3, 4] }
         }
     }

@@ -4,14 +4,15 @@ import JSON
 extension NamedCase {
     static let operations = [
         NamedCase(
-            "S20", "one node forgets, unlinks, imports, registers and votes", before: "the others never learn of it",
-            play: localOperations),
+            "S20", "one node forgets, unlinks, imports, registers and votes",
+            legacyBehaviour: "the others never learn of it",
+            run: localOperations),
         NamedCase(
-            "S21", "a memory is recalled on one node only", before: "it expires on the others",
-            play: lifetimes),
+            "S21", "a memory is recalled on one node only", legacyBehaviour: "it expires on the others",
+            run: lifetimes),
     ]
 
-    @Sendable private static func localOperations(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func localOperations(_ fixture: CaseFixture) async throws(CaseFailure) {
         let a = fixture.a
         let (x, y) = (try await a.create("X"), try await a.create("Y"))
         // 1. Forget a namespace.
@@ -47,7 +48,7 @@ extension NamedCase {
     }
 
     /// Approves an action that needs two votes, which arrive through different nodes.
-    private static func votes(_ fixture: CaseStage) async throws(CaseFailure) {
+    private static func votes(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, b, c) = (fixture.a, fixture.b, fixture.c)
         let policy: JSONValue = ["governance": ["write": "approve", "approver": ["consensus": 2]]]
         try await a.send("POST", "/api/v1/namespaces/governed/standard", policy).expect(201)
@@ -65,20 +66,21 @@ extension NamedCase {
         try await c.send("POST", path, headers: ["X-Agent-Id": "ada"]).expect(403)
     }
 
-    @Sendable private static func lifetimes(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func lifetimes(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, b, c) = (fixture.a, fixture.b, fixture.c)
         // 1. M and N have a TTL of three seconds. M is recalled on A only, which extends its expiry.
-        try await fixture.lead(b)
+        try await fixture.makeLeader(b)
         let m = try await a.create("M", ["content": "walnut", "ttl_secs": 3])
         let n = try await a.create("N", ["content": "harbour", "ttl_secs": 3])
         let short = await a.memory(m, "expires_at")
-        let term = await fixture.mneme.standing(of: b.place)?.term
+        let term = await fixture.mneme.status(of: b.index)?.term
         let recalled = await a.read("/api/v1/recall?context=walnut&namespace=cases")
-        try fixture.provoked("A recalled M", recalled["memories"].arrayValue?.first?["id"] == .string(m))
+        try fixture.requireSetup("A recalled M", recalled["memories"].arrayValue?.first?["id"] == .string(m))
         try await fixture.eventually("M lives longer") { () async throws(CaseFailure) in
             if await a.memory(m, "expires_at") != short { return true }
             // A recall is reported to the leader only once, so it may be lost if the leader changes.
-            try fixture.provoked("B was the leader throughout", await fixture.mneme.standing(of: b.place)?.term == term)
+            try fixture.requireSetup(
+                "B was the leader throughout", await fixture.mneme.status(of: b.index)?.term == term)
             return false
         }
         // 2. All nodes must agree on the new expiry.

@@ -6,57 +6,57 @@ extension NamedCase {
     static let partitions = [
         NamedCase(
             "S22", "a node that lags behind is read after an acknowledged write",
-            before: "the old value, then the new, then the old",
-            play: readsBehind),
+            legacyBehaviour: "the old value, then the new, then the old",
+            run: readsBehind),
         NamedCase(
-            "S23", "a write fails on an isolated node", before: "it is read there, and later wins everywhere",
-            play: failedWrite),
+            "S23", "a write fails on an isolated node", legacyBehaviour: "it is read there, and later wins everywhere",
+            run: failedWrite),
         NamedCase(
             "S24", "four nodes are split in halves, and one names other peers",
-            before: "both halves acknowledge, one write is lost",
-            founders: 4, play: halves),
+            legacyBehaviour: "both halves acknowledge, one write is lost",
+            initialMemberCount: 4, run: halves),
     ]
 
-    @Sendable private static func readsBehind(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func readsBehind(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, c) = (fixture.a, fixture.c)
         // 1. M is v1 on all nodes. A's messages to C are held, and M becomes v2 on A and B.
-        try await fixture.lead(a)
+        try await fixture.makeLeader(a)
         let id = try await a.create("M", ["content": "v1"])
         try await fixture.everywhere("M's content", is: "v1") { await $0.memory(id, "content") }
         await fixture.hold(from: a, to: c)
         try await a.update(id, ["content": "v2"]).expect(200)
-        try fixture.provoked("C still has v1", await c.memory(id, "content", .stale) == "v1")
+        try fixture.requireSetup("C still has v1", await c.memory(id, "content", .stale) == "v1")
         // 2. C gets linearizable and lease reads while it lags. It may block, but it must not return v1.
         let levels: [ReadLevel] = [.linearizable, .lease]
         let readAtC: @Sendable (ReadLevel, Duration) async -> CaseReply = { level, limit in
             await c.send("GET", "/api/v1/memories/\(id)", headers: ["X-Consistency": level.rawValue], within: limit)
         }
-        async let waiting = fixture.atOnce(levels) { await readAtC($0, .seconds(15)) }
-        let hasty = await fixture.atOnce(levels) { await readAtC($0, .milliseconds(500)) }
+        async let waiting = fixture.concurrently(levels) { await readAtC($0, .seconds(15)) }
+        let hasty = await fixture.concurrently(levels) { await readAtC($0, .milliseconds(500)) }
         try fixture.expect("M at A meanwhile", await a.memory(id, "content"), is: "v2")
         // 3. The held messages are delivered, and the blocked reads complete.
         await fixture.heal()
         for reply in hasty + (await waiting) where reply.status != 503 && reply.status != nil {
-            try fixture.expect(reply.question, reply["content"], is: "v2")
+            try fixture.expect(reply.request, reply["content"], is: "v2")
         }
         for _ in 0..<3 { try await fixture.everywhere("M's content", is: "v2") { await $0.memory(id, "content") } }
     }
 
-    @Sendable private static func failedWrite(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func failedWrite(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, b) = (fixture.a, fixture.b)
         // In a newly bootstrapped cluster, a node queries its peers before it accepts a write. This write gets it past
         // that point.
         try await a.send("POST", "/api/v1/agents", ["agent_id": "ada", "agent_type": "human"]).expect(201)
         // 1. A leads and is cut off. One client stores M at A, while others read from A.
-        try await fixture.lead(a)
+        try await fixture.makeLeader(a)
         await fixture.isolate(a)
         async let storing = a.store("M", key: "M")
         let strict = await a.send("GET", "/api/v1/memories?namespace=cases", within: .seconds(2))
         try fixture.expect("whether A, alone, answers a strict read", .bool(strict.isSuccess), is: false)
         for _ in 0..<20 { try fixture.expect("titles at A", await a.titles(in: "cases", .stale), is: []) }
         let reply = await storing
-        try fixture.expect("\(reply.question), alone", .bool(reply.isSuccess), is: false)
-        try fixture.provoked("A had appended M to its log", reply["outcome"] == "unknown")
+        try fixture.expect("\(reply.request), alone", .bool(reply.isSuccess), is: false)
+        try fixture.requireSetup("A had appended M to its log", reply["outcome"] == "unknown")
         try fixture.expect("titles at A after the failure", await a.titles(in: "cases", .stale), is: [])
         // 2. The links are healed. The client retries at B and learns the outcome. M must exist exactly once.
         await fixture.heal()
@@ -66,13 +66,13 @@ extension NamedCase {
         }
         // 3. The same with N, but A is killed before the links are healed. No client has seen N, and none may ever see
         // it.
-        try await fixture.lead(a)
+        try await fixture.makeLeader(a)
         await fixture.isolate(a)
-        let before = await fixture.mneme.logExtent(of: a.place)?.last ?? .max
+        let before = await fixture.mneme.logExtent(of: a.index)?.last ?? .max
         let lost = await a.store("N", key: "N", within: .seconds(1))
-        try fixture.expect("\(lost.question), alone", .bool(lost.isSuccess), is: false)
-        let after = await fixture.mneme.logExtent(of: a.place)?.last ?? 0
-        try fixture.provoked("A had appended N to its log", after > before)
+        try fixture.expect("\(lost.request), alone", .bool(lost.isSuccess), is: false)
+        let after = await fixture.mneme.logExtent(of: a.index)?.last ?? 0
+        try fixture.requireSetup("A had appended N to its log", after > before)
         try await fixture.kill(a)
         await fixture.heal()
         try await fixture.everywhere("all titles without A", is: ["M"]) { await $0.titles() }
@@ -80,7 +80,7 @@ extension NamedCase {
         try await fixture.everywhere("all titles", is: ["M"]) { await $0.titles() }
     }
 
-    @Sendable private static func halves(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func halves(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, b, c, d) = (fixture.a, fixture.b, fixture.c, fixture.d)
         // 1. D is restarted with only C and D as peers. It must ignore that, because the membership is stored in the
         // log.
@@ -90,20 +90,20 @@ extension NamedCase {
             .array((await $0.value("/cluster/v1/members", "members").arrayValue ?? []).compactMap { $0["id"] })
         }
         // 2. A and B are cut off from C and D. Clients on both sides store T, but two of four nodes are not a majority.
-        try await fixture.lead(a)
+        try await fixture.makeLeader(a)
         await fixture.cut([a, b], from: [c, d])
         let sides = [(a, "left"), (d, "right")]
-        let failed = await fixture.atOnce(sides) {
+        let failed = await fixture.concurrently(sides) {
             await $0.0.store("T", ["content": .string($0.1)], key: $0.1, within: .seconds(5))
         }
-        for reply in failed { try fixture.expect("\(reply.question), half", .bool(reply.isSuccess), is: false) }
+        for reply in failed { try fixture.expect("\(reply.request), half", .bool(reply.isSuccess), is: false) }
         for node in fixture.nodes {
             try fixture.expect("titles at \(node.name)", await node.titles(in: "cases", .stale), is: [])
         }
         // 3. The links are healed and both clients retry. There must be one memory, with the content that is last in
         // the log.
         await fixture.heal()
-        let replies = await fixture.atOnce(sides) {
+        let replies = await fixture.concurrently(sides) {
             await $0.0.storeUntilKnown("T", ["content": .string($0.1)], key: $0.1)
         }
         for reply in replies { try reply.expect(201) }

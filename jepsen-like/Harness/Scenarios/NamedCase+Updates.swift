@@ -5,31 +5,31 @@ extension NamedCase {
     static let updates = [
         NamedCase(
             "S1", "two clients change one memory at the same time",
-            before: "one change vanishes, both are acknowledged",
-            play: concurrentUpdates),
+            legacyBehaviour: "one change vanishes, both are acknowledged",
+            run: concurrentUpdates),
         NamedCase(
             "S2", "a node whose clock is an hour ahead wrote last",
-            before: "acknowledged updates lose to the future timestamp",
-            hasShims: true, play: skewedClock),
+            legacyBehaviour: "acknowledged updates lose to the future timestamp",
+            hasShims: true, run: skewedClock),
         NamedCase(
-            "S3", "priority and confidence are lowered", before: "the other nodes keep the highest ever",
-            play: loweredFields),
+            "S3", "priority and confidence are lowered", legacyBehaviour: "the other nodes keep the highest ever",
+            run: loweredFields),
         NamedCase(
-            "S4", "a memory is renamed", before: "the new title never leaves its node", play: rename),
+            "S4", "a memory is renamed", legacyBehaviour: "the new title never leaves its node", run: rename),
         NamedCase(
-            "S5", "two clients create the same title at the same time", before: "two ids, and dangling links",
-            play: twoCreators),
+            "S5", "two clients create the same title at the same time", legacyBehaviour: "two ids, and dangling links",
+            run: twoCreators),
         NamedCase(
             "S6", "rows with the same title and timestamp arrive in two different orders",
-            before: "the order of arrival decides on each node",
-            play: equalTimes),
+            legacyBehaviour: "the order of arrival decides on each node",
+            run: equalTimes),
         NamedCase(
             "S7", "a memory is restored while one clock is ahead",
-            before: "the next change is overwritten by a stale row",
-            hasShims: true, play: restoreUnderSkew),
+            legacyBehaviour: "the next change is overwritten by a stale row",
+            hasShims: true, run: restoreUnderSkew),
     ]
 
-    @Sendable private static func concurrentUpdates(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func concurrentUpdates(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, b) = (fixture.a, fixture.b)
         // 1. M is on all nodes. Messages are then delayed, so that two requests overlap.
         let id = try await a.create("M", ["content": "old"])
@@ -38,7 +38,7 @@ extension NamedCase {
         async let content = a.update(id, ["content": "x"])
         async let tags = b.update(id, ["tags": ["y"]])
         let changes = await (content, tags)
-        try fixture.provoked("both updates were concurrent", changes.0.overlaps(changes.1))
+        try fixture.requireSetup("both updates were concurrent", changes.0.overlaps(changes.1))
         try changes.0.expect(200)
         try changes.1.expect(200)
         try await fixture.everywhere("M after two changes", is: ["x", ["y"]]) {
@@ -50,7 +50,7 @@ extension NamedCase {
         async let one = a.update(id, ["content": "of A"], headers: seen)
         async let other = b.update(id, ["content": "of B"], headers: seen)
         let replies = await [one, other].sorted { ($0.status ?? 0) < ($1.status ?? 0) }
-        try fixture.provoked("both conditional updates were concurrent", replies[0].overlaps(replies[1]))
+        try fixture.requireSetup("both conditional updates were concurrent", replies[0].overlaps(replies[1]))
         try replies[0].expect(200)
         try replies[1].expect(409)
         try fixture.expect(
@@ -58,10 +58,10 @@ extension NamedCase {
         try await fixture.everywhere("M's content", is: replies[0]["content"]) { await $0.memory(id, "content") }
     }
 
-    @Sendable private static func skewedClock(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func skewedClock(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, b) = (fixture.a, fixture.b)
         // 1. B leads, and its clock is an hour ahead. M is written through B.
-        try await fixture.lead(b)
+        try await fixture.makeLeader(b)
         try await fixture.setClock(b, secondsAhead: 3_600)
         let id = try await b.create("M", ["content": "old"])
         // 2. A's clock is correct, so its later write has an earlier timestamp.
@@ -69,7 +69,7 @@ extension NamedCase {
         let times = (
             await a.memory(id, "created_at").stringValue ?? "", await a.memory(later, "created_at").stringValue ?? ""
         )
-        try fixture.provoked("M, written first, has the later timestamp", times.0 > times.1)
+        try fixture.requireSetup("M, written first, has the later timestamp", times.0 > times.1)
         // 3. A updates M, and all nodes must have the update.
         try await a.update(id, ["content": "x"]).expect(200)
         try await fixture.everywhere("M's content", is: "x") { await $0.memory(id, "content") }
@@ -79,7 +79,7 @@ extension NamedCase {
         try await fixture.everywhere("M's content after a restart", is: "x") { await $0.memory(id, "content") }
     }
 
-    @Sendable private static func loweredFields(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func loweredFields(_ fixture: CaseFixture) async throws(CaseFailure) {
         // 1. M has a high priority and confidence, and A lowers both.
         let id = try await fixture.a.create("M", ["priority": 9, "confidence": 0.75])
         try await fixture.a.update(id, ["priority": 1, "confidence": 0.25]).expect(200)
@@ -92,10 +92,10 @@ extension NamedCase {
         try await fixture.everywhere("M after a change at B", is: [1, 0.25, "x"], values)
     }
 
-    @Sendable private static func rename(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func rename(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, b, c) = (fixture.a, fixture.b, fixture.c)
         // 1. T1 is on all nodes. Messages are delayed, so that C can be observed both before and after the rename.
-        try await fixture.lead(a)
+        try await fixture.makeLeader(a)
         let id = try await a.create("T1")
         try await fixture.everywhere("the title", is: "T1") { await $0.memory(id, "title") }
         await fixture.slowDown(milliseconds: 30)
@@ -111,7 +111,7 @@ extension NamedCase {
         }
         // 3. The title must change on C exactly at the log index of the rename.
         let change = try await renaming.expect(200).version ?? 0
-        try fixture.provoked("C was also seen with the old title", seen.contains { $0.title == "T1" })
+        try fixture.requireSetup("C was also seen with the old title", seen.contains { $0.title == "T1" })
         for sample in seen {
             try fixture.expect(
                 "the title at C at index \(sample.index)", sample.title, is: sample.index >= change ? "T2" : "T1")
@@ -123,7 +123,7 @@ extension NamedCase {
         try await fixture.everywhere("the renamed memory", is: "T2") { await $0.memory(id, "title") }
     }
 
-    @Sendable private static func twoCreators(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func twoCreators(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, b) = (fixture.a, fixture.b)
         let friend = try await a.create("friend")
         await fixture.slowDown(milliseconds: 30)
@@ -131,11 +131,11 @@ extension NamedCase {
         async let one = a.store("T", ["content": "of A"])
         async let other = b.store("T", ["content": "of B"])
         let replies = try await [one.expect(201), other.expect(201)].sorted { ($0.version ?? 0) < ($1.version ?? 0) }
-        try fixture.provoked("both operations were concurrent", replies[0].overlaps(replies[1]))
+        try fixture.requireSetup("both operations were concurrent", replies[0].overlaps(replies[1]))
         // 2. There must be one memory with one id, holding the content that is last in the log.
         try fixture.expect("the id that the second creator got", replies[1]["id"], is: replies[0]["id"])
         let id = replies[0]["id"].stringValue ?? ""
-        let last: JSONValue = replies[1].question.hasSuffix("A") ? "of A" : "of B"
+        let last: JSONValue = replies[1].request.hasSuffix("A") ? "of A" : "of B"
         try await fixture.everywhere("T's content", is: last) { await $0.memory(id, "content") }
         // 3. A link created with that id at A must be visible on all nodes, and so must a deletion at B.
         try await a.send("POST", "/api/v1/links", ["source_id": .string(id), "target_id": .string(friend)]).expect(201)
@@ -146,7 +146,7 @@ extension NamedCase {
         try await fixture.everywhere("T after its deletion", is: .null) { await $0.memory(id) }
     }
 
-    @Sendable private static func equalTimes(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func equalTimes(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, c) = (fixture.a, fixture.c)
         // Import rows with the same title and timestamp but three different ids. The first is on all nodes before the
         // others arrive.
@@ -179,7 +179,7 @@ extension NamedCase {
             async let one = importRow(a, row(title, "b"))
             async let other = importRow(c, row(title, "c"))
             let (first, second) = try await (one.expect(200), other.expect(200))
-            try fixture.provoked("both operations were concurrent", first.overlaps(second))
+            try fixture.requireSetup("both operations were concurrent", first.overlaps(second))
             let last: JSONValue = first.index ?? 0 > second.index ?? 0 ? "of b" : "of c"
             try await fixture.everywhere("the content of \(title)", is: last) {
                 await $0.memory("\(title)-a", "content")
@@ -187,7 +187,7 @@ extension NamedCase {
         }
     }
 
-    @Sendable private static func restoreUnderSkew(_ fixture: CaseStage) async throws(CaseFailure) {
+    @Sendable private static func restoreUnderSkew(_ fixture: CaseFixture) async throws(CaseFailure) {
         let (a, c) = (fixture.a, fixture.c)
         // 1. C's clock is ten minutes ahead.
         try await fixture.setClock(c, secondsAhead: 600)
@@ -195,7 +195,7 @@ extension NamedCase {
         let times = (
             await a.memory(early, "created_at").stringValue ?? "", await a.memory(id, "created_at").stringValue ?? ""
         )
-        try fixture.provoked("C's earlier write has the later timestamp", times.0 > times.1)
+        try fixture.requireSetup("C's earlier write has the later timestamp", times.0 > times.1)
         // 2. M is archived and restored at A. Its new timestamps are assigned once, so the whole row must be identical
         // on all nodes.
         try await a.send("POST", "/api/v1/archive", ["ids": [.string(id)]]).expect(200)
@@ -204,7 +204,7 @@ extension NamedCase {
         try fixture.expect("the tier of the restored row", restored["tier"] ?? .null, is: "long")
         // 3. A updates M within those ten minutes, C becomes the leader, and A is restarted from its state on disk.
         try await a.update(id, ["content": "x"]).expect(200)
-        try await fixture.lead(c)
+        try await fixture.makeLeader(c)
         try await fixture.kill(a)
         try await fixture.start(a)
         try await fixture.everywhere("M's content", is: "x") { await $0.memory(id, "content") }

@@ -7,26 +7,27 @@ public struct NamedCase: Sendable {
     public let number: String
     public let title: String
     /// A short description of what v0.6.3 does in this situation.
-    public let before: String
+    public let legacyBehaviour: String
     /// The number of initial members.
-    let founders: Int
+    let initialMemberCount: Int
     /// The number of extra nodes that can join later.
-    let joiners: Int
+    let joinerCount: Int
     /// Whether the nodes run with the shims, which the case needs to set clocks or cut power.
     let hasShims: Bool
-    let play: @Sendable (CaseStage) async throws(CaseFailure) -> Void
+    let run: @Sendable (CaseFixture) async throws(CaseFailure) -> Void
 
     init(
-        _ number: String, _ title: String, before: String, founders: Int = 3, joiners: Int = 0, hasShims: Bool = false,
-        play: @escaping @Sendable (CaseStage) async throws(CaseFailure) -> Void
+        _ number: String, _ title: String, legacyBehaviour: String, initialMemberCount: Int = 3, joinerCount: Int = 0,
+        hasShims: Bool = false,
+        run: @escaping @Sendable (CaseFixture) async throws(CaseFailure) -> Void
     ) {
         self.number = number
         self.title = title
-        self.before = before
-        self.founders = founders
-        self.joiners = joiners
+        self.legacyBehaviour = legacyBehaviour
+        self.initialMemberCount = initialMemberCount
+        self.joinerCount = joinerCount
         self.hasShims = hasShims
-        self.play = play
+        self.run = run
     }
 
     public static let all = updates + deletes + acknowledgements + catchingUp + operations + partitions + damage

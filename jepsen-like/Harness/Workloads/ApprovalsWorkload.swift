@@ -13,12 +13,12 @@ public struct ApprovalsWorkload: Workload {
     private static let memories = "/api/v1/memories"
     private static let agents = ["ada", "bob", "cyd"]
     /// The header of the agent that owns the policies, and may therefore move a memory out of a governed namespace.
-    private static let steward = [ClientRequest.Header("X-Agent-Id", "sam")]
-    private static let lifeSeconds: Int64 = 60
+    private static let policyOwner = [ClientRequest.Header("X-Agent-Id", "sam")]
+    private static let ttlSeconds: Int64 = 60
     private static let waitSeconds: Int64 = 3
 
     public init() {}
-    public func problem(with database: any Database) -> String? { needsMneme(database) }
+    public func unsupportedReason(with database: any Database) -> String? { needsMneme(database) }
 
     public func prepare(_ bed: TestBed) async throws(HarnessError) {
         let policies: [(String, JSONValue)] = [
@@ -37,12 +37,12 @@ public struct ApprovalsWorkload: Workload {
     }
 
     private static func setPolicy(_ policy: JSONValue, of namespace: String) -> ClientRequest {
-        .post("/api/v1/namespaces/\(namespace)/standard", ["governance": policy], headers: steward)
+        .post("/api/v1/namespaces/\(namespace)/standard", ["governance": policy], headers: policyOwner)
     }
 
     public func step(_ worker: inout Worker) async {
-        switch Int.random(in: 0..<8, using: &worker.dice) {
-        case 0, 1: await Self.ask(&worker)
+        switch Int.random(in: 0..<8, using: &worker.rng) {
+        case 0, 1: await Self.requestStore(&worker)
         case 2, 3: await Self.approveStore(&worker)
         case 4: await Self.deleteVersion(&worker)
         case 5: await Self.deleteMoved(&worker)
@@ -52,25 +52,25 @@ public struct ApprovalsWorkload: Workload {
 
     // MARK: A TTL starts at approval
 
-    private static func ask(_ worker: inout Worker) async {
+    private static func requestStore(_ worker: inout Worker) async {
         let body: JSONValue = [
             "title": .string("plan \(worker.bed.uniqueNumber())"), "content": "for a minute", "namespace": "late",
-            "ttl_secs": .integer(lifeSeconds),
+            "ttl_secs": .integer(ttlSeconds),
         ]
-        guard let pending = await worker.tell("ask", .post(memories, body))?["pending_id"] else { return }
+        guard let pending = await worker.writeStep("ask", .post(memories, body))?["pending_id"] else { return }
         worker.bed.remember("asked", ["pending": pending, "at": .integer(UnixSeconds.now)])
     }
 
     private static func approveStore(_ worker: inout Worker) async {
-        guard let asked = worker.bed.recent("asked", among: 400, &worker.dice),
+        guard let asked = worker.bed.recent("asked", among: 400, &worker.rng),
             UnixSeconds.now - Int64(asked["at"]?.integerValue ?? 0) > waitSeconds,
-            let result = await worker.tell("approve", vote("ada", on: asked["pending"])),
+            let result = await worker.writeStep("approve", vote("ada", on: asked["pending"])),
             let id = result["memory_id"]?.stringValue
         else { return }
         let promise: JSONValue = [
-            "promise": "life", "expects": ["there": true], "least": ["seconds": .integer(lifeSeconds - 1)],
+            "promise": "life", "expects": ["there": true], "least": ["seconds": .integer(ttlSeconds - 1)],
         ]
-        await worker.look("look", "\(memories)/\(id)", promise) { body in
+        await worker.readStep("look", "\(memories)/\(id)", promise) { body in
             let (begin, end) = (
                 UnixSeconds.value(body["memory"]?["created_at"]), UnixSeconds.value(body["memory"]?["expires_at"])
             )
@@ -95,16 +95,16 @@ public struct ApprovalsWorkload: Workload {
         let body: JSONValue = [
             "title": .string("book \(worker.bed.uniqueNumber())"), "content": "the first edition", "namespace": "shelf",
         ]
-        guard let id = await worker.tell("store", .post(memories, body))?["id"]?.stringValue else { return nil }
+        guard let id = await worker.writeStep("store", .post(memories, body))?["id"]?.stringValue else { return nil }
         let target = "\(memories)/\(id)"
         var request = ClientRequest(method: "DELETE", target: target, headers: [.init("X-Agent-Id", "ada")])
         if isConditional {
-            guard let version = await worker.look("look", target, .null, shown: { _ in .null })?["etag"] else {
+            guard let version = await worker.readStep("look", target, .null, summarize: { _ in .null })?["etag"] else {
                 return nil
             }
             request.headers.append(.init("If-Match", "\"\(version.text)\""))
         }
-        guard let pending = await worker.tell("delete", request)?["pending_id"] else { return nil }
+        guard let pending = await worker.writeStep("delete", request)?["pending_id"] else { return nil }
         return (target, pending)
     }
 
@@ -113,10 +113,10 @@ public struct ApprovalsWorkload: Workload {
         _ worker: inout Worker
     ) async {
         let refused: JSONValue = ["promise": promise, "expects": ["is_refused": true]]
-        await worker.tell("approve", vote(agent, on: deletion.pending), refused) {
+        await worker.writeStep("approve", vote(agent, on: deletion.pending), refused) {
             ["is_refused": .bool($0["refused"] != nil)]
         }
-        await worker.look("look", deletion.target, ["promise": promise, "expects": ["there": true]]) {
+        await worker.readStep("look", deletion.target, ["promise": promise, "expects": ["there": true]]) {
             ["there": .bool($0["memory"] != nil)]
         }
     }
@@ -124,7 +124,7 @@ public struct ApprovalsWorkload: Workload {
     /// Checks that a pending conditional deletion is refused once the memory has a newer version.
     private static func deleteVersion(_ worker: inout Worker) async {
         guard let deletion = await deletion(isConditional: true, &worker),
-            await worker.tell("update", .with("PUT", deletion.target, ["content": "the second edition"])) != nil
+            await worker.writeStep("update", .with("PUT", deletion.target, ["content": "the second edition"])) != nil
         else { return }
         await expectRefusal("version", of: "bob", on: deletion, &worker)
     }
@@ -132,11 +132,12 @@ public struct ApprovalsWorkload: Workload {
     /// Checks that after a memory is moved, the new namespace's approver decides its pending deletion.
     private static func deleteMoved(_ worker: inout Worker) async {
         guard let deletion = await deletion(isConditional: false, &worker),
-            await worker.tell("move", .with("PUT", deletion.target, ["namespace": "strict"], headers: steward)) != nil
+            await worker.writeStep("move", .with("PUT", deletion.target, ["namespace": "strict"], headers: policyOwner))
+                != nil
         else { return }
         await expectRefusal("place", of: "bob", on: deletion, &worker)
         let promise: JSONValue = ["promise": "place", "expects": ["executed": true]]
-        await worker.tell("approve", vote("cyd", on: deletion.pending), promise) {
+        await worker.writeStep("approve", vote("cyd", on: deletion.pending), promise) {
             ["executed": $0["executed"] ?? .null]
         }
     }
@@ -149,18 +150,18 @@ public struct ApprovalsWorkload: Workload {
             ["write": "approve", "approver": ["consensus": .integer(votes)]]
         }
         let body: JSONValue = ["title": "a law", "content": "for all", "namespace": .string(namespace)]
-        guard await worker.tell("set-policy", setPolicy(policy(3), of: namespace)) != nil,
-            let pending = await worker.tell("ask", .post(memories, body))?["pending_id"],
-            await worker.tell("approve", vote("ada", on: pending)) != nil,
-            await worker.tell("approve", vote("bob", on: pending)) != nil,
-            await worker.tell("set-policy", setPolicy(policy(2), of: namespace)) != nil
+        guard await worker.writeStep("set-policy", setPolicy(policy(3), of: namespace)) != nil,
+            let pending = await worker.writeStep("ask", .post(memories, body))?["pending_id"],
+            await worker.writeStep("approve", vote("ada", on: pending)) != nil,
+            await worker.writeStep("approve", vote("bob", on: pending)) != nil,
+            await worker.writeStep("set-policy", setPolicy(policy(2), of: namespace)) != nil
         else { return }
         let promise: JSONValue = ["promise": "votes", "expects": ["executed": true]]
-        await worker.tell("approve", vote("ada", on: pending), promise) { ["executed": $0["executed"] ?? .null] }
+        await worker.writeStep("approve", vote("ada", on: pending), promise) { ["executed": $0["executed"] ?? .null] }
     }
 
     public func finish(_ worker: inout Worker) async {
-        await Self.ask(&worker)
+        await Self.requestStore(&worker)
         await Self.deleteVersion(&worker)
         await Self.deleteMoved(&worker)
         await Self.lowerVotes(&worker)
@@ -168,7 +169,7 @@ public struct ApprovalsWorkload: Workload {
         for _ in 0..<20 { await Self.approveStore(&worker) }
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
-        [KeptPromiseJudge.judge(calls, promises: ["life", "version", "place", "votes"])]
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
+        [KeptPromiseChecker.check(calls, promises: ["life", "version", "place", "votes"])]
     }
 }

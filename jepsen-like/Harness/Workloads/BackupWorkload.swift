@@ -15,23 +15,23 @@ public struct BackupWorkload: Workload {
     private static let importMax = 1_000
 
     public init() {}
-    public func problem(with database: any Database) -> String? { needsMneme(database) }
+    public func unsupportedReason(with database: any Database) -> String? { needsMneme(database) }
 
     public func step(_ worker: inout Worker) async {
-        if worker.dice.chance(1, of: 30) {
+        if worker.rng.chance(1, of: 30) {
             await Self.export(&worker)
             return
         }
         let number = worker.bed.uniqueNumber()
         let (database, element) = (worker.bed.database, "e\(number)")
-        await worker.perform("add", .string(element), shown: { _ in .null }) {
+        await worker.perform("add", .string(element), summarize: { _ in .null }) {
             await database.perform(.add(element, to: Self.namespace), on: $0)
         }
     }
 
     @discardableResult
-    private static func export(_ worker: inout Worker) async -> Answer {
-        await worker.perform("read", shown: titles) {
+    private static func export(_ worker: inout Worker) async -> OperationResult {
+        await worker.perform("read", summarize: titles) {
             await MnemeDatabase.read(ClientRequest(method: "GET", target: "/api/v1/export"), on: $0)
         }
     }
@@ -56,7 +56,7 @@ public struct BackupWorkload: Workload {
         let result = await Self.export(&worker)
         guard worker.number == 0, case .ok(let export, _, _) = result, let cluster = worker.bed.mneme else { return }
         let bed = worker.bed
-        await worker.perform("restore", Self.contents(export), shown: Self.contents) { _ in
+        await worker.perform("restore", Self.contents(export), summarize: Self.contents) { _ in
             do throws(HarnessError) {
                 return try await Self.restore(export, cluster, bed)
             } catch {
@@ -67,21 +67,21 @@ public struct BackupWorkload: Workload {
 
     private static func restore(
         _ export: JSONValue, _ cluster: MnemeDatabase, _ bed: TestBed
-    ) async throws(HarnessError) -> Answer {
+    ) async throws(HarnessError) -> OperationResult {
         var options = MnemeDatabase.Options(
             executable: cluster.options.executable, directory: "\(bed.directory)/restored")
-        options.founders = 1
+        options.initialMemberCount = 1
         try RunDirectory.make(options.directory)
         let single = try await MnemeDatabase(options, guardian: bed.guardian)
         do throws(HarnessError) {
             try await single.start(0)
-            try await single.settled([0], within: .seconds(20))
+            try await single.waitUntilSettled([0], within: .seconds(20))
         } catch {
             await single.stop()
             throw error
         }
         let connection = NodeConnection(single.endpoint(of: 0))
-        var result = Answer.failed("there is nothing to import")
+        var result = OperationResult.failed("there is nothing to import")
         let memories = export["memories"]?.arrayValue ?? []
         for start in stride(from: 0, to: memories.count, by: importMax) {
             let part = JSONValue.array(Array(memories[start..<min(memories.count, start + importMax)]))
@@ -95,14 +95,14 @@ public struct BackupWorkload: Workload {
         return result
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
-        var judgement = Judgement("restore")
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
+        var judgement = CheckResult("restore")
         for call in calls where call.function == "restore" && call.outcome == .ok {
-            judgement.fact("memories", call.output.arrayValue?.count ?? 0)
+            judgement.addStatistic("memories", call.output.arrayValue?.count ?? 0)
             let (exported, restored) = (call.input.arrayValue ?? [], call.output.arrayValue ?? [])
             let (wanted, found) = (Set(exported), Set(restored))
             if wanted != found || exported.count != restored.count {
-                judgement.violated(
+                judgement.addViolation(
                     "the restored copy lacks \(wanted.subtracting(found).count) memories "
                         + "and has \(found.subtracting(wanted).count) others; "
                         + "exported \(exported.count), restored \(restored.count)",
@@ -110,8 +110,8 @@ public struct BackupWorkload: Workload {
             }
         }
         if !calls.contains(where: { $0.function == "restore" && $0.outcome == .ok }) {
-            judgement.doubt("no export was restored")
+            judgement.markUnknown("no export was restored")
         }
-        return [SetJudge.judge(calls.filter { $0.function != "restore" }), judgement]
+        return [SetChecker.check(calls.filter { $0.function != "restore" }), judgement]
     }
 }

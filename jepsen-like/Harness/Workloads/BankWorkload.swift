@@ -19,7 +19,7 @@ public struct BankWorkload: Workload {
     private static let repeatable = 500
 
     public init() {}
-    public func problem(with database: any Database) -> String? { needsMneme(database) }
+    public func unsupportedReason(with database: any Database) -> String? { needsMneme(database) }
 
     private static var initial: [String: Int] {
         Dictionary(uniqueKeysWithValues: (0..<accounts).map { ("a\($0)", initialBalance) })
@@ -38,18 +38,18 @@ public struct BankWorkload: Workload {
     }
 
     public func step(_ worker: inout Worker) async {
-        if worker.dice.chance(1, of: 3) { return await Self.read(&worker) }
-        if worker.dice.chance(1, of: 6), let sent = worker.bed.recent("sent", among: Self.repeatable, &worker.dice) {
+        if worker.rng.chance(1, of: 3) { return await Self.read(&worker) }
+        if worker.rng.chance(1, of: 6), let sent = worker.bed.recent("sent", among: Self.repeatable, &worker.rng) {
             return await Self.sendAgain(sent, &worker)
         }
-        let from = Int.random(in: 0..<Self.accounts, using: &worker.dice)
-        let to = (from + Int.random(in: 1..<Self.accounts, using: &worker.dice)) % Self.accounts
-        let amount = Int.random(in: 1...5, using: &worker.dice)
+        let from = Int.random(in: 0..<Self.accounts, using: &worker.rng)
+        let to = (from + Int.random(in: 1..<Self.accounts, using: &worker.rng)) % Self.accounts
+        let amount = Int.random(in: 1...5, using: &worker.rng)
         let order: JSONValue = [
             "from": .string("a\(from)"), "to": .string("a\(to)"), "amount": .integer(Int64(amount)),
         ]
-        let (sender, nodeIndex) = (worker, worker.nextPlace())
-        await worker.perform("transfer", order, at: nodeIndex, shown: { _ in .null }) { connection in
+        let (sender, nodeIndex) = (worker, worker.nextNode())
+        await worker.perform("transfer", order, at: nodeIndex, summarize: { _ in .null }) { connection in
             for _ in 0..<Self.attemptsMax {
                 let found = await Self.balances(sender.bed, connection)
                 guard case .ok(let balances, let version, _) = found else { return found }
@@ -87,7 +87,7 @@ public struct BankWorkload: Workload {
 
     private static func sendAgain(_ sent: JSONValue, _ worker: inout Worker) async {
         let request = request(sent, worker.bed)
-        let nodeIndex = Int.random(in: 0..<worker.bed.database.founderCount, using: &worker.dice)
+        let nodeIndex = Int.random(in: 0..<worker.bed.database.initialMemberCount, using: &worker.rng)
         await worker.perform("again", sent["answer"] ?? .null, at: nodeIndex) {
             let result = await MnemeDatabase.send(request, on: $0)
             guard case .ok(_, let version, let index) = result else { return result }
@@ -100,7 +100,7 @@ public struct BankWorkload: Workload {
     }
 
     /// Reads the balances. A successful result includes the version of the memory that holds them.
-    private static func balances(_ bed: TestBed, _ connection: NodeConnection) async -> Answer {
+    private static func balances(_ bed: TestBed, _ connection: NodeConnection) async -> OperationResult {
         let result = await MnemeDatabase.read(ClientRequest(method: "GET", target: target(bed)), on: connection)
         guard case .ok(let body, let version, let index) = result else { return result }
         guard let text = body["memory"]?["content"]?.stringValue, let balances = JSONValue(bytes: Array(text.utf8))
@@ -117,7 +117,7 @@ public struct BankWorkload: Workload {
 
     public func finish(_ worker: inout Worker) async { await Self.read(&worker) }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
-        [BankJudge.judge(calls, initial: Self.initial), RepeatJudge.judge(calls)]
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
+        [BankChecker.check(calls, initial: Self.initial), RepeatChecker.check(calls)]
     }
 }

@@ -17,19 +17,19 @@ public struct ClaimWorkload: Workload {
         let number = worker.bed.uniqueNumber()
         // A claim with an unknown outcome may never be released, so the workload keeps moving on to new tasks.
         let generation = number / (Self.tasksAtOnce * Self.claimsPerTask)
-        let key = "t\(generation * Self.tasksAtOnce + Int.random(in: 0..<Self.tasksAtOnce, using: &worker.dice))"
+        let key = "t\(generation * Self.tasksAtOnce + Int.random(in: 0..<Self.tasksAtOnce, using: &worker.rng))"
         let (database, owner) = (worker.bed.database, JSONValue.string("owner \(number)"))
         guard case .ok(let holder, let version, _) = await RegisterWorkload.read(key, at: worker.home, &worker),
             holder.isNull || holder == "free"
         else { return }
         let claimed = await worker.perform(
-            "cas", key: key, [holder, owner], at: worker.home, shown: { _ in [holder, owner] }
+            "cas", key: key, [holder, owner], at: worker.home, summarize: { _ in [holder, owner] }
         ) {
             await database.perform(.write(key, owner, version.map { .version($0) } ?? .absent), on: $0)
         }
         guard case .ok(_, let version, _) = claimed, let version else { return }
-        await pause(worker.dice.wait(meanMilliseconds: 15))
-        await worker.perform("cas", key: key, [owner, "free"], at: worker.home, shown: { _ in [owner, "free"] }) {
+        await pause(worker.rng.exponentialDelay(meanMilliseconds: 15))
+        await worker.perform("cas", key: key, [owner, "free"], at: worker.home, summarize: { _ in [owner, "free"] }) {
             await database.perform(.write(key, "free", .version(version)), on: $0)
         }
     }
@@ -41,7 +41,7 @@ public struct ClaimWorkload: Workload {
         }
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
-        [ClaimJudge.judge(calls), RegisterJudge.judge(calls, limits: limits)]
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
+        [ClaimChecker.check(calls), RegisterHistoryChecker.check(calls, limits: limits)]
     }
 }

@@ -12,11 +12,11 @@ public struct CounterWorkload: Workload {
     public init() {}
 
     public func step(_ worker: inout Worker) async {
-        let key = "c\(Int.random(in: 0..<Self.counters, using: &worker.dice))"
-        if worker.dice.chance(1, of: 2) { return await Self.read(key, &worker) }
-        let amount = Int64.random(in: 1...5, using: &worker.dice)
+        let key = "c\(Int.random(in: 0..<Self.counters, using: &worker.rng))"
+        if worker.rng.chance(1, of: 2) { return await Self.read(key, &worker) }
+        let amount = Int64.random(in: 1...5, using: &worker.rng)
         let database = worker.bed.database
-        await worker.perform("add", key: key, .integer(amount), shown: { _ in .null }) { connection in
+        await worker.perform("add", key: key, .integer(amount), summarize: { _ in .null }) { connection in
             for _ in 0..<Self.attemptsMax {
                 let found = await database.perform(.read(key), on: connection)
                 guard case .ok(let value, let version, _) = found else { return found }
@@ -32,7 +32,7 @@ public struct CounterWorkload: Workload {
 
     private static func read(_ key: String, _ worker: inout Worker) async {
         let database = worker.bed.database
-        await worker.perform("read", key: key, shown: { $0.isNull ? 0 : $0 }) {
+        await worker.perform("read", key: key, summarize: { $0.isNull ? 0 : $0 }) {
             await database.perform(.read(key), on: $0)
         }
     }
@@ -41,5 +41,5 @@ public struct CounterWorkload: Workload {
         for counter in 0..<Self.counters { await Self.read("c\(counter)", &worker) }
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] { [CounterJudge.judge(calls)] }
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] { [CounterChecker.check(calls)] }
 }

@@ -11,31 +11,32 @@ public struct ExpiryWorkload: Workload {
         "memories have TTLs of a few seconds; none may disappear early or stay visible after it expires"
 
     public init() {}
-    public func problem(with database: any Database) -> String? { needsMneme(database) }
+    public func unsupportedReason(with database: any Database) -> String? { needsMneme(database) }
 
     public func step(_ worker: inout Worker) async {
-        guard !worker.dice.chance(1, of: 3), let id = worker.bed.recent("mortals", among: 60, &worker.dice) else {
-            let seconds = Int64.random(in: 2...6, using: &worker.dice)
+        guard !worker.rng.chance(1, of: 3), let id = worker.bed.recent("mortals", among: 60, &worker.rng) else {
+            let seconds = Int64.random(in: 2...6, using: &worker.rng)
             let body: JSONValue = [
                 "title": .string("mortal \(worker.bed.uniqueNumber())"), "content": "for a while",
                 "namespace": "mortals", "ttl_secs": .integer(seconds),
             ]
-            let result = await worker.perform("store", ["seconds": .integer(seconds)], shown: { $0["id"] ?? .null }) {
+            let result = await worker.perform("store", ["seconds": .integer(seconds)], summarize: { $0["id"] ?? .null })
+            {
                 await MnemeDatabase.send(.post("/api/v1/memories", body), on: $0)
             }
             if case .ok(let body, _, _) = result, let id = body["id"] { worker.bed.remember("mortals", id) }
             return
         }
-        await Self.look(id, &worker)
+        await Self.checkVisibility(id, &worker)
     }
 
-    private static func look(_ id: JSONValue, _ worker: inout Worker) async {
+    private static func checkVisibility(_ id: JSONValue, _ worker: inout Worker) async {
         // Use a list, which leaves out expired memories. A read by id returns them until they are garbage-collected.
         let target = "/api/v1/memories?limit=1000&namespace=mortals"
         let isThere = { (body: JSONValue) -> JSONValue in
             .bool((body["memories"]?.arrayValue ?? []).contains { $0["id"] == id })
         }
-        await worker.perform("look", id, shown: isThere) {
+        await worker.perform("look", id, summarize: isThere) {
             await MnemeDatabase.read(ClientRequest(method: "GET", target: target), on: $0)
         }
     }
@@ -43,8 +44,8 @@ public struct ExpiryWorkload: Workload {
     public func finish(_ worker: inout Worker) async {
         // The oldest memories expired long ago, and the newest may still be live.
         let ids = worker.bed.remembered("mortals")
-        for id in ids.prefix(15) + ids.suffix(15) { await Self.look(id, &worker) }
+        for id in ids.prefix(15) + ids.suffix(15) { await Self.checkVisibility(id, &worker) }
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] { [ExpiryJudge.judge(calls)] }
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] { [ExpiryChecker.check(calls)] }
 }

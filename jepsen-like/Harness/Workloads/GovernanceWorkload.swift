@@ -15,7 +15,7 @@ public struct GovernanceWorkload: Workload {
     private static let readingsMax = 20
 
     public init() {}
-    public func problem(with database: any Database) -> String? { needsMneme(database) }
+    public func unsupportedReason(with database: any Database) -> String? { needsMneme(database) }
 
     public func prepare(_ bed: TestBed) async throws(HarnessError) {
         let policy: JSONValue = [
@@ -33,35 +33,35 @@ public struct GovernanceWorkload: Workload {
 
     public func step(_ worker: inout Worker) async {
         let bed = worker.bed
-        guard !worker.dice.chance(1, of: 3), let pending = bed.recent("pending", among: 6, &worker.dice) else {
+        guard !worker.rng.chance(1, of: 3), let pending = bed.recent("pending", among: 6, &worker.rng) else {
             let title = "plan \(bed.uniqueNumber())"
             let request = ClientRequest.post(
                 "/api/v1/memories",
                 ["title": .string(title), "content": "to be approved", "namespace": .string(Self.namespace)],
                 headers: [.init("X-Agent-Id", "fay")])
             let shown = { (body: JSONValue) -> JSONValue in ["pending": body["pending_id"] ?? .null] }
-            let result = await worker.perform("propose", ["title": .string(title)], shown: shown) {
+            let result = await worker.perform("propose", ["title": .string(title)], summarize: shown) {
                 await MnemeDatabase.send(request, on: $0)
             }
             if case .ok(let body, _, _) = result, let id = body["pending_id"] { bed.remember("pending", id) }
             return
         }
-        let decision = worker.dice.chance(1, of: 8) ? "reject" : "approve"
-        let agents = Self.agents.shuffled(using: &worker.dice)
+        let decision = worker.rng.chance(1, of: 8) ? "reject" : "approve"
+        let agents = Self.agents.shuffled(using: &worker.rng)
         let result = await Self.vote(decision, on: pending, by: agents[0], &worker)
         // Late approvals from agents that are unaware of the decision must not execute the action again.
-        guard case .ok(let body, _, _) = result, body["executed"] == true, worker.dice.chance(1, of: 2) else { return }
+        guard case .ok(let body, _, _) = result, body["executed"] == true, worker.rng.chance(1, of: 2) else { return }
         for agent in agents.prefix(3) { await Self.vote("approve", on: pending, by: agent, &worker) }
     }
 
     @discardableResult
     private static func vote(
         _ decision: String, on pending: JSONValue, by agent: String, _ worker: inout Worker
-    ) async -> Answer {
+    ) async -> OperationResult {
         let request = ClientRequest.post(
             "/api/v1/pending/\(pending.stringValue ?? "")/\(decision)", [:], headers: [.init("X-Agent-Id", agent)])
         return await worker.perform(
-            decision, ["pending": pending, "agent": .string(agent)], shown: Self.decision
+            decision, ["pending": pending, "agent": .string(agent)], summarize: Self.decision
         ) {
             await MnemeDatabase.send(request, on: $0)
         }
@@ -85,7 +85,9 @@ public struct GovernanceWorkload: Workload {
 
     /// Reads the proposals and the memories as a consistent pair. A vote that got no response may still take effect, so
     /// the proposals are read before and after the memories until they are unchanged.
-    static func outcome(proposals: () async -> Answer, memories: () async -> Answer) async -> Answer {
+    static func outcome(
+        proposals: () async -> OperationResult, memories: () async -> OperationResult
+    ) async -> OperationResult {
         var last = await proposals()
         for _ in 1..<readingsMax {
             guard case .ok(let before, _, _) = last else { return last }
@@ -119,7 +121,7 @@ public struct GovernanceWorkload: Workload {
         )
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
-        [GovernanceJudge.judge(calls, quorum: Self.quorum, nodes: Set(calls.compactMap(\.node)).count)]
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
+        [GovernanceChecker.check(calls, quorum: Self.quorum, nodes: Set(calls.compactMap(\.node)).count)]
     }
 }

@@ -57,19 +57,19 @@ private final class HookHandler: ChannelInboundHandler {
             body = ByteBuffer()
         case .body(var part): body.writeBuffer(&part)
         case .end:
-            note()
+            recordDelivery()
             let headers = HTTPHeaders([("content-length", "0")])
             context.write(wrapOutboundOut(.head(.init(version: .http1_1, status: .ok, headers: headers))), promise: nil)
             context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
         }
     }
 
-    private func note() {
+    private func recordDelivery() {
         // A body that is not JSON is recorded as an event without a memory, which the checker then reports.
         let memory = JSONValue(bytes: Array(body.readableBytesView))?["memory_id"] ?? .null
         let value: JSONValue = [
             "watcher": .string(name), "memory": memory, "delivery": delivery.map { .string($0) } ?? .null,
         ]
-        recorder.note(arrival: Event(process: process, nanoseconds: 0, kind: .ok, function: "event", value: value))
+        recorder.record(arrival: Event(process: process, nanoseconds: 0, kind: .ok, function: "event", value: value))
     }
 }

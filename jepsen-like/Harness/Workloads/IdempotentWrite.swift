@@ -17,12 +17,12 @@ extension Worker {
     }
 
     /// - Returns: The first definite result, or the last unknown one.
-    func sendUntilKnown(_ request: ClientRequest, from nodeIndex: Int) async -> Answer {
+    func sendUntilKnown(_ request: ClientRequest, from nodeIndex: Int) async -> OperationResult {
         var request = request
         if request.idempotencyKey == nil { request.idempotencyKey = freshKey() }
         var mayHaveHappened: String?
         for attempt in 0..<Worker.attemptsMax {
-            let next = (nodeIndex + attempt) % bed.database.founderCount
+            let next = (nodeIndex + attempt) % bed.database.initialMemberCount
             let result = await MnemeDatabase.send(request, on: NodeConnection(bed.database.endpoint(of: next)))
             switch result {
             case .ok, .mismatch: return result

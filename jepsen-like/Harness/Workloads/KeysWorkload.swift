@@ -8,16 +8,16 @@ public struct KeysWorkload: Workload {
     public let name = "keys"
     public let summary = "a key must work on every node once it is created, and on none once it is revoked or rotated"
 
-    private static let ended = "ended keys"
+    private static let revokedKind = "ended keys"
 
     public init() {}
 
-    public func problem(with database: any Database) -> String? { needsMneme(database) }
-    public func prepare(_ bed: TestBed) async throws(HarnessError) { try await IssuedKey.makeFirst(bed) }
+    public func unsupportedReason(with database: any Database) -> String? { needsMneme(database) }
+    public func prepare(_ bed: TestBed) async throws(HarnessError) { try await IssuedKey.createAdministrator(bed) }
 
     public func step(_ worker: inout Worker) async {
         // Retry an old key, because nodes may have restarted or installed a snapshot since it was revoked.
-        if let old = IssuedKey(worker.bed.recent(Self.ended, among: 1_000, &worker.dice)) {
+        if let old = IssuedKey(worker.bed.recent(Self.revokedKind, among: 1_000, &worker.rng)) {
             await worker.expect(401, "ended", old.store("late", in: "keys"))
         }
         let agent = "agent-\(worker.bed.uniqueNumber())"
@@ -25,19 +25,19 @@ public struct KeysWorkload: Workload {
             let key = await worker.issueKey(for: agent, [IssuedKey.grant("write", "keys")], by: root)
         else { return }
         await Self.use(key, isValid: true, &worker)
-        let (path, rotates) = ("\(IssuedKey.path)/\(key.id)", worker.dice.chance(1, of: 2))
+        let (path, rotates) = ("\(IssuedKey.path)/\(key.id)", worker.rng.chance(1, of: 2))
         let ending = rotates ? root.request("POST", path + "/rotate") : root.request("DELETE", path)
         guard let result = await worker.expect(rotates ? 201 : 200, "allowed", ending) else { return }
         await Self.use(key, isValid: false, &worker)
-        worker.bed.remember(Self.ended, ["id": .string(key.id), "secret": .string(key.secret)])
+        worker.bed.remember(Self.revokedKind, ["id": .string(key.id), "secret": .string(key.secret)])
         guard let next = IssuedKey(result) else { return }
         await Self.use(next, isValid: true, &worker)
         await worker.expect(200, "allowed", root.request("DELETE", "\(IssuedKey.path)/\(next.id)"))
     }
 
     private static func use(_ key: IssuedKey, isValid: Bool, _ worker: inout Worker) async {
-        for nodeIndex in (0..<worker.bed.database.founderCount).shuffled(using: &worker.dice) {
-            let reads = worker.dice.chance(1, of: 2)
+        for nodeIndex in (0..<worker.bed.database.initialMemberCount).shuffled(using: &worker.rng) {
+            let reads = worker.rng.chance(1, of: 2)
             let request =
                 reads
                 ? key.request("GET", "/api/v1/memories?limit=1") : key.store(isValid ? "in time" : "late", in: "keys")
@@ -54,7 +54,7 @@ public struct KeysWorkload: Workload {
         }
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
-        [KeptPromiseJudge.judge(calls, promises: ["valid", "ended", "unwritten"])]
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
+        [KeptPromiseChecker.check(calls, promises: ["valid", "ended", "unwritten"])]
     }
 }

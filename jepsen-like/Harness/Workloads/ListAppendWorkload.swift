@@ -18,12 +18,12 @@ public struct ListAppendWorkload: Workload {
     public func step(_ worker: inout Worker) async {
         let number = worker.bed.uniqueNumber()
         let generation = number / (Self.documentsAtOnce * Self.transactionsPerDocument)
-        let document = generation * Self.documentsAtOnce + Int.random(in: 0..<Self.documentsAtOnce, using: &worker.dice)
+        let document = generation * Self.documentsAtOnce + Int.random(in: 0..<Self.documentsAtOnce, using: &worker.rng)
         var steps: [JSONValue] = []
-        for part in 0..<Int.random(in: 1...4, using: &worker.dice) {
-            let list = "l\(document)-\(Int.random(in: 0..<Self.listsPerDocument, using: &worker.dice))"
+        for part in 0..<Int.random(in: 1...4, using: &worker.rng) {
+            let list = "l\(document)-\(Int.random(in: 0..<Self.listsPerDocument, using: &worker.rng))"
             steps.append(
-                worker.dice.chance(1, of: 2)
+                worker.rng.chance(1, of: 2)
                     ? ["append", .string(list), .integer(Int64(number * 4 + part))] : ["r", .string(list), .null])
         }
         await Self.run(steps, document: "d\(document)", &worker)
@@ -74,5 +74,7 @@ public struct ListAppendWorkload: Workload {
         }
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] { [ListAppendJudge.judge(calls)] }
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
+        [ListAppendChecker.check(calls)]
+    }
 }

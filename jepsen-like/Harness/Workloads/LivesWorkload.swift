@@ -15,60 +15,60 @@ public struct LivesWorkload: Workload {
     private static let namespace = "lives"
     private static let kind = "lives"
     /// TTLs of an hour, a day, a month and a year.
-    private static let lives: [Int64] = [3_600, 86_400, 2_592_000, 31_536_000]
+    private static let ttls: [Int64] = [3_600, 86_400, 2_592_000, 31_536_000]
     /// Allows for clock skew, because nodes whose clocks differ by up to ten seconds each use their own.
     private static let toleranceSeconds: Int64 = 30
 
     public init() {}
-    public func problem(with database: any Database) -> String? { needsMneme(database) }
+    public func unsupportedReason(with database: any Database) -> String? { needsMneme(database) }
 
     public func step(_ worker: inout Worker) async {
-        let draw = Int.random(in: 0..<20, using: &worker.dice)
+        let draw = Int.random(in: 0..<20, using: &worker.rng)
         // Pick among only a few memories, so that some are recalled often enough to be promoted.
-        guard draw > 3, let memory = worker.bed.recent(Self.kind, among: 12, &worker.dice) else {
-            return draw == 0 ? await Self.revive(&worker) : await Self.begin(&worker)
+        guard draw > 3, let memory = worker.bed.recent(Self.kind, among: 12, &worker.rng) else {
+            return draw == 0 ? await Self.reimportExpired(&worker) : await Self.store(&worker)
         }
-        if draw < 14 { await Self.recall(memory, &worker) } else { await Self.look(memory, &worker) }
+        if draw < 14 { await Self.recall(memory, &worker) } else { await Self.checkExpiry(memory, &worker) }
     }
 
-    private static func begin(_ worker: inout Worker) async {
+    private static func store(_ worker: inout Worker) async {
         let number = worker.bed.uniqueNumber()
-        let (word, isShort) = (MemoryWorkload.word(number), worker.dice.chance(1, of: 2))
+        let (word, isShort) = (MemoryWorkload.word(number), worker.rng.chance(1, of: 2))
         // Recalls do not change an explicit expiry, so half of the memories use their tier's default TTL.
-        let isExplicit = worker.dice.chance(1, of: 2)
+        let isExplicit = worker.rng.chance(1, of: 2)
         let defaultTTL: Int64 = isShort ? 21_600 : 604_800
-        let seconds = isExplicit ? worker.dice.pick(lives) : defaultTTL
+        let seconds = isExplicit ? worker.rng.pick(ttls) : defaultTTL
         let body: JSONValue = [
             "title": .string("life \(number)"), "content": .string("there is a \(word) in it"),
             "namespace": .string(namespace), "tier": isShort ? "short" : "mid",
             "ttl_secs": isExplicit ? .integer(seconds) : .null,
         ]
         let promised = UnixSeconds.now + seconds - toleranceSeconds
-        guard let id = await worker.tell("store", .post("/api/v1/memories", body))?["id"] else { return }
-        await look(["id": id, "word": .string(word), "end": .integer(promised)], &worker)
+        guard let id = await worker.writeStep("store", .post("/api/v1/memories", body))?["id"] else { return }
+        await checkExpiry(["id": id, "word": .string(word), "end": .integer(promised)], &worker)
     }
 
     /// Expires a memory, then imports one with the same title before the first is garbage-collected.
-    private static func revive(_ worker: inout Worker) async {
+    private static func reimportExpired(_ worker: inout Worker) async {
         let number = worker.bed.uniqueNumber()
         let (word, title) = (MemoryWorkload.word(number), JSONValue.string("life \(number)"))
         let memories = "/api/v1/memories"
         let first = ClientRequest.post(
             memories, ["title": title, "content": "the first", "namespace": .string(namespace), "tier": "short"])
-        guard let id = await worker.tell("store", first)?["id"] else { return }
+        guard let id = await worker.writeStep("store", first)?["id"] else { return }
         let end = ClientRequest.with(
             "PUT", "\(memories)/\(id.stringValue ?? "")", ["expires_at": "2001-01-01T00:00:00Z"])
-        guard await worker.tell("end", end) != nil else { return }
+        guard await worker.writeStep("end", end) != nil else { return }
         let now = JSONValue.string(UnixSeconds.text(UnixSeconds.now))
         let row: JSONValue = [
             "id": id, "title": title, "content": .string("there is a \(word) in it"), "namespace": .string(namespace),
             "created_at": now, "updated_at": now,
         ]
         let second = ClientRequest.post("/api/v1/import", ["memories": [row]])
-        guard await worker.tell("import", second) != nil else { return }
+        guard await worker.writeStep("import", second) != nil else { return }
         let tracked: JSONValue = ["id": id, "word": .string(word), "end": .null]
         await recall(tracked, as: "import", &worker)
-        await look(tracked, &worker)
+        await checkExpiry(tracked, &worker)
     }
 
     /// Checks that a recall finds the memory. A recall does not return expired memories.
@@ -76,14 +76,14 @@ public struct LivesWorkload: Workload {
         let (id, word) = (tracked["id"] ?? .null, tracked["word"]?.stringValue ?? "")
         let input: JSONValue = ["promise": promise, "id": id, "expects": ["found": true]]
         let target = "/api/v1/recall?context=\(word)&namespace=\(namespace)&limit=5"
-        await worker.look("recall", target, input) { body in
+        await worker.readStep("recall", target, input) { body in
             ["found": .bool((body["memories"]?.arrayValue ?? []).contains { $0["id"] == id })]
         }
     }
 
     /// Checks that the memory's expiry has not moved earlier and that its ETag is unchanged, so that conditional writes
     /// still succeed.
-    private static func look(_ tracked: JSONValue, _ worker: inout Worker) async {
+    private static func checkExpiry(_ tracked: JSONValue, _ worker: inout Worker) async {
         let id = tracked["id"] ?? .null
         var expected = JSONObject([("there", true)])
         if let version = tracked["etag"] { expected["etag"] = version }
@@ -97,7 +97,9 @@ public struct LivesWorkload: Workload {
                 "end": UnixSeconds.value(memory["expires_at"]),
             ]
         }
-        guard let body = await worker.look("look", "/api/v1/memories/\(id.stringValue ?? "")", input, shown: shown)
+        guard
+            let body = await worker.readStep(
+                "look", "/api/v1/memories/\(id.stringValue ?? "")", input, summarize: shown)
         else { return }
         let seen = shown(body)
         guard seen["there"] == true, tracked["etag"] == nil || seen["end"] != tracked["end"] else { return }
@@ -110,16 +112,16 @@ public struct LivesWorkload: Workload {
     }
 
     public func finish(_ worker: inout Worker) async {
-        await Self.revive(&worker)
+        await Self.reimportExpired(&worker)
         let lives = worker.bed.remembered(Self.kind)
         // Send the same queries to every node.
-        for tracked in MemoryWorkload.lastOnes(lives) {
+        for tracked in MemoryWorkload.finalSample(lives) {
             await Self.recall(tracked, &worker)
-            await Self.look(tracked, &worker)
+            await Self.checkExpiry(tracked, &worker)
         }
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
-        [KeptPromiseJudge.judge(calls, promises: ["life", "end", "import"])]
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
+        [KeptPromiseChecker.check(calls, promises: ["life", "end", "import"])]
     }
 }

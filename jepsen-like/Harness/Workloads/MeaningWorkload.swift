@@ -13,31 +13,31 @@ public struct MeaningWorkload: Workload {
     public let name = "meaning"
     public let summary = "memories are recalled by vector search alone through all nodes; needs --model"
     private static let hitsMax = 20
-    private static let lastQuestions = 120
+    private static let finalQueryCount = 120
 
     public init() {}
-    public func problem(with database: any Database) -> String? {
+    public func unsupportedReason(with database: any Database) -> String? {
         if let problem = needsMneme(database) { return problem }
         guard let mneme = database as? MnemeDatabase, mneme.options.modelDirectory == nil else { return nil }
         return "\(name) needs an embedding model: pass its directory with --model"
     }
 
     public func step(_ worker: inout Worker) async {
-        let draw = Int.random(in: 0..<10, using: &worker.dice)
-        guard draw >= 3, let stored = worker.bed.recent("told", among: 60, &worker.dice) else {
+        let draw = Int.random(in: 0..<10, using: &worker.rng)
+        guard draw >= 3, let stored = worker.bed.recent("told", among: 60, &worker.rng) else {
             return await Self.store(&worker)
         }
         switch draw {
         case 3:
             let id = stored["id"] ?? .null
-            await worker.perform("delete", id, shown: { _ in .null }) {
+            await worker.perform("delete", id, summarize: { _ in .null }) {
                 await MnemeDatabase.send(
                     ClientRequest(method: "DELETE", target: "/api/v1/memories/\(id.stringValue ?? "")"), on: $0)
             }
-        case 4..<7: await Self.ask(stored, isKnown: false, &worker)
+        case 4..<7: await Self.recall(stored, isKnown: false, &worker)
         default:
-            guard let found = worker.bed.recent("found", among: 400, &worker.dice) else { return }
-            await Self.ask(found, isKnown: true, &worker)
+            guard let found = worker.bed.recent("found", among: 400, &worker.rng) else { return }
+            await Self.recall(found, isKnown: true, &worker)
         }
     }
 
@@ -47,17 +47,17 @@ public struct MeaningWorkload: Workload {
             "title": .string(text.title), "content": .string(text.content), "namespace": "meant",
         ]
         let result = await worker.perform(
-            "store", ["title": .string(text.title)], shown: { ["id": $0["id"] ?? .null] }
+            "store", ["title": .string(text.title)], summarize: { ["id": $0["id"] ?? .null] }
         ) {
             await MnemeDatabase.send(.post("/api/v1/memories", body), on: $0)
         }
         if case .ok(let body, _, _) = result, let id = body["id"] {
-            worker.bed.remember("told", ["id": id, "text": .string(text.whole)])
+            worker.bed.remember("told", ["id": id, "text": .string(text.embeddedText)])
         }
     }
 
     /// - Parameter isKnown: Whether a client has already found the memory, in which case this recall must find it too.
-    private static func ask(_ memory: JSONValue, isKnown: Bool, _ worker: inout Worker) async {
+    private static func recall(_ memory: JSONValue, isKnown: Bool, _ worker: inout Worker) async {
         guard let id = memory["id"], let text = memory["text"] else { return }
         var query = QueryString()
         query.add("ranking", "vector")
@@ -69,7 +69,7 @@ public struct MeaningWorkload: Workload {
             .array((body["memories"]?.arrayValue ?? []).compactMap { $0["id"] })
         }
         let result = await worker.perform(
-            "recall", ["query": text, "expects": isKnown ? [id] : []], shown: ids
+            "recall", ["query": text, "expects": isKnown ? [id] : []], summarize: ids
         ) {
             await MnemeDatabase.read(ClientRequest(method: "GET", target: target), on: $0)
         }
@@ -81,11 +81,11 @@ public struct MeaningWorkload: Workload {
     /// installed.
     public func finish(_ worker: inout Worker) async {
         let found = worker.bed.remembered("found")
-        let distance = max(1, found.count / Self.lastQuestions)
+        let distance = max(1, found.count / Self.finalQueryCount)
         for position in stride(from: 0, to: found.count, by: distance) {
-            await Self.ask(found[position], isKnown: true, &worker)
+            await Self.recall(found[position], isKnown: true, &worker)
         }
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] { [MemoryJudge.judge(calls)] }
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] { [MemoryChecker.check(calls)] }
 }

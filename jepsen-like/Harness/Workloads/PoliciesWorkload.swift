@@ -17,7 +17,7 @@ public struct PoliciesWorkload: Workload {
     private static let policy: JSONValue = ["governance": ["write": "approve", "delete": "approve"]]
 
     public init() {}
-    public func problem(with database: any Database) -> String? { needsMneme(database) }
+    public func unsupportedReason(with database: any Database) -> String? { needsMneme(database) }
 
     public func prepare(_ bed: TestBed) async throws(HarnessError) {
         let connection = NodeConnection(bed.database.endpoint(of: 0))
@@ -45,19 +45,19 @@ public struct PoliciesWorkload: Workload {
 
     public func step(_ worker: inout Worker) async {
         let number = worker.bed.uniqueNumber()
-        switch Int.random(in: 0..<12, using: &worker.dice) {
+        switch Int.random(in: 0..<12, using: &worker.rng) {
         case 0..<4: await Self.store(number, &worker)
         case 4..<6: await Self.storeMany(number, &worker)
         case 6: await Self.move(number, &worker)
-        case 7: await Self.end(number, &worker)
+        case 7: await Self.setAndClearPolicy(number, &worker)
         case 8:
-            await worker.tell(
+            await worker.writeStep(
                 "say-again", .post(Self.memories, Self.rules(of: Self.namespaces[1], "said again, \(number)")))
         case 9:
             let id = worker.bed.remembered("rules").last?.stringValue ?? ""
             let request = ClientRequest.with(
                 "PUT", "\(Self.memories)/\(id)", ["metadata": ["mood": .integer(Int64(number))]])
-            await worker.tell("change-rules", request)
+            await worker.writeStep("change-rules", request)
         default: await Self.read(&worker)
         }
     }
@@ -72,41 +72,41 @@ public struct PoliciesWorkload: Workload {
 
     private static func store(_ number: Int, _ worker: inout Worker) async {
         let promise: JSONValue = ["promise": "store", "expects": ["status": "pending"]]
-        await worker.tell("store", .post(memories, memory(number)), promise) { ["status": $0["status"] ?? .null] }
+        await worker.writeStep("store", .post(memories, memory(number)), promise) { ["status": $0["status"] ?? .null] }
     }
 
     private static func storeMany(_ number: Int, _ worker: inout Worker) async {
         let promise: JSONValue = ["promise": "bulk", "expects": ["created": 1]]
         let rows: JSONValue = [memory(number), memory(number, in: "open")]
-        await worker.tell("bulk", .post("\(memories)/bulk", rows), promise) { ["created": $0["created"] ?? .null] }
+        await worker.writeStep("bulk", .post("\(memories)/bulk", rows), promise) { ["created": $0["created"] ?? .null] }
     }
 
     private static func move(_ number: Int, _ worker: inout Worker) async {
-        guard let id = await worker.tell("store", .post(memories, memory(number, in: "open")))?["id"]?.stringValue
+        guard let id = await worker.writeStep("store", .post(memories, memory(number, in: "open")))?["id"]?.stringValue
         else { return }
         let promise: JSONValue = ["promise": "move", "expects": ["is_refused": true]]
         let move = ClientRequest.with("PUT", "\(memories)/\(id)", ["namespace": .string(namespaces[number % 2])])
-        await worker.tell("move", move, promise) { ["is_refused": .bool($0["refused"] != nil)] }
+        await worker.writeStep("move", move, promise) { ["is_refused": .bool($0["refused"] != nil)] }
     }
 
     /// Sets a policy on a new namespace, clears it, and checks that it applies only while it is set.
-    private static func end(_ number: Int, _ worker: inout Worker) async {
+    private static func setAndClearPolicy(_ number: Int, _ worker: inout Worker) async {
         let namespace = "guarded-\(number)"
         let standard = "/api/v1/namespaces/\(namespace)/standard"
         let request = ClientRequest.post(memories, memory(number, in: namespace))
-        guard await worker.tell("set-policy", .post(standard, policy)) != nil else { return }
+        guard await worker.writeStep("set-policy", .post(standard, policy)) != nil else { return }
         let closed: JSONValue = ["promise": "store", "expects": ["status": "pending"]]
-        guard await worker.tell("store", request, closed, shown: { ["status": $0["status"] ?? .null] }) != nil,
-            await worker.tell("end-policy", ClientRequest(method: "DELETE", target: standard)) != nil
+        guard await worker.writeStep("store", request, closed, summarize: { ["status": $0["status"] ?? .null] }) != nil,
+            await worker.writeStep("end-policy", ClientRequest(method: "DELETE", target: standard)) != nil
         else { return }
         let promise: JSONValue = ["promise": "ended", "expects": ["is_stored": true]]
-        await worker.tell("store", request, promise) { ["is_stored": .bool($0["id"] != nil)] }
+        await worker.writeStep("store", request, promise) { ["is_stored": .bool($0["id"] != nil)] }
     }
 
     private static func read(_ worker: inout Worker) async {
-        let namespace = worker.dice.pick(namespaces)
+        let namespace = worker.rng.pick(namespaces)
         let promise: JSONValue = ["promise": "shown", "expects": ["write": "approve", "delete": "approve"]]
-        await worker.look("read-policy", "/api/v1/namespaces/\(namespace)/standard", promise) { body in
+        await worker.readStep("read-policy", "/api/v1/namespaces/\(namespace)/standard", promise) { body in
             ["write": body["governance"]?["write"] ?? .null, "delete": body["governance"]?["delete"] ?? .null]
         }
     }
@@ -117,19 +117,19 @@ public struct PoliciesWorkload: Workload {
             await Self.store(number, &worker)
             await Self.storeMany(number, &worker)
             await Self.move(worker.bed.uniqueNumber(), &worker)
-            await Self.end(number, &worker)
+            await Self.setAndClearPolicy(number, &worker)
             await Self.read(&worker)
         }
         // The namespaces must still be empty, whichever write paths were tried.
         for namespace in Self.namespaces {
             let promise: JSONValue = ["promise": "closed", "expects": ["memories": 0], "of": .string(namespace)]
-            await worker.look("list", "\(Self.memories)?namespace=\(namespace)&limit=10", promise) { body in
+            await worker.readStep("list", "\(Self.memories)?namespace=\(namespace)&limit=10", promise) { body in
                 ["memories": .integer(Int64(body["memories"]?.arrayValue?.count ?? -1))]
             }
         }
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
-        [KeptPromiseJudge.judge(calls, promises: ["store", "bulk", "move", "ended", "shown", "closed"])]
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
+        [KeptPromiseChecker.check(calls, promises: ["store", "bulk", "move", "ended", "shown", "closed"])]
     }
 }

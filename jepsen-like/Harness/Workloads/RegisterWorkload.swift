@@ -35,7 +35,7 @@ public struct RegisterWorkload: Workload {
     public static let leases = RegisterWorkload(leasedReadsOf: 4)
 
     public var serveArguments: [String] { isLeased ? ["--lease-reads"] : [] }
-    public func problem(with database: any Database) -> String? {
+    public func unsupportedReason(with database: any Database) -> String? {
         guard isLeased, !(database is MnemeDatabase) else { return nil }
         return "\(name) tests lease reads, which \(database.name) does not support"
     }
@@ -44,13 +44,13 @@ public struct RegisterWorkload: Workload {
         let number = worker.bed.uniqueNumber()
         let generation = number / (keysAtOnce * Self.operationsPerKey)
         let first = generation * keysAtOnce
-        let key = "r\(first + Int.random(in: 0..<keysAtOnce, using: &worker.dice))"
+        let key = "r\(first + Int.random(in: 0..<keysAtOnce, using: &worker.rng))"
         if isLeased { return await leasedStep(key, keys: first..<first + keysAtOnce, number, &worker) }
-        let draw = Int.random(in: 0..<10, using: &worker.dice)
+        let draw = Int.random(in: 0..<10, using: &worker.rng)
         switch worker.bed.sabotage == .onlyReads ? 0 : draw {
         case 0..<5: await Self.read(key, &worker)
         case 5..<8: await Self.write(key, .integer(Int64(number)), &worker)
-        default: await Self.swap(key, .integer(Int64(number)), &worker)
+        default: await Self.compareAndSet(key, .integer(Int64(number)), &worker)
         }
     }
 
@@ -59,11 +59,11 @@ public struct RegisterWorkload: Workload {
     /// elected.
     private func leasedStep(_ key: String, keys: Range<Int>, _ number: Int, _ worker: inout Worker) async {
         if worker.number.isMultiple(of: 2) || worker.bed.sabotage == .onlyReads {
-            for key in keys.shuffled(using: &worker.dice).prefix(Self.readsPerStep) {
+            for key in keys.shuffled(using: &worker.rng).prefix(Self.readsPerStep) {
                 await Self.read("r\(key)", isLeased: true, &worker)
             }
         } else {
-            await pause(worker.dice.wait(meanMilliseconds: Self.writePauseMilliseconds))
+            await pause(worker.rng.exponentialDelay(meanMilliseconds: Self.writePauseMilliseconds))
             await Self.write(key, .integer(Int64(number)), &worker)
         }
     }
@@ -71,7 +71,7 @@ public struct RegisterWorkload: Workload {
     @discardableResult
     static func read(
         _ key: String, at nodeIndex: Int? = nil, isLeased: Bool = false, _ worker: inout Worker
-    ) async -> Answer {
+    ) async -> OperationResult {
         let database = worker.bed.database
         return await worker.perform("read", key: key, at: nodeIndex) {
             await database.perform(isLeased ? .readLeased(key) : .read(key), on: $0)
@@ -81,22 +81,22 @@ public struct RegisterWorkload: Workload {
     @discardableResult
     static func write(
         _ key: String, _ value: JSONValue, at nodeIndex: Int? = nil, _ worker: inout Worker
-    ) async -> Answer {
+    ) async -> OperationResult {
         let database = worker.bed.database
-        return await worker.perform("write", key: key, value, at: nodeIndex, shown: { _ in value }) {
+        return await worker.perform("write", key: key, value, at: nodeIndex, summarize: { _ in value }) {
             await database.perform(.write(key, value, .always), on: $0)
         }
     }
 
     /// Performs a compare-and-set as a read and a conditional write. A stale read is harmless, because the write
     /// requires the version that was read.
-    static func swap(_ key: String, _ value: JSONValue, _ worker: inout Worker) async {
+    static func compareAndSet(_ key: String, _ value: JSONValue, _ worker: inout Worker) async {
         let database = worker.bed.database
         let connection = worker.connection(to: worker.home)
         // Read the current value so that the comparison can succeed. This read is a separate operation in the history.
         guard case .ok(let old, let version, _) = await read(key, at: worker.home, &worker) else { return }
         let pair: JSONValue = [old, value]
-        await worker.perform("cas", key: key, pair, at: worker.home, shown: { _ in pair }) { _ in
+        await worker.perform("cas", key: key, pair, at: worker.home, summarize: { _ in pair }) { _ in
             await database.perform(.write(key, value, version.map { .version($0) } ?? .absent), on: connection)
         }
     }
@@ -106,7 +106,7 @@ public struct RegisterWorkload: Workload {
         for key in 0..<(last + 1) * keysAtOnce { await Self.read("r\(key)", isLeased: isLeased, &worker) }
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
-        [RegisterJudge.judge(calls, limits: limits), IndexOrderJudge.judge(calls)]
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
+        [RegisterHistoryChecker.check(calls, limits: limits), IndexOrderChecker.check(calls)]
     }
 }

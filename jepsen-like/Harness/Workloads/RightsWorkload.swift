@@ -12,8 +12,8 @@ public struct RightsWorkload: Workload {
 
     public init() {}
 
-    public func problem(with database: any Database) -> String? { needsMneme(database) }
-    public func prepare(_ bed: TestBed) async throws(HarnessError) { try await IssuedKey.makeFirst(bed) }
+    public func unsupportedReason(with database: any Database) -> String? { needsMneme(database) }
+    public func prepare(_ bed: TestBed) async throws(HarnessError) { try await IssuedKey.createAdministrator(bed) }
     public func finish(_ worker: inout Worker) async { await step(&worker) }
 
     public func step(_ worker: inout Worker) async {
@@ -28,9 +28,9 @@ public struct RightsWorkload: Workload {
                 201, "allowed",
                 root.request("POST", "/api/v1/links", ["source_id": .string(own), "target_id": .string(hidden)])) != nil
         else { return }
-        await Self.look(key, finding: ["own", "shared"], &worker)
+        await Self.expectVisible(key, finding: ["own", "shared"], &worker)
         await worker.expect(200, "hidden", key.request("GET", Self.memories + own), finding: []) { $0["links"] }
-        await worker.expect(404, "hidden", key.request(worker.dice.pick(["GET", "DELETE"]), Self.memories + hidden))
+        await worker.expect(404, "hidden", key.request(worker.rng.pick(["GET", "DELETE"]), Self.memories + hidden))
         await worker.expect(403, "denied", key.store("hidden", in: tenant + "-x"))
         await worker.expect(403, "denied", key.request("DELETE", Self.memories + shared))
         let move: JSONValue = ["namespace": .string(tenant + "-x")]
@@ -40,7 +40,7 @@ public struct RightsWorkload: Workload {
         await worker.expect(200, "hidden", key.request("POST", "/api/v1/forget", ["pattern": "lantern"]), finding: 0) {
             $0["deleted"]
         }
-        await Self.look(key, finding: ["shared"], &worker)
+        await Self.expectVisible(key, finding: ["shared"], &worker)
         await worker.expect(200, "allowed", root.request("DELETE", "\(IssuedKey.path)/\(key.id)"))
     }
 
@@ -48,15 +48,15 @@ public struct RightsWorkload: Workload {
         await worker.expect(201, "allowed", request)?["id"]?.stringValue
     }
 
-    private static func look(_ key: IssuedKey, finding titles: JSONValue, _ worker: inout Worker) async {
-        let path = worker.dice.pick(["memories", "search?q=lantern", "recall?context=lantern", "export"])
+    private static func expectVisible(_ key: IssuedKey, finding titles: JSONValue, _ worker: inout Worker) async {
+        let path = worker.rng.pick(["memories", "search?q=lantern", "recall?context=lantern", "export"])
         await worker.expect(200, "hidden", key.request("GET", "/api/v1/" + path), finding: titles) { body in
             let found: [String] = (body["memories"]?.arrayValue ?? []).compactMap { $0["title"]?.stringValue }
             return .array(found.sorted().map(JSONValue.string))
         }
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
-        [KeptPromiseJudge.judge(calls, promises: ["allowed", "hidden", "denied"])]
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
+        [KeptPromiseChecker.check(calls, promises: ["allowed", "hidden", "denied"])]
     }
 }

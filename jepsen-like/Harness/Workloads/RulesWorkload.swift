@@ -17,25 +17,25 @@ public struct RulesWorkload: Workload {
     private static let attemptsMax = 12
 
     public init() {}
-    public func problem(with database: any Database) -> String? { needsMneme(database) }
+    public func unsupportedReason(with database: any Database) -> String? { needsMneme(database) }
 
     /// Sends a dry run to each node, which succeeds only once the node is at the feature level that has these rules.
     public func prepare(_ bed: TestBed) async throws(HarnessError) {
         let request = ClientRequest.post("/api/v1/archive", ["ids": [], "dry_run": true])
-        for nodeIndex in 0..<bed.database.founderCount {
+        for nodeIndex in 0..<bed.database.initialMemberCount {
             let result = await MnemeDatabase.send(request, on: NodeConnection(bed.database.endpoint(of: nodeIndex)))
             guard case .ok = result else { throw HarnessError("the rules are not in force: \(result)") }
         }
     }
 
-    public func step(_ worker: inout Worker) async { await Self.tell(&worker, endsWithRun: true) }
-    public func finish(_ worker: inout Worker) async { await Self.tell(&worker, endsWithRun: false) }
+    public func step(_ worker: inout Worker) async { await Self.runScenario(&worker, endsWithRun: true) }
+    public func finish(_ worker: inout Worker) async { await Self.runScenario(&worker, endsWithRun: false) }
 
-    private static func tell(_ worker: inout Worker, endsWithRun: Bool) async {
+    private static func runScenario(_ worker: inout Worker, endsWithRun: Bool) async {
         let (bed, number) = (worker.bed, worker.bed.uniqueNumber())
-        let connections = (0..<bed.database.founderCount).map { worker.connection(to: $0) }
+        let connections = (0..<bed.database.initialMemberCount).map { worker.connection(to: $0) }
         var turn = number
-        var scenario = RulesStory(number: number, seed: bed.seed, nowSeconds: UnixSeconds.now) { request in
+        var scenario = RulesScenario(number: number, seed: bed.seed, nowSeconds: UnixSeconds.now) { request in
             // Every write has an idempotency key, so it can be retried until a node responds.
             for _ in 0..<attemptsMax where !(endsWithRun && bed.isOver) {
                 turn += 1
@@ -49,7 +49,7 @@ public struct RulesWorkload: Workload {
         ]
         // The model starts empty, so the scenario's namespaces must be empty too.
         let empty: JSONValue = ["promise": "empty", "expects": ["count": 0]]
-        await worker.look("list", "/api/v1/memories?namespace=\(scenario.tenant)", empty) {
+        await worker.readStep("list", "/api/v1/memories?namespace=\(scenario.tenant)", empty) {
             ["count": $0["count"] ?? .null]
         }
         // Record the scenario in short parts, so that the history shows when the cluster was available.
@@ -57,7 +57,7 @@ public struct RulesWorkload: Workload {
         for _ in 0..<steps / 2 where isRunning {
             await worker.perform("requests", promise) { _ in
                 let before = scenario.requestCount
-                do throws(RulesStory.End) {
+                do throws(RulesScenario.End) {
                     try await scenario.run(steps: 2)
                     return .ok(["requests": .integer(Int64(scenario.requestCount - before))], version: nil, index: nil)
                 } catch {
@@ -69,7 +69,7 @@ public struct RulesWorkload: Workload {
         }
     }
 
-    private static func reply(to request: ClientRequest, on connection: NodeConnection) async -> RulesStory.Reply? {
+    private static func reply(to request: ClientRequest, on connection: NodeConnection) async -> RulesScenario.Reply? {
         do {
             let response = try await connection.send(request, within: .seconds(2))
             return response.status < 500 ? (response.status, JSONValue(bytes: response.bodyBytes) ?? .null) : nil
@@ -78,9 +78,9 @@ public struct RulesWorkload: Workload {
         }
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
-        var judgement = KeptPromiseJudge.judge(calls, promises: ["model"])
-        judgement.fact("requests", calls.compactMap { $0.output["requests"]?.integerValue }.reduce(0, +))
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
+        var judgement = KeptPromiseChecker.check(calls, promises: ["model"])
+        judgement.addStatistic("requests", calls.compactMap { $0.output["requests"]?.integerValue }.reduce(0, +))
         return [judgement]
     }
 }

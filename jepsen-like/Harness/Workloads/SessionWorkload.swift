@@ -12,9 +12,9 @@ public struct SessionWorkload: Workload {
     public init() {}
 
     public func step(_ worker: inout Worker) async {
-        if worker.dice.chance(1, of: 3) { worker.move() }
-        let key = "x\(Int.random(in: 0..<Self.keys, using: &worker.dice))"
-        if worker.dice.chance(1, of: 2) {
+        if worker.rng.chance(1, of: 3) { worker.move() }
+        let key = "x\(Int.random(in: 0..<Self.keys, using: &worker.rng))"
+        if worker.rng.chance(1, of: 2) {
             await RegisterWorkload.read(key, at: worker.home, &worker)
         } else {
             let value = JSONValue.integer(Int64(worker.bed.uniqueNumber()))
@@ -26,7 +26,7 @@ public struct SessionWorkload: Workload {
         for key in 0..<Self.keys { await RegisterWorkload.read("x\(key)", &worker) }
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
-        [SessionJudge.judge(calls), IndexOrderJudge.judge(calls)]
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
+        [SessionHistoryChecker.check(calls), IndexOrderChecker.check(calls)]
     }
 }

@@ -15,9 +15,9 @@ public struct SetWorkload: Workload {
     public func step(_ worker: inout Worker) async {
         let number = worker.bed.uniqueNumber()
         let set = "s\(number / Self.elementsPerSet)"
-        if worker.dice.chance(1, of: 4) { return await Self.read(set, &worker) }
+        if worker.rng.chance(1, of: 4) { return await Self.read(set, &worker) }
         let (database, element) = (worker.bed.database, "e\(number)")
-        await worker.perform("add", key: set, .string(element), shown: { _ in .null }) {
+        await worker.perform("add", key: set, .string(element), summarize: { _ in .null }) {
             await database.perform(.add(element, to: set), on: $0)
         }
     }
@@ -31,5 +31,5 @@ public struct SetWorkload: Workload {
         for set in 0...worker.bed.uniqueNumber() / Self.elementsPerSet { await Self.read("s\(set)", &worker) }
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] { [SetJudge.judge(calls)] }
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] { [SetChecker.check(calls)] }
 }

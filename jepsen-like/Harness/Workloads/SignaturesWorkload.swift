@@ -11,25 +11,25 @@ public struct SignaturesWorkload: Workload {
 
     private static let signers = "/api/v2/signers"
     /// A cluster never forgets a signer and holds at most 10,000, and each scenario registers one.
-    private static let storiesMax = 9_000
+    private static let scenariosMax = 9_000
 
     public init() {}
 
-    public func problem(with database: any Database) -> String? { needsMneme(database) }
-    public func prepare(_ bed: TestBed) async throws(HarnessError) { try await IssuedKey.makeFirst(bed) }
+    public func unsupportedReason(with database: any Database) -> String? { needsMneme(database) }
+    public func prepare(_ bed: TestBed) async throws(HarnessError) { try await IssuedKey.createAdministrator(bed) }
     public func finish(_ worker: inout Worker) async { await step(&worker) }
 
     public func step(_ worker: inout Worker) async {
-        do throws(Ed25519.Unavailable) { try await Self.tell(&worker) } catch {
+        do throws(Ed25519.Unavailable) { try await Self.runScenario(&worker) } catch {
             await worker.perform("sign") { _ in .failed("\(error)") }
         }
     }
 
-    private static func tell(_ worker: inout Worker) async throws(Ed25519.Unavailable) {
+    private static func runScenario(_ worker: inout Worker) async throws(Ed25519.Unavailable) {
         let number = worker.bed.uniqueNumber()
-        guard number <= storiesMax else { return await revisit(&worker) }
+        guard number <= scenariosMax else { return await revisit(&worker) }
         let agent = "signer\(number)"
-        let secret: [UInt8] = (0..<Ed25519.keyBytes).map { _ in UInt8.random(in: .min ... .max, using: &worker.dice) }
+        let secret: [UInt8] = (0..<Ed25519.keyBytes).map { _ in UInt8.random(in: .min ... .max, using: &worker.rng) }
         let message = MemorySignature.message(title: "signed", namespace: agent, content: "lantern", tags: [])
         let signature = MemorySignature(signer: agent, bytes: try Ed25519.sign(message, with: secret)).json
         let registration: JSONValue = ["public_key": .string(hexadecimal(try Ed25519.publicKey(of: secret)))]
@@ -46,7 +46,7 @@ public struct SignaturesWorkload: Workload {
         let changes: [JSONValue] = [
             ["title": "other"], ["content": "other"], ["tags": ["other"]], ["namespace": .string(agent + "/other")],
         ]
-        let change = worker.dice.pick(changes)
+        let change = worker.rng.pick(changes)
         guard await worker.expect(200, "allowed", key.request("PUT", path, change)) != nil else { return }
         await worker.expect(200, "changed", key.request("GET", path)) { $0["attested"] }
         worker.bed.remember("changed", .string(path))
@@ -61,13 +61,13 @@ public struct SignaturesWorkload: Workload {
 
     private static func revisit(_ worker: inout Worker) async {
         guard let root = IssuedKey.administrator(of: worker.bed),
-            let path = worker.bed.recent("changed", among: storiesMax, &worker.dice)?.stringValue
+            let path = worker.bed.recent("changed", among: scenariosMax, &worker.rng)?.stringValue
         else { return }
         await worker.expect(200, "changed", root.request("GET", path)) { $0["attested"] }
         await worker.expect(201, "allowed", root.store("unsigned", in: "later"))
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
-        [KeptPromiseJudge.judge(calls, promises: ["attested", "forged", "changed", "demanded", "revoked"])]
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
+        [KeptPromiseChecker.check(calls, promises: ["attested", "forged", "changed", "demanded", "revoked"])]
     }
 }

@@ -11,13 +11,13 @@ public struct WatchWorkload: Workload {
     public let summary = "two webhook subscribers must receive every stored memory, without gaps and in the same order"
     private static let receivers = 2
     /// How long to wait for the last deliveries.
-    private static let patience = Duration.seconds(30)
+    private static let deliveryTimeout = Duration.seconds(30)
     /// An event that one receiver got at least this long before the end must have reached the other too. Later events
     /// are exempt. This is less than `deliveryTimeout`, so that every write from the fault phase is covered.
     private static let headStartNanoseconds: Int64 = 25_000_000_000
 
     public init() {}
-    public func problem(with database: any Database) -> String? {
+    public func unsupportedReason(with database: any Database) -> String? {
         needsMneme(database)
             ?? ((database as? MnemeDatabase)?.options.namespaces == nil ? nil : "receivers listen on loopback only")
     }
@@ -25,7 +25,7 @@ public struct WatchWorkload: Workload {
     public func prepare(_ bed: TestBed) async throws(HarnessError) {
         for number in 1...Self.receivers {
             let receiver = try await HookReceiver(name: "w\(number)", process: -1 - number, recorder: bed.recorder)
-            bed.keep(receiver)
+            bed.addReceiver(receiver)
             let result = await MnemeDatabase.send(
                 .post("/api/v1/subscriptions", ["url": .string(receiver.url)]),
                 on: NodeConnection(bed.database.endpoint(of: 0)))
@@ -39,13 +39,15 @@ public struct WatchWorkload: Workload {
             "/api/v1/memories",
             ["title": .string("news \(number)"), "content": "to be told", "namespace": "news"])
         let key = JSONValue.integer(Int64(number))
-        await worker.perform("write", key, shown: { $0["id"] ?? .null }) { await MnemeDatabase.send(request, on: $0) }
-        if worker.dice.chance(1, of: 5) { await Self.list(&worker) }
+        await worker.perform("write", key, summarize: { $0["id"] ?? .null }) {
+            await MnemeDatabase.send(request, on: $0)
+        }
+        if worker.rng.chance(1, of: 5) { await Self.list(&worker) }
     }
 
     /// Lists a few rows. They are never updated, so the index of their last change is that of their store.
     private static func list(_ worker: inout Worker) async {
-        await worker.perform("list", shown: { $0["count"] ?? .null }) {
+        await worker.perform("list", summarize: { $0["count"] ?? .null }) {
             await MnemeDatabase.read(
                 ClientRequest(method: "GET", target: "/api/v1/memories?namespace=news&limit=5"), on: $0)
         }
@@ -61,7 +63,7 @@ public struct WatchWorkload: Workload {
 
     /// Waits until both receivers have the same events, including one for every acknowledged write.
     private static func waitForDeliveries(_ bed: TestBed) async {
-        let deadline = ContinuousClock.now + patience
+        let deadline = ContinuousClock.now + deliveryTimeout
         while ContinuousClock.now < deadline {
             let events = bed.recorder.events
             let wanted = Set(events.filter { $0.kind == .ok && $0.function == "write" }.map(\.value))
@@ -73,28 +75,28 @@ public struct WatchWorkload: Workload {
         }
     }
 
-    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
+    public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
         let (known, unmatched) = Self.indexed(calls)
-        var judgement = WatchJudge.judge(known, allowsRepeats: true)
-        judgement.fact("events_of_unanswered_writes", unmatched.count)
+        var judgement = WatchChecker.check(known, allowsRepeats: true)
+        judgement.addStatistic("events_of_unanswered_writes", unmatched.count)
         // Each unmatched event must come from a write with an unknown outcome. A write that failed must not be
         // delivered.
         let unknown = calls.count { $0.function == "write" && $0.outcome == .unknown }
         if unmatched.count > unknown {
-            judgement.violated(
+            judgement.addViolation(
                 """
                 \(unmatched.count) unacknowledged memories were delivered, but only \(unknown) writes have an unknown \
                 outcome
                 """
             )
         }
-        return [judgement, Self.judgeCompleteness(calls)]
+        return [judgement, Self.checkCompleteness(calls)]
     }
 
     /// Checks that each receiver got every acknowledged write and everything that the other receiver got. A write that
     /// took effect must reach both, even if its response was lost.
-    private static func judgeCompleteness(_ calls: [Call]) -> Judgement {
-        var judgement = Judgement("watch-complete")
+    private static func checkCompleteness(_ calls: [Call]) -> CheckResult {
+        var judgement = CheckResult("watch-complete")
         let wanted = Set(calls.filter { $0.function == "write" && $0.outcome == .ok }.map(\.output))
         let end = calls.last { $0.function == "list" }?.invokedNanoseconds ?? 0
         let events = calls.filter { $0.function == "event" }
@@ -102,18 +104,18 @@ public struct WatchWorkload: Workload {
             let delivered = Set(events.filter { $0.process == -1 - number }.compactMap { $0.output["memory"] })
             let missing = wanted.subtracting(delivered).count
             if missing > 0 {
-                judgement.violated("receiver w\(number) never received \(missing) acknowledged writes")
+                judgement.addViolation("receiver w\(number) never received \(missing) acknowledged writes")
             }
             for event in events where event.invokedNanoseconds < end - headStartNanoseconds {
                 guard let memory = event.output["memory"], !wanted.contains(memory), !delivered.contains(memory) else {
                     continue
                 }
-                judgement.violated(
+                judgement.addViolation(
                     "receiver w\(number) never received an indeterminate write that the other receiver did\n\(event)",
                     events: [event.invoked])
             }
         }
-        if wanted.isEmpty { judgement.doubt("nothing was written") }
+        if wanted.isEmpty { judgement.markUnknown("nothing was written") }
         return judgement
     }
 

@@ -12,7 +12,7 @@ public protocol Workload: Sendable {
     /// Whether other stores federate with the cluster.
     var isInMesh: Bool { get }
     /// Returns the reason why the workload cannot run on this database, or nil if it can.
-    func problem(with database: any Database) -> String?
+    func unsupportedReason(with database: any Database) -> String?
     /// Sets up the workload on the healthy cluster, before the first fault.
     func prepare(_ bed: TestBed) async throws(HarnessError)
     /// Performs one operation, or a few related ones, as the given client.
@@ -20,13 +20,13 @@ public protocol Workload: Sendable {
     /// Performs the final reads through this client's node, after the last fault and with all nodes running.
     func finish(_ worker: inout Worker) async
     /// Runs the workload's checkers on the operations of the history.
-    func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement]
+    func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult]
 }
 
 extension Workload {
     public var serveArguments: [String] { [] }
     public var isInMesh: Bool { false }
-    public func problem(with database: any Database) -> String? { nil }
+    public func unsupportedReason(with database: any Database) -> String? { nil }
     public func prepare(_ bed: TestBed) async throws(HarnessError) {}
     public func finish(_ worker: inout Worker) async {}
 

@@ -22,7 +22,7 @@ struct PeerRequest: Sendable {
     }
 
     /// The `X-Agent-Id` header. A value that is empty or not visible ASCII counts as absent.
-    var callerClaim: String? {
+    var agentIDHeader: String? {
         guard let value = header("x-agent-id"), !value.isEmpty,
             value.utf8.allSatisfy({ $0 == 9 || (0x20..<0x7f).contains($0) })
         else { return nil }
@@ -32,7 +32,7 @@ struct PeerRequest: Sendable {
     /// The path segments. Each is decoded after splitting, so `a%2Fb` is one segment.
     var segments: [String] {
         path.dropFirst().split(separator: "/", omittingEmptySubsequences: false)
-            .map { PercentText.decoded($0, plusIsSpace: false) }
+            .map { PeerPercentEncoding.decoded($0, plusIsSpace: false) }
     }
 
     // MARK: query
@@ -42,10 +42,10 @@ struct PeerRequest: Sendable {
         var found: [String: String] = [:]
         for pair in queryText.split(separator: "&") {
             let parts = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-            let name = PercentText.decoded(parts[0], plusIsSpace: true)
+            let name = PeerPercentEncoding.decoded(parts[0], plusIsSpace: true)
             guard names.contains(name) else { continue }
             guard found[name] == nil else { throw .query("duplicate field `\(name)`") }
-            found[name] = parts.count > 1 ? PercentText.decoded(parts[1], plusIsSpace: true) : ""
+            found[name] = parts.count > 1 ? PeerPercentEncoding.decoded(parts[1], plusIsSpace: true) : ""
         }
         return found
     }
@@ -86,7 +86,7 @@ struct PeerRequest: Sendable {
     }
 }
 
-enum PercentText {
+enum PeerPercentEncoding {
     /// Decodes percent escapes, leaving invalid ones unchanged.
     static func decoded(_ text: Substring, plusIsSpace: Bool) -> String {
         var bytes: [UInt8] = []

@@ -15,13 +15,13 @@ enum PeerResponse: Sendable {
 }
 
 final class PeerServer: Sendable {
-    typealias Answer = @Sendable (PeerRequest) async -> PeerResponse
+    typealias Handler = @Sendable (PeerRequest) async -> PeerResponse
 
     let port: Int
     private let listener: any Channel
     private let connections: Connections
 
-    init(host: String, port: Int, errands: Errands, answer: @escaping Answer) async throws {
+    init(host: String, port: Int, tasks: TaskTracker, handler: @escaping Handler) async throws {
         let connections = Connections()
         listener = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .serverChannelOption(.backlog, value: 1024)
@@ -30,7 +30,7 @@ final class PeerServer: Sendable {
                 connections.add(channel)
                 return channel.eventLoop.makeCompletedFuture {
                     try channel.pipeline.syncOperations.configureHTTPServerPipeline()
-                    try channel.pipeline.syncOperations.addHandler(RequestHandler(errands: errands, answer: answer))
+                    try channel.pipeline.syncOperations.addHandler(RequestHandler(tasks: tasks, handler: handler))
                 }
             }
             .bind(host: host, port: port).get()
@@ -39,7 +39,7 @@ final class PeerServer: Sendable {
     }
 
     /// Waits until the listener is closed.
-    func ended() async {
+    func waitUntilClosed() async {
         // The close future never fails, so there is no error to handle.
         try? await listener.closeFuture.get()
     }
@@ -70,15 +70,15 @@ private final class RequestHandler: ChannelInboundHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundOut = HTTPServerResponsePart
 
-    private let errands: Errands
-    private let answer: PeerServer.Answer
+    private let tasks: TaskTracker
+    private let handler: PeerServer.Handler
     private var head: HTTPRequestHead?
     private var body: [UInt8] = []
     private var isTooLarge = false
 
-    init(errands: Errands, answer: @escaping PeerServer.Answer) {
-        self.errands = errands
-        self.answer = answer
+    init(tasks: TaskTracker, handler: @escaping PeerServer.Handler) {
+        self.tasks = tasks
+        self.handler = handler
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -104,8 +104,8 @@ private final class RequestHandler: ChannelInboundHandler {
             method: head.method.rawValue, target: head.uri,
             headers: head.headers.map { PeerHeader($0.name, $0.value) }, body: body, isTooLarge: isTooLarge)
         let staysOpen = head.isKeepAlive
-        let answer = answer
-        errands.start {
+        let answer = handler
+        tasks.start {
             switch await answer(request) {
             case .silence: break
             case .hangUp: channel.close(promise: nil)

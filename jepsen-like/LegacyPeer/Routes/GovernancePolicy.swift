@@ -22,7 +22,7 @@ struct GovernancePolicy {
     var approver = Approver.human
 
     /// The policy that is reported for a namespace that has none.
-    static let shown = GovernancePolicy()
+    static let reportedDefault = GovernancePolicy()
 
     init() {}
 

@@ -24,24 +24,24 @@ struct Fields {
         self.path = path
     }
 
-    private func place(_ key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
+    private func fieldPath(_ key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
 
     /// Reads a field that must be present. Null is passed to `read` like any other value.
     func required<Value>(_ key: String, _ read: Reader<Value>) throws(ShapeError) -> Value {
         guard let value = object[key] else { throw ShapeError(path: path, reason: "missing field `\(key)`") }
-        return try read(value, place(key))
+        return try read(value, fieldPath(key))
     }
 
     /// Reads an optional field, treating null as absent.
     func optional<Value>(_ key: String, _ read: Reader<Value>) throws(ShapeError) -> Value? {
         guard let value = object[key], !value.isNull else { return nil }
-        return try read(value, place(key))
+        return try read(value, fieldPath(key))
     }
 
     /// Reads a field that has a default when absent. Null does not select the default.
     func defaulted<Value>(_ key: String, _ fallback: Value, _ read: Reader<Value>) throws(ShapeError) -> Value {
         guard let value = object[key] else { return fallback }
-        return try read(value, place(key))
+        return try read(value, fieldPath(key))
     }
 }
 

@@ -14,8 +14,8 @@ extension PeerStore {
         // A tie is broken by the id of the stored row, not that of the row whose content won last. Three rows with the
         // same timestamp can therefore merge differently on different nodes.
         let isNewer =
-            incoming.updatedAt.isBytewise(above: stored.updatedAt)
-            || incoming.updatedAt == stored.updatedAt && incoming.id.isBytewise(above: stored.id)
+            incoming.updatedAt.isBytewise(greaterThan: stored.updatedAt)
+            || incoming.updatedAt == stored.updatedAt && incoming.id.isBytewise(greaterThan: stored.id)
         var merged = combined(stored, incoming, takesText: isNewer)
         merged.accessCount = max(stored.accessCount, incoming.accessCount)
         merged.updatedAt = isNewer ? incoming.updatedAt : stored.updatedAt

@@ -113,7 +113,7 @@ struct PeerStore: Sendable {
 
     /// Advances the last-seen timestamp if `time` is greater when compared as text.
     mutating func observe(agent: String, peer: String, _ time: String) {
-        if let seen = lastSeen(agent: agent, peer: peer), !time.isBytewise(above: seen) { return }
+        if let seen = lastSeen(agent: agent, peer: peer), !time.isBytewise(greaterThan: seen) { return }
         clock[RowKey(agent, peer)] = PeerClockRow(agentID: agent, peerID: peer, lastSeenAt: time)
     }
 

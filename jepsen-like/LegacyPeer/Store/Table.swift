@@ -49,5 +49,5 @@ struct Table<Row: Sendable>: Sendable {
 
 extension String {
     /// Compares bytewise, as v0.6.3's database does for timestamps and for the ids that break ties.
-    func isBytewise(above other: String) -> Bool { other.utf8.lexicographicallyPrecedes(utf8) }
+    func isBytewise(greaterThan other: String) -> Bool { other.utf8.lexicographicallyPrecedes(utf8) }
 }

@@ -20,22 +20,22 @@ struct PushReceiver {
     mutating func apply(to store: inout PeerStore, receiverID: String) {
         var latest: String?
         for memory in push.memories {
-            let counted = item(\.applied, &store, { () throws(RuleError) in try Rules.memory(memory) }) {
+            let counted = applyItem(\.applied, &store, { () throws(RuleError) in try Rules.memory(memory) }) {
                 (store) throws(StoreError) in
                 // A row that loses the merge also counts as applied.
                 try store.merge(memory)
                 return .done
             }
-            if counted && memory.updatedAt.isBytewise(above: latest ?? "") { latest = memory.updatedAt }
+            if counted && memory.updatedAt.isBytewise(greaterThan: latest ?? "") { latest = memory.updatedAt }
         }
-        ids(push.deletions, \.deleted, &store) { (store, id) in store.remove(id) != nil }
-        ids(push.archives, \.archived, &store) { (store, id) in store.archive(id, reason: "sync_push") }
-        ids(push.restores, \.restored, &store) { (store, id) throws(StoreError) in try store.restore(id) }
+        applyIDs(push.deletions, \.deleted, &store) { (store, id) in store.remove(id) != nil }
+        applyIDs(push.archives, \.archived, &store) { (store, id) in store.archive(id, reason: "sync_push") }
+        applyIDs(push.restores, \.restored, &store) { (store, id) throws(StoreError) in try store.restore(id) }
         for link in push.links {
             let check = { () throws(RuleError) in
                 try Rules.link(source: link.sourceID, target: link.targetID, relation: link.relation)
             }
-            item(\.linksApplied, &store, check) { (store) throws(StoreError) in
+            applyItem(\.linksApplied, &store, check) { (store) throws(StoreError) in
                 _ = try store.link(link.sourceID, link.targetID, link.relation)
                 return .done
             }
@@ -50,7 +50,7 @@ struct PushReceiver {
 
     private mutating func applyPendings(to store: inout PeerStore) {
         for pending in push.pendings {
-            item(\.pendingsApplied, &store, { () throws(RuleError) in try Rules.id(pending.id) }) { store in
+            applyItem(\.pendingsApplied, &store, { () throws(RuleError) in try Rules.id(pending.id) }) { store in
                 // This overwrites every column, so a stale copy makes a decided action pending again.
                 store.pendings[RowKey(pending.id)] = pending
                 return .done
@@ -61,7 +61,7 @@ struct PushReceiver {
                 try Rules.id(decision.id)
                 try Rules.agentID(decision.decider)
             }
-            item(\.decisionsApplied, &store, check) { store in
+            applyItem(\.decisionsApplied, &store, check) { store in
                 guard let pending = store.decide(decision.id, approved: decision.approved, by: decision.decider) else {
                     return .nothingToDo
                 }
@@ -80,14 +80,14 @@ struct PushReceiver {
                 try Rules.namespace(standard.namespace)
                 try Rules.id(standard.standardID)
             }
-            item(\.standardsApplied, &store, check) { (store) throws(StoreError) in
+            applyItem(\.standardsApplied, &store, check) { (store) throws(StoreError) in
                 _ = try store.setStandard(
                     namespace: standard.namespace, memoryID: standard.standardID, parent: standard.parentNamespace)
                 return .done
             }
         }
         for namespace in push.clears {
-            item(\.standardsCleared, &store, { () throws(RuleError) in try Rules.namespace(namespace) }) { store in
+            applyItem(\.standardsCleared, &store, { () throws(RuleError) in try Rules.namespace(namespace) }) { store in
                 store.clearStandard(namespace: namespace) ? .done : .nothingToDo
             }
         }
@@ -95,12 +95,12 @@ struct PushReceiver {
 
     // MARK: counting
 
-    private mutating func ids(
+    private mutating func applyIDs(
         _ ids: [String], _ counter: WritableKeyPath<PushCounters, Int>, _ store: inout PeerStore,
         _ work: (inout PeerStore, String) throws(StoreError) -> Bool
     ) {
         for id in ids {
-            item(counter, &store, { () throws(RuleError) in try Rules.id(id) }) { (store) throws(StoreError) in
+            applyItem(counter, &store, { () throws(RuleError) in try Rules.id(id) }) { (store) throws(StoreError) in
                 try work(&store, id) ? .done : .nothingToDo
             }
         }
@@ -109,7 +109,7 @@ struct PushReceiver {
     /// Validates, applies and counts one item in its own transaction.
     /// - Returns: whether the item was valid.
     @discardableResult
-    private mutating func item(
+    private mutating func applyItem(
         _ counter: WritableKeyPath<PushCounters, Int>, _ store: inout PeerStore, _ check: () throws(RuleError) -> Void,
         _ work: (inout PeerStore) throws(StoreError) -> Outcome
     ) -> Bool {

@@ -21,7 +21,7 @@ struct FaultSpan: Sendable {
         var spans: [FaultSpan] = []
         for event in events where event.process == Event.nemesis {
             guard let fault = FaultEvent(event) else { continue }
-            if fault.phase != .start, let open = spans.lastingSpan(endedBy: fault) {
+            if fault.phase != .start, let open = spans.activeSpan(endedBy: fault) {
                 spans[open].endedNanoseconds = event.nanoseconds
                 spans[open].evidence += fault.evidence
             } else if fault.phase != .stop {
@@ -38,7 +38,7 @@ struct FaultSpan: Sendable {
 extension [FaultSpan] {
     /// Returns the index of the active fault that this event ends: one with the same targets, or else the oldest of its
     /// kind.
-    fileprivate func lastingSpan(endedBy fault: FaultEvent) -> Int? {
+    fileprivate func activeSpan(endedBy fault: FaultEvent) -> Int? {
         let lasting = indices.filter { self[$0].kind == fault.kind && self[$0].endedNanoseconds == nil }
         let nodes = Set(fault.nodes)
         return lasting.first { Set(self[$0].nodes) == nodes }

@@ -34,18 +34,18 @@ private struct RoleObserver {
         let term = event.value["term"]?.integerValue
         switch event.function {
         case "leader":
-            note(node, role: "leader", term: term, at: event.nanoseconds)
+            record(node, role: "leader", term: term, at: event.nanoseconds)
             // If another node reported this leader, that node is its follower.
             if let observer = event.node, observer != node {
-                note(observer, role: "follower", term: term, at: event.nanoseconds)
+                record(observer, role: "follower", term: term, at: event.nanoseconds)
             }
         case "status":
-            note(node, role: event.value["role"]?.stringValue ?? "unknown", term: term, at: event.nanoseconds)
+            record(node, role: event.value["role"]?.stringValue ?? "unknown", term: term, at: event.nanoseconds)
         default: return
         }
     }
 
-    private mutating func note(_ node: String, role: String, term: Int?, at nanoseconds: Int64) {
+    private mutating func record(_ node: String, role: String, term: Int?, at nanoseconds: Int64) {
         var role = role
         if role == "leader", let term {
             if term < leaderTermMax { role = RoleSpan.formerLeader }

@@ -52,13 +52,13 @@ struct RunAnalysis: Sendable {
     }
 
     /// Returns the indices of the calls that a finding refers to, sorted and without duplicates.
-    func calls(of finding: Judgement.Finding) -> [Int] {
+    func calls(of finding: CheckResult.Finding) -> [Int] {
         let numbers = finding.events.compactMap { callOfEvent.indices.contains($0) ? callOfEvent[$0] : nil }
         return Set(numbers).sorted()
     }
 
     /// Returns the time of the first event that a finding refers to.
-    func moment(of finding: Judgement.Finding) -> Int64? {
+    func moment(of finding: CheckResult.Finding) -> Int64? {
         finding.events.filter(nanosecondsOfEvent.indices.contains).map { nanosecondsOfEvent[$0] }.min()
     }
 
@@ -76,5 +76,5 @@ struct RunAnalysis: Sendable {
 extension Call {
     /// The value returned, where JSON null means that nothing was found. Nil if the call did not succeed, or if it was
     /// a write that was only acknowledged.
-    var answer: JSONValue? { outcome != .ok || (output.isNull && !input.isNull) ? nil : output }
+    var returnedValue: JSONValue? { outcome != .ok || (output.isNull && !input.isNull) ? nil : output }
 }

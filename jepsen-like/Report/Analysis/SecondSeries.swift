@@ -32,7 +32,7 @@ struct SecondSeries: Sendable {
         for call in calls {
             guard let function = functionIndex[call.function] else { continue }
             let second = SecondSeries.second(call.invokedNanoseconds) - firstSecond
-            counts[function][call.outcome.place][second] += 1
+            counts[function][call.outcome.index][second] += 1
             if call.outcome == .ok, let ended = call.endedNanoseconds {
                 durations[second].append(ended - call.invokedNanoseconds)
             }
@@ -52,7 +52,7 @@ extension Call.Outcome {
     /// The order in which the counts and the page's script index the outcomes.
     static let allInOrder: [Call.Outcome] = [.ok, .fail, .unknown]
 
-    var place: Int {
+    var index: Int {
         switch self {
         case .ok: 0
         case .fail: 1

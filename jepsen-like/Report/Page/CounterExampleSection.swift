@@ -10,12 +10,12 @@ struct CounterExampleSection {
     private static let valueLengthMax = 400
 
     var markup: Markup {
-        let shown = findings.judges.flatMap { checker in
+        let shown = findings.checkers.flatMap { checker in
             checker.violations.compactMap { entry in entry.anchor.map { (checker.judgement.name, entry, $0) } }
         }
         guard !shown.isEmpty else { return "" }
         let examples = shown.enumerated().map { index, example in
-            markup(judge: example.0, example.1, anchor: example.2, isOpen: index == 0)
+            markup(checker: example.0, example.1, anchor: example.2, isOpen: index == 0)
         }
         return """
             <section id="examples">
@@ -26,15 +26,15 @@ struct CounterExampleSection {
             """
     }
 
-    private func markup(judge: String, _ entry: FindingList.Entry, anchor: String, isOpen: Bool) -> Markup {
+    private func markup(checker: String, _ entry: FindingList.Entry, anchor: String, isOpen: Bool) -> Markup {
         let named = Set(entry.named)
         let rows = entry.surrounding.map { row($0, isNamed: named.contains($0)) }
         let link = entry.timelineLink ?? "#timeline"
         return """
             <details class="example" id="\(anchor)"\(isOpen ? " open" : "")>
-            <summary><strong>\(judge)</strong> \(entry.sentence)</summary>
-            <div class="plot"><canvas class="lanes" data-calls="\(findings.places(entry.surrounding))"
-            data-marked="\(findings.places(entry.named))" role="img"
+            <summary><strong>\(checker)</strong> \(entry.sentence)</summary>
+            <div class="plot"><canvas class="lanes" data-calls="\(findings.pageIndices(entry.surrounding))"
+            data-marked="\(findings.pageIndices(entry.named))" role="img"
             aria-label="When these calls began and ended; the table below has the same."></canvas></div>
             <div class="scroll"><table class="calls">
             <thead><tr><td></td><th>Began</th><th>Took</th><th>Process</th><th>Node</th><th>Operation</th><th>Key</th>
@@ -55,16 +55,16 @@ struct CounterExampleSection {
             <tr\(isNamed ? " class=\"named\"" : "" as Markup)><td>\(mark)</td>
             <td>\(Format.moment(nanoseconds: call.invokedNanoseconds))</td><td>\(took)</td><td>\(call.process)</td>
             <td>\(call.node ?? "")</td><td>\(call.function)</td><td>\(call.key ?? "")</td>
-            <td><code>\(call.input.isNull ? "" : text(call.input))</code></td><td>\(answer(call))</td>
+            <td><code>\(call.input.isNull ? "" : text(call.input))</code></td><td>\(resultMarkup(call))</td>
             <td>\(call.index.map { String($0) } ?? "")</td></tr>
 
             """
     }
 
-    private func answer(_ call: Call) -> Markup {
+    private func resultMarkup(_ call: Call) -> Markup {
         let error = call.error.map { Format.shortened($0, charactersMax: CounterExampleSection.valueLengthMax) } ?? ""
         return switch call.outcome {
-        case .ok: call.answer.map { "<code>\(text($0))</code>" } ?? "ok"
+        case .ok: call.returnedValue.map { "<code>\(text($0))</code>" } ?? "ok"
         case .fail, .unknown: "<span class=\"\(call.outcome.word)\">\(call.outcome.word)</span> \(error)"
         }
     }

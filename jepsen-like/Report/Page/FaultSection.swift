@@ -20,7 +20,7 @@ struct FaultSection {
     private var table: Markup {
         let kinds = run.faultKinds
         let explanations = kinds.enumerated().map { index, kind -> Markup in
-            let words = FaultWords.of(kind)?.explanation ?? ""
+            let words = FaultDescription.of(kind)?.explanation ?? ""
             return "<div><dt>\(FaultSection.swatch(index)) \(kind)</dt><dd>\(words)</dd></div>"
         }
         let isOpen = run.faults.count <= FaultSection.openCountMax

@@ -38,18 +38,18 @@ struct RunData {
         writer.beginObject()
         column("process", calls, to: &writer) { $0.process }
         column("function", calls, to: &writer) { functions[$0.function] ?? 0 }
-        column("outcome", calls, to: &writer) { $0.outcome.place }
+        column("outcome", calls, to: &writer) { $0.outcome.index }
         column("start", calls, to: &writer) { Int($0.invokedNanoseconds / 1_000) }
         // -1 means that the history ended before the call did.
         column("duration", calls, to: &writer) { call in
             call.endedNanoseconds.map { Int($0 / 1_000 - call.invokedNanoseconds / 1_000) } ?? -1
         }
         column("index", calls, to: &writer) { $0.index.map { Int(clamping: $0) } ?? -1 }
-        column("node", calls, to: &writer) { texts.place(of: $0.node) }
-        column("key", calls, to: &writer) { texts.place(of: $0.key) }
-        column("input", calls, to: &writer) { texts.place(of: $0.input.isNull ? nil : $0.input.text) }
-        column("output", calls, to: &writer) { texts.place(of: $0.answer?.text) }
-        column("error", calls, to: &writer) { texts.place(of: $0.error) }
+        column("node", calls, to: &writer) { texts.index(of: $0.node) }
+        column("key", calls, to: &writer) { texts.index(of: $0.key) }
+        column("input", calls, to: &writer) { texts.index(of: $0.input.isNull ? nil : $0.input.text) }
+        column("output", calls, to: &writer) { texts.index(of: $0.returnedValue?.text) }
+        column("error", calls, to: &writer) { texts.index(of: $0.error) }
         writer.endObject()
     }
 
@@ -111,14 +111,14 @@ struct RunData {
     /// A table that stores each distinct string once.
     private struct TextTable {
         private(set) var texts: [String] = []
-        private var places: [String: Int] = [:]
+        private var indices: [String: Int] = [:]
 
         /// Returns the index of the string, adding it if needed, or -1 for nil.
-        mutating func place(of text: String?) -> Int {
+        mutating func index(of text: String?) -> Int {
             guard let text else { return -1 }
             let shortened = Format.shortened(text, charactersMax: RunData.textLengthMax)
-            if let existing = places[shortened] { return existing }
-            places[shortened] = texts.count
+            if let existing = indices[shortened] { return existing }
+            indices[shortened] = texts.count
             texts.append(shortened)
             return texts.count - 1
         }
@@ -142,7 +142,7 @@ struct EmbeddedCalls: Sendable {
     }
 
     /// Returns the page index of an embedded call.
-    func place(of call: Int) -> Int {
+    func pageIndex(of call: Int) -> Int {
         interval == 1 ? call : numbers.partitioningIndex { $0 >= call }
     }
 }

@@ -46,10 +46,10 @@ public final class SimulatedCluster: @unchecked Sendable {
     /// The IDs of all nodes ever added, in ascending order.
     public private(set) var ids: [NodeID] = []
     public private(set) var stops: [Stop] = []
-    public private(set) lazy var watch = ClusterWatch(cluster: self)
+    public private(set) lazy var monitor = ClusterMonitor(cluster: self)
     private var nodes: [SimulatedNode?]
-    private let foundingVoters: [NodeID]
-    private let makeHome: (NodeID, MemoryDisk) -> any MachineHome
+    private let initialVoters: [NodeID]
+    private let makeHost: (NodeID, MemoryDisk) -> any StateMachineHost
     /// Called when a node halts itself, after its process has ended.
     var onStop: (NodeID, String) -> Void = { _, _ in }
     /// Called for every message that a node sends.
@@ -57,18 +57,18 @@ public final class SimulatedCluster: @unchecked Sendable {
 
     /// Creates the initial members without starting them. `makeHost` is called once per node to create the storage of
     /// its state machine.
-    public init(seed: UInt64, options: Options, makeHome: @escaping (NodeID, MemoryDisk) -> any MachineHome) {
+    public init(seed: UInt64, options: Options, makeHost: @escaping (NodeID, MemoryDisk) -> any StateMachineHost) {
         self.streams = RandomStreams(seed: seed)
         self.network = VirtualNetwork(time: time, model: options.network, random: streams.stream(.network))
         self.options = options
-        self.makeHome = makeHome
-        self.foundingVoters = (1...options.nodeCount).map { NodeID(UInt64($0)) }
+        self.makeHost = makeHost
+        self.initialVoters = (1...options.nodeCount).map { NodeID(UInt64($0)) }
         self.nodes = Array(repeating: nil, count: Int(VirtualNetwork.nodeIDMax) + 1)
         network.onSend = { [unowned self] in sent($0) }
-        network.isTaken = { [unowned self] message, start in
-            isTaken(from: message.from, to: message.to, incarnation: message.incarnation, start: start)
+        network.isAccepted = { [unowned self] message, start in
+            isAccepted(from: message.from, to: message.to, incarnation: message.incarnation, start: start)
         }
-        for id in foundingVoters {
+        for id in initialVoters {
             addNode(id)
             node(id).isOlderBuild = options.olderBuilds.contains(id)
         }
@@ -81,8 +81,8 @@ public final class SimulatedCluster: @unchecked Sendable {
 
     /// Returns the configuration that a node bootstraps with. Initial members know each other. A node that joins later,
     /// or that lost its directory, has none until a leader sends one, because a cluster is bootstrapped only once.
-    func founding(for id: NodeID) -> Configuration {
-        foundingVoters.contains(id) && !node(id).isDamaged ? Configuration(voters: foundingVoters) : .none
+    func initialConfiguration(for id: NodeID) -> Configuration {
+        initialVoters.contains(id) && !node(id).isDamaged ? Configuration(voters: initialVoters) : .none
     }
 
     public func addNode(_ id: NodeID) {
@@ -91,13 +91,13 @@ public final class SimulatedCluster: @unchecked Sendable {
         let clock = VirtualClock(
             time: time, node: id, bootNanoseconds: rng.between(0, 1 << 40),
             driftPerMillion: Int64(rng.between(0, 2 * drift)) - Int64(drift))
-        let load = LaneLoad(
+        let load = QueueLatency(
             random: streams.stream(.load, id.rawValue), processorNanosecondsMax: options.processorNanosecondsMax,
             applyNanosecondsMax: options.applyNanosecondsMax, diskNanosecondsMax: options.diskNanosecondsMax)
         load.hasSlowDiskTail = options.hasSlowDiskTail
         let disk = MemoryDisk(path: "\(id)")
         nodes[Int(id.rawValue)] = SimulatedNode(
-            id: id, home: makeHome(id, disk), disk: disk, clock: clock, load: load,
+            id: id, host: makeHost(id, disk), disk: disk, clock: clock, latency: load,
             random: streams.stream(.node, id.rawValue))
         ids.append(id)
     }
@@ -110,11 +110,11 @@ public final class SimulatedCluster: @unchecked Sendable {
     // MARK: Starting and stopping
 
     public func start(_ id: NodeID) throws {
-        try node(id).start(in: self, watch: watch)
+        try node(id).start(in: self, monitor: monitor)
         connect(id)
     }
 
-    public func crash(_ id: NodeID, _ end: EndOfProcess = .powerLoss, fate: UnsyncedFate? = nil) {
+    public func crash(_ id: NodeID, _ end: CrashKind = .powerLoss, fate: UnsyncedFate? = nil) {
         network.detach(id)
         node(id).end(end, fate: fate)
     }
@@ -140,9 +140,9 @@ public final class SimulatedCluster: @unchecked Sendable {
     /// Delays all newly submitted work of the given kind on a node until `nanoseconds` have passed.
     public func stall(_ id: NodeID, _ kind: Stall, forNanoseconds nanoseconds: UInt64) {
         guard let running = node(id).running else { return }
-        if kind != .apply { running.logLane.stall(forNanoseconds: nanoseconds) }
-        if kind != .log { running.applyLane.stall(forNanoseconds: nanoseconds) }
-        if kind == .everything { running.lanes[3].stall(forNanoseconds: nanoseconds) }
+        if kind != .apply { running.logQueue.stall(forNanoseconds: nanoseconds) }
+        if kind != .log { running.applyQueue.stall(forNanoseconds: nanoseconds) }
+        if kind == .everything { running.queues[3].stall(forNanoseconds: nanoseconds) }
     }
 
     // MARK: Inspection
@@ -150,15 +150,15 @@ public final class SimulatedCluster: @unchecked Sendable {
     public func isRunning(_ id: NodeID) -> Bool { node(id).isRunning }
     public func raft(_ id: NodeID) -> RaftNode? { node(id).running?.node }
     public func machine(_ id: NodeID) -> (any ReplicatedStateMachine)? { node(id).running?.machine }
-    public func status(_ id: NodeID) -> CoreStatus? { raft(id)?.statusOnCoreLane }
-    public func glance(_ id: NodeID) -> CoreGlance? { node(id).isRunning ? node(id).lastGlance : nil }
+    public func status(_ id: NodeID) -> CoreStatus? { raft(id)?.statusOnCoreQueue }
+    public func summary(_ id: NodeID) -> CoreSummary? { node(id).isRunning ? node(id).lastSummary : nil }
     public func gauges(_ id: NodeID) -> NodeGauges.Values? { raft(id)?.gauges.current }
 
     /// The running leader with the highest term, if any.
     public var leader: NodeID? {
         var best: (id: NodeID, term: Term)?
         for id in ids {
-            guard let current = glance(id), current.role == .leader else { continue }
+            guard let current = summary(id), current.role == .leader else { continue }
             if best.map({ $0.term < current.term }) ?? true { best = (id, current.term) }
         }
         return best?.id
@@ -174,7 +174,7 @@ public final class SimulatedCluster: @unchecked Sendable {
             let node = node(id)
             if let lost = node.viewBeforeWipe {
                 views.append(lost)
-                if node.lastGlance?.role != .leader { continue }
+                if node.lastSummary?.role != .leader { continue }
             }
             if let running = node.running {
                 views.append(node.view(of: running.node))
@@ -194,17 +194,19 @@ public final class SimulatedCluster: @unchecked Sendable {
             guard !network.isCut(from: id, to: other), !network.isCut(from: other, to: id) else { continue }
             let peer = node(other)
             guard
-                isTaken(from: id, to: other, incarnation: started.runs.incarnation, start: started.startCount)
+                isAccepted(from: id, to: other, incarnation: started.runs.incarnation, start: started.startCount)
             else { return }
-            _ = isTaken(from: other, to: id, incarnation: peer.runs.incarnation, start: peer.startCount)
+            _ = isAccepted(from: other, to: id, incarnation: peer.runs.incarnation, start: peer.startCount)
         }
     }
 
     /// Returns whether the receiver accepts the sender. A sender that turns out to run on an outdated copy of its
     /// directory halts.
-    private func isTaken(from: NodeID, to: NodeID, incarnation: UInt64, start: UInt64) -> Bool {
+    private func isAccepted(from: NodeID, to: NodeID, incarnation: UInt64, start: UInt64) -> Bool {
         let sender = node(from)
-        guard let finding = node(to).objection(to: sender, incarnation: incarnation, start: start) else { return true }
+        guard let finding = node(to).checkHandshake(from: sender, incarnation: incarnation, start: start) else {
+            return true
+        }
         if sender.isRunning, sender.startCount == start { stopped(sender.id, "\(finding)") }
         return false
     }
@@ -212,8 +214,8 @@ public final class SimulatedCluster: @unchecked Sendable {
     private func sent(_ message: RaftMessage) {
         onMessage(message)
         switch message.body {
-        case .voteReply(let reply) where reply.granted: watch.moment(.grantedVote, on: node(message.from))
-        case .timeoutNow: watch.moment(.timeoutNowSent, on: node(message.from))
+        case .voteReply(let reply) where reply.granted: monitor.report(.grantedVote, on: node(message.from))
+        case .timeoutNow: monitor.report(.timeoutNowSent, on: node(message.from))
         default: break
         }
     }

@@ -10,16 +10,16 @@ struct NodeRuns {
     /// marks.
     var histories: [RunHistory?] = []
     /// The runs of other nodes that the current process knows about.
-    var met = PeerMarks()
+    var peerMarks = PeerMarks()
     /// The latest start of each peer whose messages were accepted, indexed by node ID.
-    var greeted: [UInt64] = Array(repeating: 0, count: Int(VirtualNetwork.nodeIDMax) + 1)
+    var acceptedStarts: [UInt64] = Array(repeating: 0, count: Int(VirtualNetwork.nodeIDMax) + 1)
 }
 
 /// A copy of a data directory, taken while its node was stopped.
 struct DirectoryCopy: @unchecked Sendable {
     // Sendable: only used on the simulation thread.
     var disk: MemoryDisk.Copy
-    var putBackMachine: () -> Void
+    var restoreStateMachine: () -> Void
     /// The last run recorded in the copy.
     var run: RunMark
 }
@@ -28,36 +28,38 @@ extension SimulatedNode {
     /// Records the start of a new process and loads the stored run marks of its peers.
     func beginRun(incarnation: UInt64) throws(DiskError) {
         runs.incarnation = incarnation
-        runs.greeted = Array(repeating: 0, count: runs.greeted.count)
+        runs.acceptedStarts = Array(repeating: 0, count: runs.acceptedStarts.count)
         guard !isOlderBuild else {
-            runs.met = PeerMarks()
+            runs.peerMarks = PeerMarks()
             runs.histories.append(nil)
             return
         }
-        runs.met = try PeerMarks.read(disk: disk)
+        runs.peerMarks = try PeerMarks.read(disk: disk)
         runs.histories.append(try RunHistory.begin(disk: disk) { drawMark() })
     }
 
     /// Handles a connection from the `start`-th process of `sender`.
     /// - Returns: Evidence that the sender's directory is older than this node remembers, or nil if there is none.
-    func objection(to sender: SimulatedNode, incarnation: UInt64, start: UInt64) -> OutdatedDirectory? {
+    func checkHandshake(from sender: SimulatedNode, incarnation: UInt64, start: UInt64) -> OutdatedDirectory? {
         let senderIndex = Int(sender.id.rawValue)
-        guard runs.greeted[senderIndex] < start, !isOlderBuild, sender.runs.histories.indices.contains(Int(start) - 1),
+        guard runs.acceptedStarts[senderIndex] < start, !isOlderBuild,
+            sender.runs.histories.indices.contains(Int(start) - 1),
             let history = sender.runs.histories[Int(start) - 1]
         else { return nil }
-        let known = runs.met.runs(of: sender.id, incarnation: incarnation)
+        let known = runs.peerMarks.runs(of: sender.id, incarnation: incarnation)
         if let missing = known.first(where: { !history.descends(from: $0) }) {
             return OutdatedDirectory(peer: id, known: missing, current: history.current)
         }
-        runs.greeted[senderIndex] = start
+        runs.acceptedStarts[senderIndex] = start
         let run = KnownRun(node: sender.id, incarnation: incarnation, run: history.current)
-        let isNew = runs.met.met(run, finding: known)
+        let isNew = runs.peerMarks.recordRun(run, finding: known)
         // A process reports the runs it knows of other nodes only once, when it connects.
-        let news = start == sender.startCount ? runs.met.told(sender.runs.met.items.filter { $0.node != id }) : []
-        for item in news { runs.greeted[Int(item.node.rawValue)] = 0 }
+        let news =
+            start == sender.startCount ? runs.peerMarks.merge(sender.runs.peerMarks.items.filter { $0.node != id }) : []
+        for item in news { runs.acceptedStarts[Int(item.node.rawValue)] = 0 }
         guard isNew || !news.isEmpty else { return nil }
         // As on a real node, a failed write loses the stored marks but keeps the connection.
-        do throws(DiskError) { try runs.met.write(disk: disk) } catch { return nil }
+        do throws(DiskError) { try runs.peerMarks.write(disk: disk) } catch { return nil }
         return nil
     }
 
@@ -77,6 +79,6 @@ extension SimulatedNode {
     /// Copies the data directory. Returns nil if the node is running or has no recorded run.
     func copyDirectory() -> DirectoryCopy? {
         guard !isRunning, let history = runs.histories.last, let run = history?.current else { return nil }
-        return DirectoryCopy(disk: disk.copy(), putBackMachine: home.copy(), run: run)
+        return DirectoryCopy(disk: disk.copy(), restoreStateMachine: host.copy(), run: run)
     }
 }

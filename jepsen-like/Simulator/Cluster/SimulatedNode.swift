@@ -9,27 +9,27 @@ public final class SimulatedNode: @unchecked Sendable {
         var node: RaftNode
         var machine: any ReplicatedStateMachine
         var transport: VirtualTransport
-        var lanes: [VirtualLane]
-        var logLane: VirtualLane { lanes[1] }
-        var applyLane: VirtualLane { lanes[2] }
+        var queues: [VirtualQueue]
+        var logQueue: VirtualQueue { queues[1] }
+        var applyQueue: VirtualQueue { queues[2] }
     }
 
     public let id: NodeID
     public let disk: MemoryDisk
     public let clock: VirtualClock
-    public let load: LaneLoad
-    public let home: any MachineHome
+    public let latency: QueueLatency
+    public let host: any StateMachineHost
     private(set) var running: Running?
     public private(set) var isPaused = false
     /// The error that made the last start fail, or nil if it succeeded.
-    public private(set) var refusal: String?
+    public private(set) var startError: String?
     /// The number of start attempts so far.
     public private(set) var startCount: UInt64 = 0
     /// The state left by the last process: its term and the durable part of its log.
     var lastView: ClusterView?
     /// The state of a directory that was lost. Leaders may still count the entries that it acknowledged.
     private(set) var viewBeforeWipe: ClusterView?
-    var lastGlance: CoreGlance?
+    var lastSummary: CoreSummary?
     /// Whether the directory was wiped, or damaged in a way that a restart cannot repair.
     public private(set) var isDamaged = false
     var firstAppendTerm: Term = .zero
@@ -48,12 +48,15 @@ public final class SimulatedNode: @unchecked Sendable {
     private var random: SplitMix64
     private var fate: UnsyncedFate?
 
-    init(id: NodeID, home: any MachineHome, disk: MemoryDisk, clock: VirtualClock, load: LaneLoad, random: SplitMix64) {
+    init(
+        id: NodeID, host: any StateMachineHost, disk: MemoryDisk, clock: VirtualClock, latency: QueueLatency,
+        random: SplitMix64
+    ) {
         self.id = id
-        self.home = home
+        self.host = host
         self.disk = disk
         self.clock = clock
-        self.load = load
+        self.latency = latency
         self.random = random
     }
 
@@ -61,14 +64,14 @@ public final class SimulatedNode: @unchecked Sendable {
 
     /// Starts a process on this machine.
     /// - Throws: Any error that would prevent a real node from starting. The node stays down.
-    func start(in cluster: SimulatedCluster, watch: ClusterWatch) throws {
+    func start(in cluster: SimulatedCluster, monitor: ClusterMonitor) throws {
         guard running == nil else { return }
         startCount += 1
-        refusal = nil
+        startError = nil
         do {
-            try open(in: cluster, watch: watch)
+            try open(in: cluster, monitor: monitor)
         } catch {
-            refusal = "\(error)"
+            startError = "\(error)"
             while runs.histories.count < startCount { runs.histories.append(nil) }
             // Close the files that the failed start left open, so that the next start cannot use them.
             end(.kill)
@@ -76,15 +79,15 @@ public final class SimulatedNode: @unchecked Sendable {
         }
     }
 
-    private func open(in cluster: SimulatedCluster, watch: ClusterWatch) throws {
+    private func open(in cluster: SimulatedCluster, monitor: ClusterMonitor) throws {
         let options = cluster.options
         var core = options.core
         if isOlderBuild { core.featureLevelMax = 0 }
         try WriteAheadLog.removeSpares(disk: disk)
-        let machine = try home.open(featureLevelMax: core.featureLevelMax)
-        let observed = WatchedMachine(machine)
+        let machine = try host.open(featureLevelMax: core.featureLevelMax)
+        let observed = ObservedStateMachine(machine)
         var rng = SplitMix64(seed: random.next())
-        let identity = try LogIdentity.readOrFound(
+        let identity = try LogIdentity.readOrCreate(
             disk: disk, clusterID: [UInt8](repeating: 7, count: 16), nodeID: id, random: { rng.next() })
         let log = logOptions(options.log)
         core.incarnation = identity.incarnation
@@ -92,36 +95,36 @@ public final class SimulatedNode: @unchecked Sendable {
         let run = try RunCounter.next(disk: disk, incarnation: identity.incarnation)
         try beginRun(incarnation: identity.incarnation)
         let kinds: [VirtualTime.Kind] = [.core, .log, .apply, .background]
-        let lanes = kinds.map { VirtualLane(time: cluster.time, kind: $0, node: id, load: load) }
+        let lanes = kinds.map { VirtualQueue(time: cluster.time, kind: $0, node: id, latency: latency) }
         let transport = VirtualTransport(network: cluster.network, start: startCount)
         let node = RaftNode(
-            started: started, nodeID: id, configuration: cluster.founding(for: id), coreOptions: core,
+            started: started, nodeID: id, configuration: cluster.initialConfiguration(for: id), coreOptions: core,
             options: options.node,
-            lanes: RaftNode.Lanes(core: lanes[0], log: lanes[1], apply: lanes[2], background: lanes[3]),
+            queues: RaftNode.Queues(core: lanes[0], log: lanes[1], apply: lanes[2], background: lanes[3]),
             clock: clock, transport: transport, machine: observed, seed: random.next(), run: run,
-            gauges: NodeGauges(), observers: observers(watch),
+            gauges: NodeGauges(), observers: observers(monitor),
             fail: { [unowned cluster, id] reason in cluster.stopped(id, reason) })
-        running = Running(node: node, machine: machine, transport: transport, lanes: lanes)
+        running = Running(node: node, machine: machine, transport: transport, queues: lanes)
         lastView = nil
-        lastGlance = nil
+        lastSummary = nil
         configurationIsStale = true
-        observed.tell = { [unowned self, unowned watch] moment in watch.moment(moment, on: self) }
-        observed.changed = { [unowned self, unowned watch] position in watch.applied(position, on: self) }
-        lanes[0].observe = { [unowned self, unowned watch] in watch.coreRan(on: self) }
+        observed.onEvent = { [unowned self, unowned monitor] moment in monitor.report(moment, on: self) }
+        observed.onPositionChange = { [unowned self, unowned monitor] position in monitor.applied(position, on: self) }
+        lanes[0].afterTask = { [unowned self, unowned monitor] in monitor.coreDidRun(on: self) }
         cluster.network.attach(id) { [unowned node] in node.receive([$0]) }
         isPaused = false
         node.start()
-        watch.coreRan(on: self)
+        monitor.coreDidRun(on: self)
     }
 
-    private func observers(_ monitor: ClusterWatch) -> RaftNode.Observers {
+    private func observers(_ monitor: ClusterMonitor) -> RaftNode.Observers {
         RaftNode.Observers(
             configurationChanged: { [unowned self, unowned monitor] _ in
                 configurationIsStale = true
-                monitor.moment(.configurationAppended, on: self)
+                monitor.report(.configurationAppended, on: self)
             },
             configurationCommitted: { [unowned self, unowned monitor] _ in
-                monitor.moment(.configurationCommitted, on: self)
+                monitor.report(.configurationCommitted, on: self)
             },
             removed: { [unowned self] in wasRemoved = true })
     }
@@ -135,13 +138,13 @@ public final class SimulatedNode: @unchecked Sendable {
 
     /// Ends the process. After a power loss, `fate` determines which unsynced data survives. If it is nil, it is drawn
     /// at random.
-    func end(_ end: EndOfProcess, fate chosen: UnsyncedFate? = nil) {
+    func end(_ end: CrashKind, fate chosen: UnsyncedFate? = nil) {
         if let running {
             var view = view(of: running.node)
             view.isRunning = false
             lastView = view
             running.transport.end()
-            for lane in running.lanes { lane.end() }
+            for lane in running.queues { lane.end() }
             running.node.abandon()
         }
         running = nil
@@ -149,17 +152,17 @@ public final class SimulatedNode: @unchecked Sendable {
         // If the disk already lost power during an operation, the crash must be a power loss.
         if end == .kill, !disk.isPowerLost {
             disk.processKill()
-            home.end(.kill)
+            host.end(.kill)
         } else {
             disk.powerLoss(chosen ?? drawFate())
-            home.end(.powerLoss)
+            host.end(.powerLoss)
         }
     }
 
     /// Returns this node's view for the cluster invariants. A node that lost its directory has forgotten its votes, so
     /// other nodes must ignore its messages. Its vote is left out because voting again is not a violation.
     func view(of raft: RaftNode) -> ClusterView {
-        var view = raft.clusterViewOnCoreLane(incarnation: startCount)
+        var view = raft.clusterViewOnCoreQueue(incarnation: startCount)
         if isDamaged { view.vote = nil }
         return view
     }
@@ -175,25 +178,25 @@ public final class SimulatedNode: @unchecked Sendable {
     func pause() {
         guard !isPaused, let running else { return }
         isPaused = true
-        for lane in running.lanes { lane.pause() }
+        for lane in running.queues { lane.pause() }
     }
 
     func resume() {
         guard isPaused, let running else { return }
         isPaused = false
-        for lane in running.lanes { lane.resume() }
+        for lane in running.queues { lane.resume() }
     }
 
     /// Ends all stalls of this node.
     func unstall() {
-        for lane in running?.lanes ?? [] { lane.unstall() }
+        for lane in running?.queues ?? [] { lane.unstall() }
     }
 
     /// Empties the data directory. The node must be down.
     func wipe() {
         precondition(running == nil, "only the directory of a node that is down is wiped")
         disk.wipe()
-        home.wipe()
+        host.wipe()
         viewBeforeWipe = lastView
         lastView = nil
         isDamaged = true
@@ -201,10 +204,10 @@ public final class SimulatedNode: @unchecked Sendable {
 
     /// Replaces the data directory with an earlier copy. The node must be down. Leaders may still count the entries
     /// that the replaced directory acknowledged.
-    func putBack(_ copy: DirectoryCopy) {
+    func restore(_ copy: DirectoryCopy) {
         precondition(running == nil, "only the directory of a node that is down is replaced")
-        disk.putBack(copy.disk)
-        copy.putBackMachine()
+        disk.restore(copy.disk)
+        copy.restoreStateMachine()
         viewBeforeWipe = lastView
         lastView = nil
         isDamaged = true

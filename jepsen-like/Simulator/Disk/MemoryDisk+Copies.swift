@@ -19,7 +19,7 @@ extension MemoryDisk {
     }
 
     /// Durably replaces the contents of the disk with `copy`. Open files become invalid.
-    public func putBack(_ copy: Copy) {
+    public func restore(_ copy: Copy) {
         wipe()
         do throws(DiskError) {
             try perform(.remove, name: "") { state in

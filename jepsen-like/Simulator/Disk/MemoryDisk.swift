@@ -150,7 +150,7 @@ public final class MemoryDisk: Disk {
     public var faultCount: Int { state.withLock { $0.faults.count } }
     public func clearFaults() { state.withLock { $0.faults = [] } }
     /// Simulates another program filling the disk until only `leavingBytes` are free.
-    public func crowd(leavingBytes: Int) { state.withLock { $0.capacityBytes = Self.usedBytes($0) + leavingBytes } }
+    public func fill(leavingBytes: Int) { state.withLock { $0.capacityBytes = Self.usedBytes($0) + leavingBytes } }
     public func setCapacity(bytes: Int?) { state.withLock { $0.capacityBytes = bytes } }
 
     /// The number of mutating operations so far. Tests use it to inject a fault at each step in turn.
@@ -183,7 +183,7 @@ public final class MemoryDisk: Disk {
             let linked = Set(state.names.values)
             for inode in state.inodes.keys.sorted() {
                 if linked.contains(inode) {
-                    state.inodes[inode]?.losePower(fate, dice: &rng)
+                    state.inodes[inode]?.losePower(fate, rng: &rng)
                 } else {
                     state.inodes[inode] = nil
                 }

@@ -47,7 +47,7 @@ struct MemoryInode: Sendable {
         dirtySectors = []
     }
 
-    mutating func losePower(_ fate: UnsyncedFate, dice: inout SplitMix64) {
+    mutating func losePower(_ fate: UnsyncedFate, rng: inout SplitMix64) {
         switch fate {
         case .lost:
             break
@@ -55,8 +55,8 @@ struct MemoryInode: Sendable {
             sync()
             durable = content
         case .torn:
-            if Bool.random(using: &dice) { resizeDurable(to: content.count) }
-            for sector in dirtySectors.sorted() where Bool.random(using: &dice) {
+            if Bool.random(using: &rng) { resizeDurable(to: content.count) }
+            for sector in dirtySectors.sorted() where Bool.random(using: &rng) {
                 if sector * Self.sectorBytes < durable.count { copySector(sector) }
             }
         }

@@ -30,9 +30,9 @@ public final class VirtualClock: Clock, @unchecked Sendable {
         1_700_000_000_000_000_000 + Int64(monotonicNanoseconds()) + wallOffsetNanoseconds
     }
 
-    public func after(nanoseconds: UInt64, on queue: any Lane, _ work: @escaping @Sendable () -> Void) {
+    public func after(nanoseconds: UInt64, on queue: any SerialQueue, _ work: @escaping @Sendable () -> Void) {
         let delay = Int64(nanoseconds) - Int64(nanoseconds) / 1_000_000 * driftPerMillion
-        if let queue = queue as? VirtualLane {
+        if let queue = queue as? VirtualQueue {
             time.scheduleTimer(afterNanoseconds: UInt64(delay), on: queue, node: node, work)
         } else {
             time.scheduleTimer(afterNanoseconds: UInt64(delay), on: nil, node: node) { queue.submit(work) }

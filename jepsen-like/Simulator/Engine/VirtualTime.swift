@@ -32,14 +32,14 @@ public final class VirtualTime: @unchecked Sendable {
         }
     }
     private struct Timer {
-        var lane: VirtualLane?
+        var queue: VirtualQueue?
         var work: @Sendable () -> Void
     }
 
     private var heap: [Event] = []
     private var sequence: UInt64 = 0
     private var running = false
-    private var lanes: [VirtualLane?] = []
+    private var queues: [VirtualQueue?] = []
     private var timers = Slots<Timer>()
     private var scripts = Slots<@Sendable () -> Void>()
     /// Delivers the message in the given slot. Set by the network, which stores in-flight messages itself.
@@ -64,20 +64,20 @@ public final class VirtualTime: @unchecked Sendable {
     }
 
     func scheduleTimer(
-        afterNanoseconds delay: UInt64, on queue: VirtualLane?, node: UInt16, _ work: @escaping @Sendable () -> Void
+        afterNanoseconds delay: UInt64, on queue: VirtualQueue?, node: UInt16, _ work: @escaping @Sendable () -> Void
     ) {
-        let slot = timers.put(Timer(lane: queue, work: work))
+        let slot = timers.put(Timer(queue: queue, work: work))
         push(at: nowNanoseconds &+ delay, kind: .timer, node: node, slot: slot)
     }
 
     /// Registers a queue and returns the slot number by which events refer to it.
-    func register(_ queue: VirtualLane) -> UInt32 {
-        lanes.append(queue)
-        return UInt32(lanes.count - 1)
+    func register(_ queue: VirtualQueue) -> UInt32 {
+        queues.append(queue)
+        return UInt32(queues.count - 1)
     }
     /// Unregisters a queue, so that its pending events do nothing. Slot numbers are not reused, so those events cannot
     /// reach another queue.
-    func forget(lane: UInt32) { lanes[Int(lane)] = nil }
+    func unregister(slot: UInt32) { queues[Int(slot)] = nil }
 
     func push(at time: UInt64, kind: Kind, node: UInt16, slot: UInt32) {
         sequence += 1
@@ -111,12 +111,12 @@ public final class VirtualTime: @unchecked Sendable {
     private func perform(_ event: Event) {
         switch event.kind {
         case .core, .log, .apply, .background:
-            lanes[Int(event.slot)]?.runNext()
+            queues[Int(event.slot)]?.runNext()
         case .delivery:
             deliver(event.slot)
         case .timer:
             let timer = timers.take(event.slot)
-            if let lane = timer.lane { lane.submit(timer.work) } else { timer.work() }
+            if let lane = timer.queue { lane.submit(timer.work) } else { timer.work() }
         case .script:
             scripts.take(event.slot)()
         }

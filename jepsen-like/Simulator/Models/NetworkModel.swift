@@ -24,7 +24,7 @@ public struct NetworkModel: Sendable, Equatable {
     public init() {}
 
     /// An unreliable network: 10% loss, 5% duplication, and delays of tens of milliseconds.
-    public static var rough: NetworkModel {
+    public static var unreliable: NetworkModel {
         var model = NetworkModel()
         model.lossPerThousand = 100
         model.duplicatePerThousand = 50

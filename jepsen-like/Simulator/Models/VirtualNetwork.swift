@@ -22,23 +22,23 @@ public final class VirtualNetwork: @unchecked Sendable {
     public var model: NetworkModel
     private var links: [Link]
     private var receivers: [(@Sendable (RaftMessage) -> Void)?]
-    private struct Carried {
+    private struct InFlightMessage {
         var message: RaftMessage
-        var age: Int
+        var generation: Int
         /// The start count of the sender's process when it sent the message.
         var start: UInt64
     }
-    private var underWay = Slots<Carried>()
-    private var age = 0
+    private var inFlight = Slots<InFlightMessage>()
+    private var generation = 0
     /// Called for every sent message, before the network decides whether to deliver it.
     var onSend: (RaftMessage) -> Void = { _ in }
     /// Returns the message layout that the sender's and receiver's builds share. Nil if all nodes run the same build.
     var layout: ((NodeID, NodeID) -> UInt8)?
     /// Returns whether the receiver accepts a message from the given start of the sender's process. Real nodes decide
     /// this in the connection handshake.
-    var isTaken: (RaftMessage, UInt64) -> Bool = { _, _ in true }
+    var isAccepted: (RaftMessage, UInt64) -> Bool = { _, _ in true }
     /// Called with a message and its arrival time, or with nil if the message is dropped when sent.
-    var onCarriage: ((RaftMessage, UInt64?) -> Void)?
+    var onTransmit: ((RaftMessage, UInt64?) -> Void)?
     public private(set) var sentCount = 0
     public private(set) var deliveredCount = 0
     public private(set) var droppedCount = 0
@@ -53,7 +53,7 @@ public final class VirtualNetwork: @unchecked Sendable {
         time.deliver = { [unowned self] in arrive($0) }
     }
 
-    private func place(_ from: NodeID, _ to: NodeID) -> Int {
+    private func linkIndex(_ from: NodeID, _ to: NodeID) -> Int {
         Int(from.rawValue) * (Int(Self.nodeIDMax) + 1) + Int(to.rawValue)
     }
 
@@ -65,9 +65,9 @@ public final class VirtualNetwork: @unchecked Sendable {
 
     // MARK: Faults
 
-    public func cut(from: NodeID, to: NodeID) { links[place(from, to)].isCut = true }
-    public func join(from: NodeID, to: NodeID) { links[place(from, to)].isCut = false }
-    public func isCut(from: NodeID, to: NodeID) -> Bool { links[place(from, to)].isCut }
+    public func cut(from: NodeID, to: NodeID) { links[linkIndex(from, to)].isCut = true }
+    public func reconnect(from: NodeID, to: NodeID) { links[linkIndex(from, to)].isCut = false }
+    public func isCut(from: NodeID, to: NodeID) -> Bool { links[linkIndex(from, to)].isCut }
     /// Cuts the links between `node` and each of `others` in both directions.
     public func isolate(_ node: NodeID, from others: [NodeID]) {
         for other in others where other != node {
@@ -76,9 +76,9 @@ public final class VirtualNetwork: @unchecked Sendable {
         }
     }
     public func clog(from: NodeID, to: NodeID, forNanoseconds: UInt64) {
-        links[place(from, to)].clogEndsNanoseconds = time.nowNanoseconds &+ forNanoseconds
+        links[linkIndex(from, to)].clogEndsNanoseconds = time.nowNanoseconds &+ forNanoseconds
     }
-    public func joinAll() {
+    public func reconnectAll() {
         for index in links.indices {
             links[index].isCut = false
             links[index].clogEndsNanoseconds = 0
@@ -86,10 +86,10 @@ public final class VirtualNetwork: @unchecked Sendable {
         }
     }
     /// Drops all in-flight messages, because a node cannot tell a heartbeat that is a minute late from a fresh one.
-    public func loseUnderWay() { age += 1 }
+    public func dropInFlightMessages() { generation += 1 }
     /// Reconnects all links and restores the default fast, lossless model.
     public func healAll() {
-        joinAll()
+        reconnectAll()
         let encodes = model.encodesMessages
         model = NetworkModel()
         model.encodesMessages = encodes
@@ -101,9 +101,9 @@ public final class VirtualNetwork: @unchecked Sendable {
         sentCount += 1
         onSend(message)
         guard message.to.rawValue <= Self.nodeIDMax else { return }
-        let link = place(message.from, message.to)
+        let link = linkIndex(message.from, message.to)
         if links[link].isCut || isLost(message) {
-            onCarriage?(message, nil)
+            onTransmit?(message, nil)
             droppedCount += 1
             return
         }
@@ -143,8 +143,8 @@ public final class VirtualNetwork: @unchecked Sendable {
     }
 
     private func push(_ message: RaftMessage, start: UInt64, at delivery: UInt64) {
-        onCarriage?(message, delivery)
-        let slot = underWay.put(Carried(message: message, age: age, start: start))
+        onTransmit?(message, delivery)
+        let slot = inFlight.put(InFlightMessage(message: message, generation: generation, start: start))
         time.push(at: delivery, kind: .delivery, node: UInt16(truncatingIfNeeded: message.to.rawValue), slot: slot)
     }
 
@@ -163,11 +163,11 @@ public final class VirtualNetwork: @unchecked Sendable {
     }
 
     private func arrive(_ slot: UInt32) {
-        let carried = underWay.take(slot)
+        let carried = inFlight.take(slot)
         let message = carried.message
         // A link that was cut after the send drops its in-flight messages, as a connection reset does.
-        guard carried.age == age, let receive = receivers[Int(message.to.rawValue)],
-            !links[place(message.from, message.to)].isCut, isTaken(message, carried.start)
+        guard carried.generation == generation, let receive = receivers[Int(message.to.rawValue)],
+            !links[linkIndex(message.from, message.to)].isCut, isAccepted(message, carried.start)
         else {
             droppedCount += 1
             return

@@ -80,7 +80,7 @@ extension Plan {
     /// would hit only once in many hours.
     mutating func drawTriggers(_ random: inout SplitMix64) {
         guard random.next(below: 3) > 0 else { return }
-        for moment in NodeMoment.allCases where random.next(below: 3) == 0 {
+        for moment in ProtocolEvent.allCases where random.next(below: 3) == 0 {
             // Frequent events get a low probability, and rare events up to 40%.
             let chances =
                 switch moment {

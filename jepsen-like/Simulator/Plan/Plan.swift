@@ -38,7 +38,7 @@ public struct Plan {
     public var hasWorkload = true
     public var faults: [PlannedFault] = []
     /// The probability per thousand that an event triggers a crash, indexed by `ProtocolEvent.rawValue`.
-    public var triggersPerThousand = [Int](repeating: 0, count: NodeMoment.allCases.count)
+    public var triggersPerThousand = [Int](repeating: 0, count: ProtocolEvent.allCases.count)
     /// The sequence numbers of the triggered crashes to skip.
     public var droppedTriggers: Set<Int> = []
     /// The time after which no planned faults or triggered crashes occur.
@@ -73,7 +73,7 @@ extension Plan: CustomStringConvertible {
             "tick \(node.tickNanoseconds / 1_000_000) ms, heartbeat \(core.heartbeatTicks), "
                 + "election \(core.electionTimeoutTicks) ticks"
                 + (core.preVote ? "" : ", no PreVote") + (core.checkQuorum ? "" : ", no CheckQuorum")
-                + (core.leaseReads ? ", lease reads" : ""),
+                + (core.leaderLeaseReads ? ", lease reads" : ""),
             "append \(core.appendBytesMax) B, window \(core.inflightMessagesMax), tail \(core.tailBytesMax) B, "
                 + "unapplied \(core.unappliedBytesMax) B, checkpoint \(node.checkpointBytes) B, "
                 + "keep \(node.compactionKeepEntries), piece \(node.snapshotChunkBytes) B, "
@@ -84,7 +84,7 @@ extension Plan: CustomStringConvertible {
                 + (net.isOrdered ? ", in order" : "") + (net.encodesMessages ? ", encoded" : ""),
             "disk up to \(cluster.diskNanosecondsMax / 1_000) us, drift up to \(cluster.driftPerMillionMax) ppm",
         ]
-        let triggers = NodeMoment.allCases.filter { triggersPerThousand[Int($0.rawValue)] > 0 }
+        let triggers = ProtocolEvent.allCases.filter { triggersPerThousand[Int($0.rawValue)] > 0 }
         if !triggers.isEmpty {
             let words = triggers.map { "\($0) \(triggersPerThousand[Int($0.rawValue)])/1000" }
             lines.append("crash on " + words.joined(separator: ", "))

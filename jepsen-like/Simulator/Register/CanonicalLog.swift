@@ -67,11 +67,11 @@ public final class CanonicalLog: @unchecked Sendable {
         let known = records[offset]
         if known.command != command {
             report(
-                "invariant 17: \(known.node) applied \(words(known.command)) at \(known.command.position), "
-                    + "\(node) applied \(words(command)) at \(command.position)")
+                "invariant 17: \(known.node) applied \(describe(known.command)) at \(known.command.position), "
+                    + "\(node) applied \(describe(command)) at \(command.position)")
         } else if known.outcome != outcome {
             report(
-                "invariant 17: at \(command.position) \(words(command)) led to \(known.outcome) on \(known.node), "
+                "invariant 17: at \(command.position) \(describe(command)) led to \(known.outcome) on \(known.node), "
                     + "to \(outcome) on \(node)")
         } else if known.digest != digest {
             report("invariant 17: \(known.node) and \(node) have different digests at \(command.position)")
@@ -102,7 +102,7 @@ public final class CanonicalLog: @unchecked Sendable {
         if violations.count < Self.violationsMax { violations.append(text()) }
     }
 
-    private func words(_ command: CommittedCommand) -> String {
+    private func describe(_ command: CommittedCommand) -> String {
         guard command.kind == .command else { return "\(command.kind)" }
         guard let request = RegisterCommand.decode(command.command) else {
             return "a command of \(command.command.count) bytes"

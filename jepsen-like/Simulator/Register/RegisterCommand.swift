@@ -11,38 +11,38 @@ import SimulationCheckers
 public enum RegisterCommand {
     public static let bytesMin = 41
     private static let outcomeBytes = 13
-    private static let newerForm: UInt8 = 0x80
+    private static let newerEncodingBit: UInt8 = 0x80
 
     /// Encodes a request as a command.
     /// - Parameters:
     ///   - request: The request to encode.
     ///   - paddingBytes: The number of extra bytes to append, so that runs reach byte limits.
     ///   - featureLevel: The cluster's feature level. Level 1 and above use the newer encoding.
-    public static func encode(_ request: Request, ballastBytes: Int = 0, featureLevel: UInt16 = 0) -> [UInt8] {
-        [UInt8](unsafeUninitializedCapacity: bytesMin + ballastBytes) { buffer, count in
+    public static func encode(_ request: Request, paddingBytes: Int = 0, featureLevel: UInt16 = 0) -> [UInt8] {
+        [UInt8](unsafeUninitializedCapacity: bytesMin + paddingBytes) { buffer, count in
             let bytes = UnsafeMutableRawBufferPointer(buffer)
             bytes.storeBytes(of: request.client.littleEndian, toByteOffset: 0, as: UInt32.self)
             bytes.storeBytes(of: request.sequence.littleEndian, toByteOffset: 4, as: UInt32.self)
             bytes.storeBytes(of: request.attempt.littleEndian, toByteOffset: 8, as: UInt32.self)
             bytes.storeBytes(of: request.session.littleEndian, toByteOffset: 12, as: UInt64.self)
             bytes.storeBytes(of: request.loggedAtNanoseconds.littleEndian, toByteOffset: 20, as: Int64.self)
-            bytes[28] = request.action.rawValue | (featureLevel > 0 ? newerForm : 0)
+            bytes[28] = request.action.rawValue | (featureLevel > 0 ? newerEncodingBit : 0)
             bytes.storeBytes(of: request.key.littleEndian, toByteOffset: 29, as: UInt32.self)
             bytes.storeBytes(of: request.value.littleEndian, toByteOffset: 33, as: UInt32.self)
             bytes.storeBytes(of: request.expected.littleEndian, toByteOffset: 37, as: UInt32.self)
             // The padding is incompressible but deterministic.
             var filler = UInt64(request.client) << 32 | UInt64(request.sequence)
-            for offset in bytesMin..<bytesMin + ballastBytes {
+            for offset in bytesMin..<bytesMin + paddingBytes {
                 filler = filler &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
                 bytes[offset] = UInt8(truncatingIfNeeded: filler >> 56)
             }
-            count = bytesMin + ballastBytes
+            count = bytesMin + paddingBytes
         }
     }
 
     /// Returns the feature level that a build needs to read `command`.
     static func featureLevel(_ command: [UInt8]) -> UInt16 {
-        command.count >= bytesMin && command[28] & newerForm != 0 ? 1 : 0
+        command.count >= bytesMin && command[28] & newerEncodingBit != 0 ? 1 : 0
     }
 
     public static func decode(_ command: [UInt8]) -> Request? {
@@ -51,7 +51,7 @@ public enum RegisterCommand {
             func number(_ offset: Int) -> UInt32 {
                 UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt32.self))
             }
-            guard let action = Action(rawValue: bytes[28] & ~newerForm), action != .read else { return nil }
+            guard let action = Action(rawValue: bytes[28] & ~newerEncodingBit), action != .read else { return nil }
             return Request(
                 client: number(0), sequence: number(4), attempt: number(8),
                 session: UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: 12, as: UInt64.self)),
@@ -83,7 +83,7 @@ public enum RegisterCommand {
 
 /// A non-cryptographic 64-bit hash that detects divergence between replicas. It is cheap enough to update for every
 /// entry, and gives the same value in every process.
-struct WordDigest {
+struct RollingDigest {
     private(set) var value: UInt64 = 0x9e37_79b9_7f4a_7c15
 
     init() {}

@@ -12,7 +12,7 @@ public final class RegisterMachine: ReplicatedStateMachine, @unchecked Sendable 
     public final class Storage: @unchecked Sendable {
         // Sendable: only used on the simulation thread.
         fileprivate var durable: RegisterState?
-        fileprivate let incoming = IncomingShelf()
+        fileprivate let incoming = IncomingSnapshotStore()
         public init() {}
         /// Returns a copy that excludes partially received snapshots.
         public func copy() -> Storage {
@@ -64,7 +64,7 @@ public final class RegisterMachine: ReplicatedStateMachine, @unchecked Sendable 
 
     public var position: LogPosition { state.position }
     /// The rolling digest of all applied entries. Reading it takes constant time.
-    public var digestWord: UInt64 { state.digest.value }
+    public var digestValue: UInt64 { state.digest.value }
     public var sessionCount: Int { state.sessions.count }
     /// Computes a hash of the whole replicated state from scratch.
     public func stateHash() -> UInt64 { state.stateHash() }
@@ -168,7 +168,7 @@ public final class RegisterMachine: ReplicatedStateMachine, @unchecked Sendable 
     public func discardIncoming(identifier: UInt64) { storage.incoming.discard(identifier: identifier) }
 
     private static func digest(of image: [UInt8]) -> [UInt8] {
-        var digest = WordDigest()
+        var digest = RollingDigest()
         digest.fold(image)
         return digest.bytes
     }

@@ -12,19 +12,19 @@ struct RegisterState {
         var value: UInt32 = 0
         var list: [UInt32] = []
     }
-    struct Kept {
+    struct CachedOutcome {
         var sequence: UInt32
         var outcome: Outcome
     }
     struct Session {
         /// The session ID, which is the index of the entry that opened the session.
-        var name: UInt64
+        var id: UInt64
         var client: UInt32
         var highestSequence: UInt32 = 0
         var lastUsedIndex: UInt64
         var lastUsedAtNanoseconds: Int64
         /// The outcomes of recent requests, in ascending order of sequence number.
-        var kept: [Kept] = []
+        var cachedOutcomes: [CachedOutcome] = []
     }
 
     var position = LogPosition.zero
@@ -32,7 +32,7 @@ struct RegisterState {
     var installed = LogPosition.zero
     var configuration: AppliedConfiguration?
     var logTimeNanoseconds = Int64.min
-    var digest = WordDigest()
+    var digest = RollingDigest()
     var keys: [Key]
     /// The open sessions, in ascending order of ID.
     var sessions: [Session] = []
@@ -71,17 +71,21 @@ struct RegisterState {
             open(request, index: index, limits: limits)
             return Outcome(status: .done, index: index)
         }
-        guard let slot = place(of: request) else { return Outcome(status: .expired, index: index) }
+        guard let slot = sessionIndex(of: request) else { return Outcome(status: .expired, index: index) }
         sessions[slot].lastUsedIndex = index
         sessions[slot].lastUsedAtNanoseconds = logTimeNanoseconds
         if request.sequence <= sessions[slot].highestSequence {
-            for cached in sessions[slot].kept where cached.sequence == request.sequence { return cached.outcome }
+            for cached in sessions[slot].cachedOutcomes where cached.sequence == request.sequence {
+                return cached.outcome
+            }
             return Outcome(status: .expired, index: index)
         }
         let outcome = decide(request, index: index, limits: limits)
         sessions[slot].highestSequence = request.sequence
-        if sessions[slot].kept.count == limits.outcomesPerSession { sessions[slot].kept.removeFirst() }
-        sessions[slot].kept.append(Kept(sequence: request.sequence, outcome: outcome))
+        if sessions[slot].cachedOutcomes.count == limits.outcomesPerSession {
+            sessions[slot].cachedOutcomes.removeFirst()
+        }
+        sessions[slot].cachedOutcomes.append(CachedOutcome(sequence: request.sequence, outcome: outcome))
         return outcome
     }
 
@@ -104,12 +108,12 @@ struct RegisterState {
         }
         sessions.append(
             Session(
-                name: index, client: request.client, lastUsedIndex: index,
+                id: index, client: request.client, lastUsedIndex: index,
                 lastUsedAtNanoseconds: logTimeNanoseconds))
     }
 
-    private func place(of request: Request) -> Int? {
-        for index in sessions.indices where sessions[index].name == request.session {
+    private func sessionIndex(of request: Request) -> Int? {
+        for index in sessions.indices where sessions[index].id == request.session {
             return sessions[index].client == request.client ? index : nil
         }
         return nil
@@ -143,7 +147,7 @@ struct RegisterState {
 
     /// Hashes every replicated value in a fixed order. `installed` is excluded because it is local to a node.
     func stateHash() -> UInt64 {
-        var hash = WordDigest()
+        var hash = RollingDigest()
         hash.fold(position.index.rawValue)
         hash.fold(position.term.rawValue)
         hash.fold(digest.value)
@@ -156,11 +160,11 @@ struct RegisterState {
             for element in key.list { hash.fold(UInt64(element)) }
         }
         for session in sessions {
-            hash.fold(session.name)
+            hash.fold(session.id)
             hash.fold(UInt64(session.client) << 32 | UInt64(session.highestSequence))
             hash.fold(session.lastUsedIndex)
             hash.fold(UInt64(bitPattern: session.lastUsedAtNanoseconds))
-            for cached in session.kept {
+            for cached in session.cachedOutcomes {
                 hash.fold(UInt64(cached.sequence))
                 hash.fold(cached.outcome)
             }

@@ -13,7 +13,7 @@ public enum RunClass: Int32, Sendable, Comparable {
     case correctness = 129
 
     public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
-    public var word: String { "\(self)" }
+    public var name: String { "\(self)" }
 }
 
 /// The result and statistics of one run.

@@ -44,7 +44,7 @@ extension Simulation: WorkloadCluster {
             raft.readBarrier(timeoutNanoseconds: timeoutNanoseconds, complete)
         case .lease:
             outcome.counters.count(.leaseRead)
-            raft.leaseRead(timeoutNanoseconds: timeoutNanoseconds, complete)
+            raft.leaderLeaseRead(timeoutNanoseconds: timeoutNanoseconds, complete)
         case .stale:
             done(.ready(machine.read(key: key), ageNanoseconds: raft.leaderContactAgeNanoseconds))
         }

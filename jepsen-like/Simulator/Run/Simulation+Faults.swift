@@ -5,7 +5,7 @@ extension Simulation {
     func scheduleFaults() {
         for fault in plan.faults where fault.atNanoseconds < plan.faultsEndNanoseconds {
             cluster.time.schedule(afterNanoseconds: fault.atNanoseconds) { [self] in
-                if phase == .safety { strike(fault) }
+                if phase == .safety { inject(fault) }
             }
         }
     }
@@ -13,29 +13,30 @@ extension Simulation {
     /// The nodes that faults can target, which are the current members of the cluster.
     var members: [NodeID] { clientNodes }
 
-    private func strike(_ fault: PlannedFault) {
+    private func inject(_ fault: PlannedFault) {
         var rng = SplitMix64(seed: fault.seed)
-        let node = find(fault.target, &rng)
+        let node = resolve(fault.target, &rng)
         outcome.counters.count(fault.kind)
-        trace?("\(stamp) FAULT \(fault) -> \(node)")
+        trace?("\(timestamp) FAULT \(fault) -> \(node)")
         switch fault.kind {
         case .kill: crash(node, .kill, forNanoseconds: downtime(fault))
         case .powerLoss: crash(node, .powerLoss, forNanoseconds: downtime(fault))
         case .crashAll, .crashMajority, .rollingRestart: crashMany(fault, &rng)
-        case .pause, .slowProcessor, .diskStall, .applyStall: slow(fault, node, &rng)
+        case .pause, .slowProcessor, .diskStall, .applyStall: slowDown(fault, node, &rng)
         case .isolate, .halves, .ring, .bridge, .leaderPlusOne, .leaderMinusOne, .oneWayIn, .oneWayOut:
             partition(fault, node, &rng)
-        case .clog, .swizzle, .loss: disturb(fault, node, &rng)
-        case .syncError, .writeError, .powerCutInWrite, .diskFull: breakDisk(fault, node, &rng)
-        case .bitRot: rot(node, &rng)
+        case .clog, .swizzle, .loss: degradeLinks(fault, node, &rng)
+        case .syncError, .writeError, .powerCutInWrite, .diskFull: injectDiskFault(fault, node, &rng)
+        case .bitRot: corruptLog(node, &rng)
         case .wallStep: stepWall(node, &rng)
         case .drift: cluster.node(node).clock.setDrift(perMillion: Int64(rng.between(0, 1_000)) - 500)
-        case .transfer, .addMember, .removeMember, .replaceMember, .wipe, .restored: operate(fault, node, &rng)
+        case .transfer, .addMember, .removeMember, .replaceMember, .wipe, .restored:
+            injectOperatorAction(fault, node, &rng)
         case .trigger: break
         }
     }
 
-    private func find(_ target: FaultTarget, _ rng: inout SplitMix64) -> NodeID {
+    private func resolve(_ target: FaultTarget, _ rng: inout SplitMix64) -> NodeID {
         let anyone = rng.pick(members)
         switch target {
         case .anyone: return anyone
@@ -44,7 +45,7 @@ extension Simulation {
             let leader = cluster.leader
             var best: (id: NodeID, last: LogPosition)?
             for id in members where id != leader {
-                guard let last = cluster.glance(id)?.last else { continue }
+                guard let last = cluster.summary(id)?.last else { continue }
                 if best.map({ !$0.last.isAtLeastAsUpToDate(as: last) }) ?? true { best = (id, last) }
             }
             return best?.id ?? anyone
@@ -61,14 +62,14 @@ extension Simulation {
         ])
     }
 
-    func crash(_ id: NodeID, _ end: EndOfProcess, forNanoseconds: UInt64) {
+    func crash(_ id: NodeID, _ end: CrashKind, forNanoseconds: UInt64) {
         guard cluster.isRunning(id) else { return }
         if end == .kill { outcome.counters.count(.restartAfterKill) }
         if installing.node == id, now - installing.atNanoseconds < 20_000_000 {
             outcome.counters.count(.crashDuringInstall)
         }
         cluster.crash(id, end)
-        trace?("\(stamp) \(id) crashes (\(end)) for \(forNanoseconds / 1_000_000) ms")
+        trace?("\(timestamp) \(id) crashes (\(end)) for \(forNanoseconds / 1_000_000) ms")
         let down = members.filter { !cluster.isRunning($0) }.count
         if down == members.count { outcome.counters.count(.allNodesDown) }
         if down * 2 > members.count { outcome.counters.count(.majorityDown) }
@@ -82,7 +83,7 @@ extension Simulation {
             while nodes.count > members.count / 2 + 1 { nodes.remove(at: rng.next(below: nodes.count)) }
         }
         for (index, id) in nodes.enumerated() {
-            let end: EndOfProcess = rng.next(below: 2) == 0 ? .kill : .powerLoss
+            let end: CrashKind = rng.next(below: 2) == 0 ? .kill : .powerLoss
             let down = rng.between(10_000_000, 2_000_000_000)
             if fault.kind == .rollingRestart {
                 later(UInt64(index) * 1_500_000_000) { [self] in crash(id, end, forNanoseconds: down) }
@@ -92,7 +93,7 @@ extension Simulation {
         }
     }
 
-    private func slow(_ fault: PlannedFault, _ id: NodeID, _ rng: inout SplitMix64) {
+    private func slowDown(_ fault: PlannedFault, _ id: NodeID, _ rng: inout SplitMix64) {
         let node = cluster.node(id)
         switch fault.kind {
         case .pause:
@@ -100,8 +101,8 @@ extension Simulation {
             node.pause()
             later(fault.durationNanoseconds) { node.resume() }
         case .slowProcessor:
-            node.load.slowness = rng.between(10, 100)
-            later(fault.durationNanoseconds) { node.load.slowness = 1 }
+            node.latency.slowness = rng.between(10, 100)
+            later(fault.durationNanoseconds) { node.latency.slowness = 1 }
         case .diskStall:
             cluster.stall(id, rng.next(below: 2) == 0 ? .log : .everything, forNanoseconds: fault.durationNanoseconds)
         default:
@@ -111,7 +112,7 @@ extension Simulation {
 
     // MARK: Disk and clock faults
 
-    private func breakDisk(_ fault: PlannedFault, _ id: NodeID, _ rng: inout SplitMix64) {
+    private func injectDiskFault(_ fault: PlannedFault, _ id: NodeID, _ rng: inout SplitMix64) {
         let disk = cluster.node(id).disk
         let after = rng.next(below: 12)
         switch fault.kind {
@@ -134,7 +135,7 @@ extension Simulation {
     /// Corrupts the middle of a node's log with a flipped bit, a zeroed sector or a misdirected sector. It never
     /// corrupts so many nodes that a quorum could lose an entry. It also avoids the tail of the log, where corruption
     /// is indistinguishable from a torn write.
-    private func rot(_ id: NodeID, _ rng: inout SplitMix64) {
+    private func corruptLog(_ id: NodeID, _ rng: inout SplitMix64) {
         let node = cluster.node(id)
         guard mayDamage(id), let file = node.disk.olderLogFiles.randomElement(using: &rng),
             let size = node.disk.content(of: file)?.count, size > 8_192
@@ -152,7 +153,7 @@ extension Simulation {
         }
         guard !damage.isEmpty else { return }
         node.markDamaged()
-        trace?("\(stamp) \(id) has \(damage) in \(file) near byte \(offset)")
+        trace?("\(timestamp) \(id) has \(damage) in \(file) near byte \(offset)")
     }
 
     /// Returns whether every configuration in effect would still have a quorum of undamaged voters if `id` were damaged

@@ -8,56 +8,58 @@ extension Simulation {
         phase = .liveness
         var rng = cluster.streams.stream(.faults, 1)
         guard var core = chooseCore(&rng) else {
-            return find(.unrecoverable, "no quorum of undamaged voters is left")
+            return recordFinding(.unrecoverable, "no quorum of undamaged voters is left")
         }
-        trace?("\(stamp) the core is \(core)")
+        trace?("\(timestamp) the core is \(core)")
         heal(core, &rng)
         clientNodes = core
         let timeout = plan.electionTimeoutNanoseconds
         // A leader needs an election timeout to notice that a node is gone. A membership change that it started earlier
         // may need a node that was just left faulty. An operator would repair that node, so the run does too.
-        cluster.run(forNanoseconds: 2 * timeout) { isTimeToLook() && !isStillGood }
+        cluster.run(forNanoseconds: 2 * timeout) { isCheckDue() && !hasNoFindings }
         guard let needed = chooseCore(&rng, beginningWith: core) else {
-            return find(.unrecoverable, "a change under way needs a directory that was lost")
+            return recordFinding(.unrecoverable, "a change under way needs a directory that was lost")
         }
         if needed != core {
-            trace?("\(stamp) a change under way needs more: the core is \(needed)")
+            trace?("\(timestamp) a change under way needs more: the core is \(needed)")
             repair(needed.filter { !core.contains($0) }, joining: needed)
             core = needed
             clientNodes = core
         }
-        guard waitFor(10 * timeout + 2_000_000_000, { leaderOfAll(core) != nil }) else {
-            return stuck("no leader in the core \(core) after ten election timeouts", core)
+        guard waitFor(10 * timeout + 2_000_000_000, { coreLeader(core) != nil }) else {
+            return reportStuck("no leader in the core \(core) after ten election timeouts", core)
         }
         if plan.hasWorkload {
             guard
                 waitFor(
                     Self.convergenceNanoseconds,
                     {
-                        clientNodes = membersNow(of: core); return isAnswered
+                        clientNodes = currentMembers(of: core); return isWorkloadFinished
                     })
             else {
-                return stuck("still waiting: \(waiting.prefix(4).joined(separator: "; "))", core)
+                return reportStuck("still waiting: \(waiting.prefix(4).joined(separator: "; "))", core)
             }
         }
         guard waitFor(Self.convergenceNanoseconds, { isConverged(core) }) else {
-            return stuck("the core \(core) does not become equal", core)
+            return reportStuck("the core \(core) does not become equal", core)
         }
-        checkQuiet(core)
+        checkQuiescence(core)
     }
 
     private func waitFor(_ nanoseconds: UInt64, _ holds: () -> Bool) -> Bool {
         cluster.run(forNanoseconds: nanoseconds) {
-            guard isTimeToLook() else { return false }
+            guard isCheckDue() else { return false }
             foldStates()
-            return !isStillGood || holds()
+            return !hasNoFindings || holds()
         }
     }
 
-    private func stuck(_ text: String, _ core: [NodeID]) {
-        guard isStillGood else { return }
+    private func reportStuck(_ text: String, _ core: [NodeID]) {
+        guard hasNoFindings else { return }
         let states = core.map { id in
-            guard let summary = cluster.glance(id) else { return "\(id) is down: \(cluster.node(id).refusal ?? "-")" }
+            guard let summary = cluster.summary(id) else {
+                return "\(id) is down: \(cluster.node(id).startError ?? "-")"
+            }
             return "\(id) \(summary.role.rawValue) \(summary.term) leader \(summary.leader.map { "\($0)" } ?? "-") "
                 + "commit \(summary.commit) applied \(summary.applied) last \(summary.last)"
         }
@@ -65,7 +67,7 @@ extension Simulation {
             "voters \(configuration.voters)" + (configuration.isJoint ? " leaving \(configuration.outgoing)" : "")
                 + " of \(configuration.memberIDs)"
         }
-        find(.liveness, text + " (" + (states + configurations).joined(separator: "; ") + ")")
+        recordFinding(.liveness, text + " (" + (states + configurations).joined(separator: "; ") + ")")
     }
 
     /// Picks random undamaged voters until they form a quorum of every configuration in effect on any node.
@@ -93,7 +95,7 @@ extension Simulation {
 
     private func heal(_ core: [NodeID], _ rng: inout SplitMix64) {
         cluster.network.healAll()
-        cluster.network.loseUnderWay()
+        cluster.network.dropInFlightMessages()
         for id in cluster.ids where !core.contains(id) { leaveBroken(id, core, &rng) }
         repair(core, joining: [])
     }
@@ -102,14 +104,14 @@ extension Simulation {
     private func repair(_ nodes: [NodeID], joining core: [NodeID]) {
         for id in nodes {
             for other in core where other != id {
-                cluster.network.join(from: id, to: other)
-                cluster.network.join(from: other, to: id)
+                cluster.network.reconnect(from: id, to: other)
+                cluster.network.reconnect(from: other, to: id)
             }
             let node = cluster.node(id)
             if node.disk.isPowerLost { cluster.crash(id, .powerLoss) }
             node.disk.clearFaults()
             node.disk.setCapacity(bytes: nil)
-            node.load.slowness = 1
+            node.latency.slowness = 1
             node.resume()
             node.unstall()
             start(id)
@@ -130,50 +132,52 @@ extension Simulation {
         }
     }
 
-    private func leaderOfAll(_ core: [NodeID]) -> NodeID? {
+    private func coreLeader(_ core: [NodeID]) -> NodeID? {
         guard let leader = cluster.leader, core.contains(leader) else { return nil }
         return leader
     }
 
     /// Returns the core nodes that are still members. A membership change in progress may have removed some.
-    private func membersNow(of core: [NodeID]) -> [NodeID] {
+    private func currentMembers(of core: [NodeID]) -> [NodeID] {
         guard let configuration = newestCommitted else { return core }
         return core.filter { configuration.isMember($0) }
     }
 
     private func isConverged(_ core: [NodeID]) -> Bool {
-        guard let leader = leaderOfAll(core), let leading = cluster.glance(leader) else { return false }
-        clientNodes = membersNow(of: core)
+        guard let leader = coreLeader(core), let leading = cluster.summary(leader) else { return false }
+        clientNodes = currentMembers(of: core)
         return clientNodes.allSatisfy { id in
-            guard let summary = cluster.glance(id) else { return false }
+            guard let summary = cluster.summary(id) else { return false }
             return summary.applied == leading.last.index && summary.last == leading.last && summary.leader == leader
         }
     }
 
     /// Checks that the healed cluster is quiescent: terms are stable, queues are empty and states are equal.
-    private func checkQuiet(_ core: [NodeID]) {
+    private func checkQuiescence(_ core: [NodeID]) {
         // Only the core counts, because without PreVote an isolated node keeps raising its own term.
-        func highestTerm() -> Term { core.compactMap { cluster.glance($0)?.term }.max() ?? .zero }
+        func highestTerm() -> Term { core.compactMap { cluster.summary($0)?.term }.max() ?? .zero }
         let before = highestTerm()
-        cluster.run(forNanoseconds: 100 * plan.electionTimeoutNanoseconds) { isTimeToLook() && !isStillGood }
-        guard isStillGood else { return }
+        cluster.run(forNanoseconds: 100 * plan.electionTimeoutNanoseconds) { isCheckDue() && !hasNoFindings }
+        guard hasNoFindings else { return }
         let after = highestTerm()
         if after.rawValue > before.rawValue + 2 {
-            stuck("terms went from \(before) to \(after) in 100 election timeouts", core)
+            reportStuck("terms went from \(before) to \(after) in 100 election timeouts", core)
         }
         guard waitFor(Self.convergenceNanoseconds, { isConverged(core) }) else {
-            return stuck("the core \(core) became equal and then unequal", core)
+            return reportStuck("the core \(core) became equal and then unequal", core)
         }
         var hashes: [UInt64] = []
-        for id in membersNow(of: core) {
+        for id in currentMembers(of: core) {
             guard let status = cluster.status(id) else { continue }
             if status.readsWaiting > 0 || status.writesPending > 0 || status.unappliedBytes > 0 {
-                stuck(
+                reportStuck(
                     "\(id) is not idle: \(status.readsWaiting) reads, \(status.writesPending) writes, "
                         + "\(status.unappliedBytes) bytes to apply", core)
             }
             if let machine = cluster.machine(id) as? RegisterMachine { hashes.append(machine.stateHash()) }
         }
-        if Set(hashes).count > 1 { find(.correctness, "invariant 17: states of the core differ at the same index") }
+        if Set(hashes).count > 1 {
+            recordFinding(.correctness, "invariant 17: states of the core differ at the same index")
+        }
     }
 }

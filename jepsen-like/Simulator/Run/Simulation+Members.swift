@@ -4,9 +4,9 @@ import Raft
 /// directories.
 extension Simulation {
     private static let membersMax = 9
-    private static let patienceNanoseconds: UInt64 = 10_000_000_000
+    private static let changeTimeoutNanoseconds: UInt64 = 10_000_000_000
 
-    func operate(_ fault: PlannedFault, _ node: NodeID, _ rng: inout SplitMix64) {
+    func injectOperatorAction(_ fault: PlannedFault, _ node: NodeID, _ rng: inout SplitMix64) {
         switch fault.kind {
         case .transfer:
             outcome.counters.count(.transferAsked)
@@ -46,11 +46,11 @@ extension Simulation {
         let running = members.filter { cluster.isRunning($0) }
         guard !running.isEmpty else { return }
         let recipient = rng.next(below: 2) == 0 ? cluster.leader ?? rng.pick(running) : rng.pick(running)
-        trace?("\(stamp) \(label), asked of \(recipient)")
+        trace?("\(timestamp) \(label), asked of \(recipient)")
         let retrySeed = rng.next()
-        cluster.raft(recipient)?.changeMembership(change, timeoutNanoseconds: Self.patienceNanoseconds) {
+        cluster.raft(recipient)?.changeMembership(change, timeoutNanoseconds: Self.changeTimeoutNanoseconds) {
             [self] result in
-            trace?("\(stamp) \(label): \(result)")
+            trace?("\(timestamp) \(label): \(result)")
             guard case .refused(let reason) = result else { return }
             var retryRNG = SplitMix64(seed: retrySeed)
             guard reason != .invalidChange, retryRNG.next(below: 4) > 0 else { return giveUp(change) }
@@ -75,13 +75,13 @@ extension Simulation {
     private func wipe(_ id: NodeID, _ rng: inout SplitMix64) {
         // Skip learners, because a learner may be promoted at the same instant.
         guard newestCommitted?.learners.contains(id) != true,
-            cluster.ids.filter({ cluster.glance($0) != nil }).count * 2 > members.count, mayDamage(id),
+            cluster.ids.filter({ cluster.summary($0) != nil }).count * 2 > members.count, mayDamage(id),
             cluster.ids.allSatisfy({ $0 == id || knows($0, directoryOf: id) })
         else { return }
         if cluster.isRunning(id) { cluster.crash(id, .kill) }
         cluster.node(id).wipe()
         lastWipeNanoseconds = now
-        trace?("\(stamp) \(id) lost its directory")
+        trace?("\(timestamp) \(id) lost its directory")
         later(rng.between(50_000_000, 3_000_000_000)) { [self] in start(id) }
         let seed = rng.next()
         later(4_000_000_000) { [self] in
@@ -97,24 +97,24 @@ extension Simulation {
         guard let copy = cluster.node(id).copyDirectory() else { return start(id) }
         later(rng.between(10_000_000, 500_000_000)) { [self] in start(id) }
         let seed = rng.next()
-        later(1_000_000_000 + fault.durationNanoseconds) { [self] in putBack(id, copy, seed) }
+        later(1_000_000_000 + fault.durationNanoseconds) { [self] in restore(id, copy, seed) }
     }
 
     /// Restores a node from a copy, but only if every other node has seen a later run of it. Otherwise that node and
     /// the copy could form a quorum that is indistinguishable from an old, legitimate one
     /// (docs/reference/consistency.md).
-    private func putBack(_ id: NodeID, _ copy: DirectoryCopy, _ seed: UInt64) {
+    private func restore(_ id: NodeID, _ copy: DirectoryCopy, _ seed: UInt64) {
         let node = cluster.node(id)
         guard newestCommitted?.learners.contains(id) != true,
-            cluster.ids.filter({ cluster.glance($0) != nil }).count * 2 > members.count, mayDamage(id),
+            cluster.ids.filter({ cluster.summary($0) != nil }).count * 2 > members.count, mayDamage(id),
             configurationsInForce.flatMap(\.memberIDs).allSatisfy({
                 $0 == id || cluster.node($0).remembers(node, after: copy.run)
             })
         else { return }
         if node.isRunning { cluster.crash(id, .kill) }
-        node.putBack(copy)
+        node.restore(copy)
         lastWipeNanoseconds = now
-        trace?("\(stamp) \(id) is put back from its copy of run \(copy.run.number)")
+        trace?("\(timestamp) \(id) is put back from its copy of run \(copy.run.number)")
         var rng = SplitMix64(seed: seed)
         later(rng.between(50_000_000, 3_000_000_000)) { [self] in start(id) }
         later(4_000_000_000) { [self] in
@@ -127,7 +127,7 @@ extension Simulation {
         let node = cluster.node(id)
         if node.isDamaged || node.configuration?.configuration.isNone ?? true { return true }
         guard let own = node.configuration,
-            let durable = cluster.glance(id)?.durableIndex ?? node.lastView?.durableIndex, own.index <= durable
+            let durable = cluster.summary(id)?.durableIndex ?? node.lastView?.durableIndex, own.index <= durable
         else { return false }
         return own.configuration.member(other).map { $0.incarnation != 0 } ?? own.configuration.wasRemoved(other)
     }
@@ -142,7 +142,7 @@ extension Simulation {
             let down = rng.between(10_000_000, 2_000_000_000)
             cluster.time.schedule(afterNanoseconds: at) { [self] in
                 guard phase == .safety else { return }
-                trace?("\(stamp) \(id) gets the newer build")
+                trace?("\(timestamp) \(id) gets the newer build")
                 outcome.counters.count(.buildUpgraded)
                 crash(id, .kill, forNanoseconds: down)
                 cluster.node(id).isOlderBuild = false

@@ -11,8 +11,8 @@ extension Simulation {
         let cuts = cuts(fault.kind, node, &rng)
         for cut in cuts { cluster.network.cut(from: cut.from, to: cut.to) }
         later(fault.durationNanoseconds) { [self] in
-            for cut in cuts { cluster.network.join(from: cut.from, to: cut.to) }
-            trace?("\(stamp) \(fault.kind.rawValue) #\(fault.number) heals")
+            for cut in cuts { cluster.network.reconnect(from: cut.from, to: cut.to) }
+            trace?("\(timestamp) \(fault.kind.rawValue) #\(fault.number) heals")
         }
     }
 
@@ -63,7 +63,7 @@ extension Simulation {
         return cuts
     }
 
-    func disturb(_ fault: PlannedFault, _ node: NodeID, _ rng: inout SplitMix64) {
+    func degradeLinks(_ fault: PlannedFault, _ node: NodeID, _ rng: inout SplitMix64) {
         switch fault.kind {
         case .clog:
             for other in members where other != node && rng.next(below: 2) == 0 {
@@ -81,8 +81,8 @@ extension Simulation {
                 later(begin) { [self] in cluster.network.isolate(id, from: others) }
                 later(end) { [self] in
                     for other in others where other != id {
-                        cluster.network.join(from: id, to: other)
-                        cluster.network.join(from: other, to: id)
+                        cluster.network.reconnect(from: id, to: other)
+                        cluster.network.reconnect(from: other, to: id)
                     }
                 }
             }

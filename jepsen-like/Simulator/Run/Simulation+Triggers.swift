@@ -4,15 +4,15 @@ import Raft
 extension Simulation {
     private static let reactionNanosecondsMax: UInt64 = 3_000_000
 
-    func happened(_ event: NodeMoment, on node: SimulatedNode) {
+    func handleEvent(_ event: ProtocolEvent, on node: SimulatedNode) {
         count(event, node)
         let chance = plan.triggersPerThousand[Int(event.rawValue)]
         guard chance > 0, phase == .safety, now < plan.faultsEndNanoseconds,
-            triggerDice.chance(perThousand: chance)
+            triggerRNG.chance(perThousand: chance)
         else { return }
-        let delay = triggerDice.between(0, Self.reactionNanosecondsMax)
-        let end: EndOfProcess = triggerDice.next(below: 2) == 0 ? .kill : .powerLoss
-        let down: UInt64 = triggerDice.pick([
+        let delay = triggerRNG.between(0, Self.reactionNanosecondsMax)
+        let end: CrashKind = triggerRNG.next(below: 2) == 0 ? .kill : .powerLoss
+        let down: UInt64 = triggerRNG.pick([
             50_000_000, 50_000_000, 50_000_000, 1_000_000_000, 1_000_000_000, 30_000_000_000,
         ])
         triggerCount += 1
@@ -22,12 +22,12 @@ extension Simulation {
         later(delay) { [self] in
             guard cluster.isRunning(id) else { return }
             outcome.counters.count(.trigger)
-            trace?("\(stamp) TRIGGER \(number): \(id) within 3 ms of \(event)")
+            trace?("\(timestamp) TRIGGER \(number): \(id) within 3 ms of \(event)")
             crash(id, end, forNanoseconds: down)
         }
     }
 
-    private func count(_ event: NodeMoment, _ node: SimulatedNode) {
+    private func count(_ event: ProtocolEvent, _ node: SimulatedNode) {
         switch event {
         case .grantedVote: lastVoter = node.id
         case .becameLeader: outcome.counters.count(.leaderElected)
@@ -46,12 +46,12 @@ extension Simulation {
             break
         }
         if event == .configurationAppended || event == .configurationCommitted {
-            probes.configured(node, in: cluster, &outcome.counters)
+            probes.configurationChanged(node, in: cluster, &outcome.counters)
         }
     }
 
-    func changed(_ node: SimulatedNode, from before: CoreGlance?, to after: CoreGlance) {
-        probes.changed(node.id, from: before, to: after, &outcome.counters)
+    func handleStateChange(_ node: SimulatedNode, from before: CoreSummary?, to after: CoreSummary) {
+        probes.stateChanged(node.id, from: before, to: after, &outcome.counters)
         if diagram != nil, before?.role != after.role || before?.commit != after.commit {
             mark(node.id, "\(after.role.rawValue) \(after.term) commit \(after.commit) last \(after.last)")
         }
@@ -62,7 +62,7 @@ extension Simulation {
             return
         }
         trace(
-            "\(stamp) \(node.id) \(after.role.rawValue) \(after.term) leader \(after.leader.map { "\($0)" } ?? "-") "
+            "\(timestamp) \(node.id) \(after.role.rawValue) \(after.term) leader \(after.leader.map { "\($0)" } ?? "-") "
                 + "applied \(after.applied) commit \(after.commit) log \(after.base.next)..\(after.last)")
     }
 }

@@ -20,13 +20,13 @@ public final class Simulation: @unchecked Sendable {
     var nextNodeID: NodeID
     var lastVoter: NodeID?
     var snapshotParty: NodeID?
-    var triggerDice: SplitMix64
+    var triggerRNG: SplitMix64
     var triggerCount = 0
     /// The node that most recently began installing a snapshot, and when.
     var installing: (node: NodeID, atNanoseconds: UInt64) = (NodeID(0), 0)
     /// The time at which a directory was last wiped or restored.
     var lastWipeNanoseconds: UInt64 = 0
-    var probes: ProbeWatch
+    var probes: ProbeMonitor
     private var workload: Workload?
     private var checkCountdown = 0
     /// Receives each line of the trace.
@@ -40,16 +40,16 @@ public final class Simulation: @unchecked Sendable {
         let limits = plan.workload.limits
         let log = canonical
         cluster = SimulatedCluster(seed: plan.seed, options: plan.cluster) { node, _ in
-            RegisterHome(limits: limits, node: node, log: log)
+            RegisterMachineHost(limits: limits, node: node, log: log)
         }
         nextNodeID = NodeID(UInt64(plan.nodeCount) + 1)
-        triggerDice = cluster.streams.stream(.triggers)
-        probes = ProbeWatch()
+        triggerRNG = cluster.streams.stream(.triggers)
+        probes = ProbeMonitor()
         clientNodes = cluster.ids
-        cluster.watch.onMoment = { [unowned self] in happened($0, on: $1) }
-        cluster.watch.onChange = { [unowned self] in changed($0, from: $1, to: $2) }
+        cluster.monitor.onEvent = { [unowned self] in handleEvent($0, on: $1) }
+        cluster.monitor.onChange = { [unowned self] in handleStateChange($0, from: $1, to: $2) }
         cluster.onStop = { [unowned self] in stopped($0, because: $1) }
-        cluster.onMessage = { [unowned self] in probes.saw($0, in: cluster, &outcome.counters) }
+        cluster.onMessage = { [unowned self] in probes.observe($0, in: cluster, &outcome.counters) }
     }
 
     public var now: UInt64 { cluster.time.nowNanoseconds }
@@ -59,7 +59,7 @@ public final class Simulation: @unchecked Sendable {
         for id in cluster.ids { start(id) }
         if plan.hasWorkload {
             let newWorkload = Workload(
-                seed: cluster.streams.stream(.workload).withNext, options: plan.workload, cluster: self)
+                seed: cluster.streams.stream(.workload).peekNext, options: plan.workload, cluster: self)
             workload = newWorkload
             newWorkload.start()
         }
@@ -67,37 +67,37 @@ public final class Simulation: @unchecked Sendable {
         scheduleUpgrade()
         runSafety()
         outcome.safetyEndNanoseconds = now
-        if isStillGood, plan.hasLivenessPhase, plan.profile != .idle { runLiveness() }
-        judge()
+        if hasNoFindings, plan.hasLivenessPhase, plan.profile != .idle { runLiveness() }
+        checkResults()
         outcome.eventHash = cluster.time.eventHash
         outcome.events = cluster.time.eventCount
         outcome.virtualNanoseconds = now
-        outcome.leaders = cluster.watch.leaderCount
+        outcome.leaders = cluster.monitor.leaderCount
         outcome.messages = cluster.network.deliveredCount
         outcome.triggeredCrashes = triggerCount
         return outcome
     }
 
     /// Starts recording a space-time diagram. Call it before `perform()`.
-    public func keepDiagram() {
+    public func enableDiagram() {
         diagram = SpaceTimeDiagram()
-        cluster.network.onCarriage = { [unowned self] in diagram?.carried($0, sent: now, arrival: $1) }
+        cluster.network.onTransmit = { [unowned self] in diagram?.recordMessage($0, sent: now, arrival: $1) }
     }
     func mark(_ node: NodeID, _ label: String) { diagram?.mark(node, at: now, label) }
 
-    var isStillGood: Bool { outcome.findings.isEmpty && cluster.watch.violations.isEmpty }
-    var isAnswered: Bool { workload?.isFinished ?? false }
+    var hasNoFindings: Bool { outcome.findings.isEmpty && cluster.monitor.violations.isEmpty }
+    var isWorkloadFinished: Bool { workload?.isFinished ?? false }
     var waiting: [String] { workload?.waiting ?? [] }
 
-    func find(_ runClass: RunClass, _ text: String) {
+    func recordFinding(_ runClass: RunClass, _ text: String) {
         outcome.runClass = max(outcome.runClass, runClass)
         if outcome.findings.count < 20 { outcome.findings.append(text) }
-        trace?("\(stamp) FINDING \(runClass.word): \(text)")
+        trace?("\(timestamp) FINDING \(runClass.name): \(text)")
     }
 
     /// Returns true on every 64th call. It is called after every event, and checking all clients costs more than most
     /// events do.
-    func isTimeToLook() -> Bool {
+    func isCheckDue() -> Bool {
         checkCountdown -= 1
         guard checkCountdown <= 0 else { return false }
         checkCountdown = 64
@@ -107,27 +107,27 @@ public final class Simulation: @unchecked Sendable {
     private func runSafety() {
         let duration = plan.profile == .idle ? plan.faultsEndNanoseconds : plan.safetyNanosecondsMax
         cluster.run(forNanoseconds: duration) {
-            guard isTimeToLook() else { return false }
+            guard isCheckDue() else { return false }
             foldStates()
-            return !isStillGood || isAnswered
+            return !hasNoFindings || isWorkloadFinished
         }
     }
 
     /// Mixes each node's state into the event hash, so that runs whose internal state diverges get different hashes.
     func foldStates() {
         for id in cluster.ids {
-            guard let summary = cluster.glance(id) else { continue }
+            guard let summary = cluster.summary(id) else { continue }
             cluster.time.fold(summary.term.rawValue << 32 ^ summary.commit.rawValue << 16 ^ summary.last.index.rawValue)
-            if let machine = cluster.machine(id) as? RegisterMachine { cluster.time.fold(machine.digestWord) }
+            if let machine = cluster.machine(id) as? RegisterMachine { cluster.time.fold(machine.digestValue) }
         }
     }
 
-    private func judge() {
-        for violation in cluster.watch.violations { find(.correctness, violation) }
+    private func checkResults() {
+        for violation in cluster.monitor.violations { recordFinding(.correctness, violation) }
         guard let workload else { return }
         outcome.answered = workload.statistics.answered
-        let result = workload.judge(canonical)
-        for violation in result.violations { find(.correctness, violation) }
+        let result = workload.check(canonical)
+        for violation in result.violations { recordFinding(.correctness, violation) }
         outcome.undecided = result.undecided.count
     }
 
@@ -141,19 +141,19 @@ public final class Simulation: @unchecked Sendable {
         let before = node.lastView?.durableIndex ?? .zero
         do {
             try cluster.start(id)
-            if let after = cluster.glance(id)?.durableIndex, after < before {
-                find(
+            if let after = cluster.summary(id)?.durableIndex, after < before {
+                recordFinding(
                     .correctness,
                     "invariant 9: \(id) had its log on disk up to \(before) and starts again with \(after)")
             }
-            trace?("\(stamp) \(id) starts")
+            trace?("\(timestamp) \(id) starts")
             mark(id, "starts")
         } catch {
             outcome.counters.count(.startRefused)
-            trace?("\(stamp) \(id) does not start: \(error)")
+            trace?("\(timestamp) \(id) does not start: \(error)")
             guard !node.isDamaged else { return }
             guard Self.isInjected("\(error)") else {
-                return find(.correctness, "\(id) refuses to start: \(error)")
+                return recordFinding(.correctness, "\(id) refuses to start: \(error)")
             }
             cluster.node(id).disk.clearFaults()
             later(1_000_000_000) { [self] in start(id) }
@@ -168,7 +168,7 @@ public final class Simulation: @unchecked Sendable {
     }
 
     private func stopped(_ id: NodeID, because reason: String) {
-        trace?("\(stamp) \(id) stopped itself: \(reason)")
+        trace?("\(timestamp) \(id) stopped itself: \(reason)")
         mark(id, reason)
         let node = cluster.node(id)
         if node.isDamaged, reason.contains("older copy") { outcome.counters.count(.outdatedCopyStopped) }
@@ -178,7 +178,7 @@ public final class Simulation: @unchecked Sendable {
             outcome.counters.count(.stoppedByDiskError)
         } else if !node.isDamaged, !(node.wasRemoved && reason.contains("needs a newer build")) {
             // A removed node may still receive entries that need a newer build, so that halt is expected.
-            find(.correctness, "\(id) stopped itself: \(reason)")
+            recordFinding(.correctness, "\(id) stopped itself: \(reason)")
         }
         later(500_000_000) { [self] in start(id) }
     }
@@ -189,7 +189,7 @@ public final class Simulation: @unchecked Sendable {
             .contains { reason.contains($0) }
     }
 
-    var stamp: String {
+    var timestamp: String {
         let microseconds = now / 1_000
         let fraction = String(microseconds % 1_000_000)
         return "\(microseconds / 1_000_000)." + String(repeating: "0", count: 6 - fraction.count) + fraction

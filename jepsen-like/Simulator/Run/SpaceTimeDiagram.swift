@@ -12,12 +12,12 @@ public struct SpaceTimeDiagram: Sendable {
         /// Nil if the message was dropped.
         var arrivalNanoseconds: UInt64?
         var kind: MessageKind
-        var words: String
+        var label: String
     }
     struct Mark {
         var node: NodeID
         var atNanoseconds: UInt64
-        var words: String
+        var label: String
     }
 
     private let windowNanoseconds: UInt64
@@ -26,16 +26,16 @@ public struct SpaceTimeDiagram: Sendable {
 
     public init(windowNanoseconds: UInt64 = 2_000_000_000) { self.windowNanoseconds = windowNanoseconds }
 
-    mutating func carried(_ message: RaftMessage, sent: UInt64, arrival: UInt64?) {
+    mutating func recordMessage(_ message: RaftMessage, sent: UInt64, arrival: UInt64?) {
         strokes.append(
             Stroke(
                 from: message.from, to: message.to, sentNanoseconds: sent, arrivalNanoseconds: arrival,
-                kind: MessageKind(message.body), words: "\(message.term) \(message.body)"))
+                kind: MessageKind(message.body), label: "\(message.term) \(message.body)"))
         if strokes.count >= 4_096 { prune(now: sent) }
     }
 
     mutating func mark(_ node: NodeID, at time: UInt64, _ label: String) {
-        marks.append(Mark(node: node, atNanoseconds: time, words: label))
+        marks.append(Mark(node: node, atNanoseconds: time, label: label))
         if marks.count >= 4_096 { prune(now: time) }
     }
 
@@ -68,13 +68,13 @@ public struct SpaceTimeDiagram: Sendable {
             svg += "<line x1='\(x(stroke.from))' y1='\(y(stroke.sentNanoseconds))' x2='\(endX)' y2='\(y(end))' "
             svg +=
                 "class='\(isLost ? "lost" : "\(stroke.kind)")'><title>\(Self.escaped("\(stroke.from) to \(stroke.to)"))"
-            svg += " \(Self.escaped(String(stroke.words.prefix(300))))</title></line>"
+            svg += " \(Self.escaped(String(stroke.label.prefix(300))))</title></line>"
         }
         for mark in copy.marks {
             svg += "<circle cx='\(x(mark.node))' cy='\(y(mark.atNanoseconds))' r='4'>"
-            svg += "<title>\(Self.escaped(mark.words))</title></circle>"
+            svg += "<title>\(Self.escaped(mark.label))</title></circle>"
             svg += "<text x='\(x(mark.node) + 7)' y='\(y(mark.atNanoseconds) + 3)'>"
-            svg += "\(Self.escaped(String(mark.words.prefix(46))))</text>"
+            svg += "\(Self.escaped(String(mark.label.prefix(46))))</text>"
         }
         return Self.frame(title: Self.escaped(title), width: 260 + 180 * nodes.count, height: Int(height) + 80, svg)
     }

@@ -15,14 +15,14 @@ extension Scenario {
         },
         play: { fixture in
             guard let leader = fixture.cluster.leader, let follower = fixture.others(than: leader).first else { return }
-            fixture.cluster.node(follower).load.slowness = 20
+            fixture.cluster.node(follower).latency.slowness = 20
             let before = fixture.sent(.append)
             let writes = 100
             for _ in 0..<writes where !fixture.write(on: leader) { throw ScenarioError("a write has no answer") }
-            fixture.rest(20)
+            fixture.advance(timeouts: 20)
             let appends = fixture.sent(.append) - before
             if appends > writes * 8 {
-                fixture.find(.liveness, "\(appends) messages for \(writes) writes to two followers")
+                fixture.recordFinding(.liveness, "\(appends) messages for \(writes) writes to two followers")
             }
         })
 
@@ -35,15 +35,16 @@ extension Scenario {
             guard let leader = fixture.cluster.leader, let follower = fixture.others(than: leader).first else { return }
             fixture.cut(leader, follower)
             for _ in 0..<4 where !fixture.write(on: leader) { throw ScenarioError("a write has no answer") }
-            let wasAccepted = fixture.cluster.network.isTaken
-            fixture.cluster.network.isTaken = { message, start in
+            let wasAccepted = fixture.cluster.network.isAccepted
+            fixture.cluster.network.isAccepted = { message, start in
                 if case .appendReply(let reply) = message.body, case .conflict = reply.result { return false }
                 return wasAccepted(message, start)
             }
             fixture.heal()
-            fixture.rest(30)
-            if fixture.cluster.glance(follower)?.last != fixture.cluster.glance(leader)?.last {
-                fixture.find(.liveness, "\(follower) does not become equal to \(leader) in thirty election timeouts")
+            fixture.advance(timeouts: 30)
+            if fixture.cluster.summary(follower)?.last != fixture.cluster.summary(leader)?.last {
+                fixture.recordFinding(
+                    .liveness, "\(follower) does not become equal to \(leader) in thirty election timeouts")
             }
         })
 
@@ -55,13 +56,13 @@ extension Scenario {
         fixture.write(on: leader)
         fixture.isolate(target)
         fixture.cluster.raft(leader)?.transferLeadership(to: target)
-        fixture.rest(10)
+        fixture.advance(timeouts: 10)
         let helper = fixture.others(than: leader).last ?? leader
         let writer = fixture.cluster.leader ?? helper
         var answered = false
         for _ in 0..<5 where !answered { answered = fixture.write(on: writer, timeouts: 5) }
         if !answered {
-            fixture.find(.liveness, "\(writer) takes no writes ten election timeouts after a hand-over failed")
+            fixture.recordFinding(.liveness, "\(writer) takes no writes ten election timeouts after a hand-over failed")
         }
     }
 }

@@ -11,12 +11,12 @@ extension Scenario {
         guard let leader = fixture.cluster.leader, let follower = fixture.others(than: leader).first else { return }
         let before = fixture.term(of: leader)
         fixture.isolate(follower)
-        fixture.rest(30)
+        fixture.advance(timeouts: 30)
         fixture.heal()
-        fixture.rest(20)
+        fixture.advance(timeouts: 20)
         let after = fixture.nodes.map { fixture.term(of: $0) }.max() ?? before
         if after > before {
-            fixture.find(
+            fixture.recordFinding(
                 .liveness, "terms went from \(before) to \(after) because \(follower) was cut off and came back")
         }
     }
@@ -28,9 +28,9 @@ extension Scenario {
     ) { fixture in
         guard let leader = fixture.cluster.leader else { return }
         fixture.isolate(leader)
-        fixture.rest(5)
-        if fixture.leads(leader) {
-            fixture.find(
+        fixture.advance(timeouts: 5)
+        if fixture.isLeader(leader) {
+            fixture.recordFinding(
                 .liveness, "\(leader) still leads five election timeouts after it heard the last of the others")
         }
     }
@@ -56,14 +56,14 @@ extension Scenario {
                 return !status.configuration.isJoint && !status.configuration.isMember(follower)
                     && status.configurationIndex <= status.commit
             }
-            fixture.rest(3)
+            fixture.advance(timeouts: 3)
             let before = fixture.term(of: leader)
             fixture.heal()
-            fixture.rest(30)
+            fixture.advance(timeouts: 30)
             let rest = fixture.others(than: follower)
             let after = rest.map { fixture.term(of: $0) }.max() ?? before
             if after > before {
-                fixture.find(
+                fixture.recordFinding(
                     .liveness, "terms went from \(before) to \(after) because of \(follower), which was removed")
             }
         })
@@ -77,9 +77,10 @@ extension Scenario {
         fixture.cluster.stall(leader, .log, forNanoseconds: 100 * fixture.electionTimeout)
         // The write's result does not matter. It adds a log entry that the leader cannot persist.
         fixture.write(on: leader, timeouts: 1)
-        fixture.rest(1)
-        if fixture.leads(leader) {
-            fixture.find(.liveness, "\(leader) leads on although its disk has hung for three election timeouts")
+        fixture.advance(timeouts: 1)
+        if fixture.isLeader(leader) {
+            fixture.recordFinding(
+                .liveness, "\(leader) leads on although its disk has hung for three election timeouts")
         }
     }
 }

@@ -4,8 +4,8 @@ import Raft
 extension Scenario {
     static let leases = [lateLease, leaseInTransfer]
 
-    private static func leased(_ options: inout SimulatedCluster.Options) {
-        options.core.leaseReads = true
+    private static func enableLeaderLease(_ options: inout SimulatedCluster.Options) {
+        options.core.leaderLeaseReads = true
         options.core.checkQuorum = false
         options.network.isOrdered = true
         options.network.clogMessagesMax = 1_000
@@ -14,22 +14,22 @@ extension Scenario {
     /// The replies to a heartbeat round arrive just before the followers' promise not to vote expires (thesis §6.4.1).
     private static let lateLease = Scenario(
         name: "late-lease", purpose: "late heartbeat replies do not extend the leader lease",
-        prepare: leased,
+        prepare: enableLeaderLease,
         play: { fixture in
             // Repeat, because in about one attempt in fifteen no new leader is elected in time.
             for _ in 0..<5 {
                 try fixture.wait("a leader of all", 50) {
                     guard let leader = fixture.cluster.leader else { return false }
-                    return fixture.nodes.allSatisfy { fixture.cluster.glance($0)?.leader == leader }
+                    return fixture.nodes.allSatisfy { fixture.cluster.summary($0)?.leader == leader }
                 }
-                fixture.rest(2)
+                fixture.advance(timeouts: 2)
                 try playLateLease(fixture)
                 fixture.heal()
-                fixture.rest(12)
+                fixture.advance(timeouts: 12)
             }
         })
 
-    private static func playLateLease(_ fixture: ScenarioStage) throws {
+    private static func playLateLease(_ fixture: ScenarioFixture) throws {
         guard let old = fixture.cluster.leader, fixture.write(on: old) else {
             throw ScenarioError("the first write has no answer")
         }
@@ -39,17 +39,17 @@ extension Scenario {
         for other in others {
             fixture.cluster.network.clog(from: other, to: old, forNanoseconds: fixture.electionTimeout * 85 / 100)
         }
-        fixture.rest(0.15)
+        fixture.advance(timeouts: 0.15)
         for other in others {
             fixture.cluster.network.clog(from: other, to: old, forNanoseconds: 10 * fixture.electionTimeout)
             fixture.cut(old, other)
         }
         for _ in 0..<40 {
-            fixture.rest(0.05)
-            guard let new = others.first(where: { fixture.leads($0) }) else { continue }
+            fixture.advance(timeouts: 0.05)
+            guard let new = others.first(where: { fixture.isLeader($0) }) else { continue }
             fixture.beginWrite(on: new)
             for _ in 0..<20 {
-                fixture.rest(0.03)
+                fixture.advance(timeouts: 0.03)
                 fixture.beginRead(on: old, isLeased: true)
             }
             return
@@ -60,21 +60,21 @@ extension Scenario {
     /// (catalogue bug 47).
     private static let leaseInTransfer = Scenario(
         name: "lease-in-transfer", purpose: "a leader serves no lease reads during a leadership transfer",
-        prepare: leased,
+        prepare: enableLeaderLease,
         play: { fixture in
             guard let old = fixture.cluster.leader, let target = fixture.others(than: old).first else { return }
             let others = fixture.others(than: old)
             guard fixture.write(on: old) else { throw ScenarioError("the first write has no answer") }
-            fixture.rest(1)
+            fixture.advance(timeouts: 1)
             fixture.cluster.raft(old)?.transferLeadership(to: target)
             try fixture.wait("the word to stand", 10) { fixture.sent(.timeoutNow) > 0 }
             // The old leader receives no further messages.
             for other in others { fixture.cut(other, old) }
-            try fixture.wait("the new leader", 10) { fixture.leads(target) }
+            try fixture.wait("the new leader", 10) { fixture.isLeader(target) }
             guard fixture.write(on: target, timeouts: 5) else { throw ScenarioError("the new leader takes no writes") }
             for _ in 0..<20 {
                 fixture.beginRead(on: old, isLeased: true)
-                fixture.rest(0.05)
+                fixture.advance(timeouts: 0.05)
             }
         })
 }

@@ -15,20 +15,20 @@ extension Scenario {
             name: name, purpose: "clusters with the same name \(which) neither accept nor halt each other",
             prepare: { $0.core.featureLevelMax = level },
             play: { fixture in
-                var rng = fixture.dice
+                var rng = fixture.rng
                 // The other cluster's nodes 4 and 5 look like members that the smaller cluster does not know about yet.
                 var options = fixture.cluster.options
                 options.nodeCount = 5
-                let other = ScenarioStage(seed: rng.next(), options: options)
+                let other = ScenarioFixture(seed: rng.next(), options: options)
                 try other.begin()
                 for (from, to) in [(fixture, other), (other, fixture)] {
-                    from.cluster.onMessage = { [unowned from, unowned to] in stray($0, from: from, to: to) }
+                    from.cluster.onMessage = { [unowned from, unowned to] in misdeliver($0, from: from, to: to) }
                 }
                 for _ in 0..<6 {
                     for side in [fixture, other] {
                         let node = side.nodes[rng.next(below: side.nodes.count)]
                         side.cluster.crash(node)
-                        side.rest(4)
+                        side.advance(timeouts: 4)
                         try side.cluster.start(node)
                         try side.wait("a leader", 100) { side.cluster.leader != nil }
                         if let leader = side.cluster.leader { side.write(on: leader) }
@@ -37,29 +37,31 @@ extension Scenario {
                 fixture.cluster.onMessage = { _ in }
                 let identities = Set(fixture.nodes.map { fixture.cluster.node($0).admission.configuration.identity })
                 if identities.count != 1 || identities.contains(0) != (level < Configuration.identityLevel) {
-                    fixture.find(.correctness, "the nodes have the identities \(identities.sorted())")
+                    fixture.recordFinding(.correctness, "the nodes have the identities \(identities.sorted())")
                 }
-                other.judge()
-                for finding in other.finish().findings { fixture.find(.correctness, "the neighbour: \(finding)") }
+                other.checkResults()
+                for finding in other.finish().findings {
+                    fixture.recordFinding(.correctness, "the neighbour: \(finding)")
+                }
             })
     }
 
-    private static func stray(_ message: RaftMessage, from home: ScenarioStage, to other: ScenarioStage) {
+    private static func misdeliver(_ message: RaftMessage, from home: ScenarioFixture, to other: ScenarioFixture) {
         let dialler = home.cluster.node(message.from).admission
         let hello = Hello(
             clusterID: dialler.clusterID, from: message.from, to: message.to, incarnation: dialler.incarnation,
             claim: dialler.claim(to: message.to))
         if let reason = home.cluster.node(message.to).admission.refusal(of: hello) {
-            home.find(.liveness, "\(message.to) refuses \(message.from) of its own cluster: \(reason)")
+            home.recordFinding(.liveness, "\(message.to) refuses \(message.from) of its own cluster: \(reason)")
         }
         guard other.nodes.contains(message.to) else { return }
         let stranger = other.cluster.node(message.to).admission
         guard let reason = stranger.refusal(of: hello) else {
-            return home.find(.correctness, "\(message.to) of the other cluster listens to \(message.from)")
+            return home.recordFinding(.correctness, "\(message.to) of the other cluster listens to \(message.from)")
         }
         let refusal = HandshakeRefusal(reason: reason, from: message.to)
         if dialler.isDismissed(by: refusal, proof: stranger.proof(to: message.from)) {
-            home.find(.correctness, "\(message.from) ends on the word of a stranger: \(reason)")
+            home.recordFinding(.correctness, "\(message.from) ends on the word of a stranger: \(reason)")
         }
     }
 }

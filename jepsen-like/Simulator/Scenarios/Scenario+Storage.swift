@@ -14,11 +14,11 @@ extension Scenario {
         play: { fixture in
             guard let leader = fixture.cluster.leader, let follower = fixture.others(than: leader).first else { return }
             // 40 entries of more than 500 bytes each put more than 20 KB into one segment.
-            for _ in 0..<40 where !fixture.write(on: leader, ballastBytes: 500) {
+            for _ in 0..<40 where !fixture.write(on: leader, paddingBytes: 500) {
                 throw ScenarioError("a write has no answer")
             }
-            fixture.rest(3)
-            guard let before = fixture.cluster.glance(follower)?.durableIndex else {
+            fixture.advance(timeouts: 3)
+            guard let before = fixture.cluster.summary(follower)?.durableIndex else {
                 throw ScenarioError("\(follower) is down")
             }
             fixture.cluster.crash(follower, .powerLoss)
@@ -29,13 +29,14 @@ extension Scenario {
                 fixture.trace?("\(follower) refuses: \(error)")
                 return
             }
-            let after = fixture.cluster.glance(follower)?.durableIndex ?? .zero
+            let after = fixture.cluster.summary(follower)?.durableIndex ?? .zero
             if after < before {
-                fixture.find(
+                fixture.recordFinding(
                     .correctness,
                     "invariant 9: \(follower) had its log on disk up to \(before) and starts again with \(after)")
             } else {
-                fixture.find(.correctness, "invariant 15: \(follower) starts with a damaged log and holds it for whole")
+                fixture.recordFinding(
+                    .correctness, "invariant 15: \(follower) starts with a damaged log and holds it for whole")
             }
         })
 }

@@ -7,25 +7,25 @@ public struct Scenario: Sendable {
     public var purpose: String
     /// Adjusts the options before the cluster is created.
     var prepare: @Sendable (inout SimulatedCluster.Options) -> Void = { _ in }
-    var play: @Sendable (ScenarioStage) throws -> Void
+    var play: @Sendable (ScenarioFixture) throws -> Void
     /// Whether the standard checkers run afterwards. False for scenarios that deliberately roll back disks, which those
     /// checkers would report.
-    var isJudged = true
+    var runsCheckers = true
 
     public static let all: [Scenario] = leadership + leases + flow + storage + copies + neighbours
 
     /// Runs the scenario with one seed. `trace` receives each line of the trace.
     public func run(seed: UInt64, trace: ((String) -> Void)? = nil) -> RunOutcome {
-        var options = ScenarioStage.options
+        var options = ScenarioFixture.options
         prepare(&options)
-        let fixture = ScenarioStage(seed: seed, options: options)
+        let fixture = ScenarioFixture(seed: seed, options: options)
         fixture.trace = trace
         do {
             try fixture.begin()
             try play(fixture)
-            if isJudged { fixture.judge() }
+            if runsCheckers { fixture.checkResults() }
         } catch {
-            fixture.find(.liveness, "the scenario \(name) does not get on: \(error)")
+            fixture.recordFinding(.liveness, "the scenario \(name) does not get on: \(error)")
         }
         return fixture.finish()
     }

@@ -68,21 +68,21 @@ enum SQLiteFileMethods {
 
     private static func setLockMethods(_ methods: inout sqlite3_io_methods) {
         methods.xLock = { slot, level in
-            SQLiteFileMethods.withLiving(slot, SQLiteCode.lockFailed) { $0.lock(level) ? SQLITE_OK : SQLITE_BUSY }
+            SQLiteFileMethods.withLiveFile(slot, SQLiteCode.lockFailed) { $0.lock(level) ? SQLITE_OK : SQLITE_BUSY }
         }
         methods.xUnlock = { slot, level in
             SQLiteFileMethods.file(slot)?.unlock(level)
             return SQLITE_OK
         }
         methods.xCheckReservedLock = { slot, out in
-            SQLiteFileMethods.withLiving(slot, SQLiteCode.lockFailed) { file in
+            SQLiteFileMethods.withLiveFile(slot, SQLiteCode.lockFailed) { file in
                 out?.pointee = file.isReserved ? 1 : 0
                 return SQLITE_OK
             }
         }
         methods.xShmMap = { slot, number, bytes, isWanted, out in
-            SQLiteFileMethods.withLiving(slot, SQLiteCode.sharedMapFailed) { file in
-                out?.pointee = file.sharedMemory(piece: Int(number), bytes: Int(bytes), isWanted: isWanted != 0)
+            SQLiteFileMethods.withLiveFile(slot, SQLiteCode.sharedMapFailed) { file in
+                out?.pointee = file.sharedMemory(region: Int(number), bytes: Int(bytes), extend: isWanted != 0)
                 return SQLITE_OK
             }
         }
@@ -92,7 +92,7 @@ enum SQLiteFileMethods {
                 SQLiteFileMethods.file(slot)?.unlockShared(slots)
                 return SQLITE_OK
             }
-            return SQLiteFileMethods.withLiving(slot, SQLiteCode.sharedLockFailed) { file in
+            return SQLiteFileMethods.withLiveFile(slot, SQLiteCode.sharedLockFailed) { file in
                 file.lockShared(slots, isExclusive: flags & SQLITE_SHM_EXCLUSIVE != 0) ? SQLITE_OK : SQLITE_BUSY
             }
         }
@@ -134,7 +134,7 @@ enum SQLiteFileMethods {
     }
 
     /// Runs `body` only if the file's process is alive, because a dead process must not acquire locks or shared memory.
-    private static func withLiving(
+    private static func withLiveFile(
         _ slot: Slot, _ failure: Int32, _ body: (SimulatedSQLiteFile) -> Int32
     ) -> Int32 {
         guard let file = file(slot), file.files.isAlive else { return failure }

@@ -99,7 +99,7 @@ final class SQLiteRegistration {
         do throws(DiskError) {
             let file = try SimulatedSQLiteFile(files: files, path: String(cString: name), flags: flags)
             flagsOut?.pointee = flags
-            file.occupy(slot)
+            file.bind(slot)
             return SQLITE_OK
         } catch {
             return SQLiteCode.of(error, otherwise: SQLITE_CANTOPEN)

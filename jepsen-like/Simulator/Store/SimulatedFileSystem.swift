@@ -62,14 +62,14 @@ public final class SimulatedFileSystem: StoreFiles, @unchecked Sendable {
         } catch {
             throw StoreError(
                 doing: doing, message: error.message,
-                isWantOfRoom: operation == .write && error.errorNumber == DiskFault.noSpace)
+                isDiskFull: operation == .write && error.errorNumber == DiskFault.noSpace)
         }
     }
 
     // The call fails on a disk without power, and the free space is then unknown.
     public func freeBytes(_ path: String) -> UInt64? { try? disk.freeBytes() }
-    public func takePageSums(_ path: String) {}
-    public func pageSumsProblem(_ path: String) -> String? { nil }
+    public func computePageChecksums(_ path: String) {}
+    public func pageChecksumProblem(_ path: String) -> String? { nil }
 
     // MARK: Directories
 
@@ -133,7 +133,7 @@ public final class SimulatedFileSystem: StoreFiles, @unchecked Sendable {
         }
     }
 
-    public func readPiece(_ path: String, atBytes offset: UInt64, count: Int) throws(StoreError) -> [UInt8] {
+    public func readChunk(_ path: String, atBytes offset: UInt64, count: Int) throws(StoreError) -> [UInt8] {
         try perform("read \(path)", .read, path) { () throws(DiskError) in
             let bytes = try disk.open(path, mode: .readOnly).read(atBytes: offset, count: count)
             guard bytes.count == count else {
@@ -143,7 +143,7 @@ public final class SimulatedFileSystem: StoreFiles, @unchecked Sendable {
         }
     }
 
-    public func writePiece(_ path: String, atBytes offset: UInt64, _ bytes: [UInt8]) throws(StoreError) {
+    public func writeChunk(_ path: String, atBytes offset: UInt64, _ bytes: [UInt8]) throws(StoreError) {
         try perform("write \(path)", .write, path) { () throws(DiskError) in
             try disk.requireDirectory(of: path, .open)
             let file = try disk.open(path, mode: .createIfMissing)

@@ -46,7 +46,7 @@ final class SimulatedSQLiteFile {
     // MARK: The sqlite3_file handle
 
     /// Binds SQLite's handle to this file and retains the file until it is closed.
-    func occupy(_ slot: UnsafeMutablePointer<sqlite3_file>) {
+    func bind(_ slot: UnsafeMutablePointer<sqlite3_file>) {
         let reference = Unmanaged.passRetained(self).toOpaque()
         UnsafeMutableRawPointer(slot).storeBytes(
             of: reference, toByteOffset: MemoryLayout<sqlite3_file>.stride, as: UnsafeMutableRawPointer.self)
@@ -129,11 +129,11 @@ extension SimulatedSQLiteFile {
 
     /// Returns region `number` of the WAL index. A missing region is allocated if `extend` is true, and is nil
     /// otherwise.
-    func sharedMemory(piece number: Int, bytes: Int, isWanted: Bool) -> UnsafeMutableRawPointer? {
+    func sharedMemory(region number: Int, bytes: Int, extend: Bool) -> UnsafeMutableRawPointer? {
         let memory = files.sharedMemory[path] ?? SharedMemory()
         if !memory.users.contains(where: { $0 === self }) { memory.users.append(self) }
         files.sharedMemory[path] = memory
-        return memory.piece(number, bytes: bytes, isWanted: isWanted)
+        return memory.region(number, bytes: bytes, extend: extend)
     }
 
     /// Locks the shared-memory slots in the bit mask `slots`. Returns false, and locks none, if any of them conflicts.
@@ -166,19 +166,19 @@ extension SimulatedSQLiteFile {
 ///
 /// Its users hold pointers into it, so it must stay allocated for exactly as long as it has users.
 final class SharedMemory {
-    private var pieces: [UnsafeMutableRawPointer] = []
+    private var regions: [UnsafeMutableRawPointer] = []
     var users: [SimulatedSQLiteFile] = []
 
-    func piece(_ number: Int, bytes: Int, isWanted: Bool) -> UnsafeMutableRawPointer? {
-        if isWanted {
-            while pieces.count <= number {
+    func region(_ number: Int, bytes: Int, extend: Bool) -> UnsafeMutableRawPointer? {
+        if extend {
+            while regions.count <= number {
                 let region = UnsafeMutableRawPointer.allocate(byteCount: bytes, alignment: 16)
                 region.initializeMemory(as: UInt8.self, repeating: 0, count: bytes)
-                pieces.append(region)
+                regions.append(region)
             }
         }
-        return pieces.indices.contains(number) ? pieces[number] : nil
+        return regions.indices.contains(number) ? regions[number] : nil
     }
 
-    deinit { for region in pieces { region.deallocate() } }
+    deinit { for region in regions { region.deallocate() } }
 }

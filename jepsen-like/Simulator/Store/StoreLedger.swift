@@ -24,26 +24,26 @@ public final class StoreLedger {
     func applied(_ command: CommittedCommand, on node: NodeID) {
         let offset = Int(command.position.index.rawValue) - 1
         if offset < entries.count {
-            if entries[offset] != command { find("\(node) applies another entry at \(command.position)") }
+            if entries[offset] != command { recordFinding("\(node) applies another entry at \(command.position)") }
         } else if offset == entries.count {
             entries.append(command)
         } else {
-            find("\(node) applies \(command.position), but nobody applied \(entries.count + 1)")
+            recordFinding("\(node) applies \(command.position), but nobody applied \(entries.count + 1)")
         }
     }
 
-    public func find(_ text: String) {
+    public func recordFinding(_ text: String) {
         if findings.count < 20 { findings.append(text) }
     }
 }
 
 /// A host whose state machine reports to the ledger.
-final class LedgerHome: MachineHome {
-    let store: MemoryStoreHome
+final class LedgerHost: StateMachineHost {
+    let store: MemoryStoreHost
     private let node: NodeID
     private let ledger: StoreLedger
 
-    init(node: NodeID, store: MemoryStoreHome, ledger: StoreLedger) {
+    init(node: NodeID, store: MemoryStoreHost, ledger: StoreLedger) {
         self.node = node
         self.store = store
         self.ledger = ledger
@@ -54,7 +54,7 @@ final class LedgerHome: MachineHome {
         ledger.count(.starts)
         return LedgerMachine(machine, node: node, ledger: ledger)
     }
-    func end(_ end: EndOfProcess) { store.end(end) }
+    func end(_ end: CrashKind) { store.end(end) }
     func wipe() { store.wipe() }
     func copy() -> () -> Void { store.copy() }
 }
@@ -95,13 +95,13 @@ final class LedgerMachine: ReplicatedStateMachine, @unchecked Sendable {
 
     func endTransaction() throws(StateMachineError) {
         do { try machine.endTransaction() } catch {
-            if error.isWantOfRoom { ledger.count(.commitsWithoutRoom) }
+            if error.isDiskFull { ledger.count(.commitsWithoutRoom) }
             throw error
         }
     }
 
-    func tidy() throws(StateMachineError) -> Bool {
-        let hasCompacted = try machine.tidy()
+    func runHousekeeping() throws(StateMachineError) -> Bool {
+        let hasCompacted = try machine.runHousekeeping()
         if hasCompacted { ledger.count(.compactions) }
         return hasCompacted
     }
@@ -109,7 +109,7 @@ final class LedgerMachine: ReplicatedStateMachine, @unchecked Sendable {
     func checkpoint() throws(StateMachineError) -> LogPosition {
         let position = try machine.checkpoint()
         if hasOpenTransaction, position == appliedPosition().position {
-            ledger.find("\(node): a checkpoint names \(position), which is not committed")
+            ledger.recordFinding("\(node): a checkpoint names \(position), which is not committed")
         }
         ledger.count(.checkpoints)
         return position
@@ -148,7 +148,7 @@ final class LedgerMachine: ReplicatedStateMachine, @unchecked Sendable {
     func writeIncoming(identifier: UInt64, atBytes offset: UInt64, bytes: [UInt8]) throws(StateMachineError) {
         try machine.writeIncoming(identifier: identifier, atBytes: offset, bytes: bytes)
     }
-    func room() -> StateRoom { machine.room() }
+    func diskSpace() -> StateMachineDiskSpace { machine.diskSpace() }
     func discardAllIncoming() { machine.discardAllIncoming() }
     func discardIncoming(identifier: UInt64) { machine.discardIncoming(identifier: identifier) }
 }

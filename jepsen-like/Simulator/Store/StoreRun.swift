@@ -29,10 +29,10 @@ public final class StoreRun: @unchecked Sendable {
     private let seed: UInt64
     private let faultsEndNanoseconds: UInt64
     private var workload: StoreWorkload
-    private var dice: SplitMix64
+    private var rng: SplitMix64
     private var acknowledged: [(index: LogIndex, command: [UInt8], outcome: [UInt8])] = []
-    private var homes: [NodeID: LedgerHome] = [:]
-    private var isCalm = false
+    private var hosts: [NodeID: LedgerHost] = [:]
+    private var faultsHaveEnded = false
     private let hasSmallDisks: Bool
     private var problemsSeen: Set<StorageProblems.Kind> = []
 
@@ -50,16 +50,16 @@ public final class StoreRun: @unchecked Sendable {
         options.node.checkpointBytes = 24 << 10
         options.node.compactionKeepEntries = 10
         // Frequent housekeeping under load is hit by far more faults than housekeeping at idle times.
-        options.node.tidyIntervalNanoseconds = 200_000_000
-        options.node.quietEntriesMax = .max
+        options.node.housekeepingIntervalNanoseconds = 200_000_000
+        options.node.idleEntriesMax = .max
         options.node.snapshotRetryNanosecondsMin = 100_000_000
         options.node.snapshotRetryNanosecondsMax = 1_000_000_000
         options.network.lossPerThousand = 10
         options.core.featureLevelMax = FeatureLevel.max
-        var storeOptions = MemoryStoreHome.options
+        var storeOptions = MemoryStoreHost.options
         if hasSmallDisks {
             let budget = StorageBudget(
-                roomBytes: UInt64(Self.smallDiskBytes), entryBytesMax: options.log.recordBytesMax)
+                capacityBytes: UInt64(Self.smallDiskBytes), entryBytesMax: options.log.recordBytesMax)
             options.log = budget.fit(options.log)
             options.node = budget.fit(options.node)
             options.core = budget.fit(options.core)
@@ -70,43 +70,43 @@ public final class StoreRun: @unchecked Sendable {
         faultsEndNanoseconds = faultNanoseconds
         let streams = RandomStreams(seed: seed)
         workload = StoreWorkload(seed: streams.seed &* 3 &+ 1)
-        dice = streams.stream(.faults)
-        var created: [NodeID: LedgerHome] = [:]
+        rng = streams.stream(.faults)
+        var created: [NodeID: LedgerHost] = [:]
         let ledger = ledger
         cluster = SimulatedCluster(seed: seed, options: options) { node, disk in
             if hasSmallDisks { disk.setCapacity(bytes: Self.smallDiskBytes) }
-            let store = MemoryStoreHome(disk: disk, seed: seed ^ node.rawValue, options: storeOptions)
-            let host = LedgerHome(node: node, store: store, ledger: ledger)
+            let store = MemoryStoreHost(disk: disk, seed: seed ^ node.rawValue, options: storeOptions)
+            let host = LedgerHost(node: node, store: store, ledger: ledger)
             created[node] = host
             return host
         }
-        homes = created
+        hosts = created
     }
 
     public func perform() throws -> Outcome {
         for id in cluster.ids { start(id) }
         write()
-        strike()
-        mend()
-        if hasSmallDisks { crowd() }
+        scheduleFault()
+        scheduleRestarts()
+        if hasSmallDisks { scheduleDiskFull() }
         cluster.run(forNanoseconds: faultsEndNanoseconds) {
-            endPowerCuts()
-            if hasSmallDisks { noteProblems() }
+            crashNodesWithoutPower()
+            if hasSmallDisks { recordProblems() }
             return !ledger.findings.isEmpty
         }
-        if ledger.findings.isEmpty { calm() }
-        return try judge()
+        if ledger.findings.isEmpty { healAndConverge() }
+        return try checkResults()
     }
 
     // MARK: Clients
 
     private func write() {
-        cluster.time.schedule(afterNanoseconds: dice.between(2_000_000, 40_000_000)) { [self] in
-            guard !isCalm else { return }
-            let node = dice.pick(cluster.ids)
+        cluster.time.schedule(afterNanoseconds: rng.between(2_000_000, 40_000_000)) { [self] in
+            guard !faultsHaveEnded else { return }
+            let node = rng.pick(cluster.ids)
             // Like a real server, choose commands by the feature level that the receiving node has applied.
             workload.includesTables =
-                (cluster.machine(node) as? LedgerMachine)?.machine.store.featureLevel() == FeatureLevel.models
+                (cluster.machine(node) as? LedgerMachine)?.machine.store.featureLevel() == FeatureLevel.embeddingModels
             let command = workload.nextBytes()
             cluster.raft(node)?.propose(command, timeoutNanoseconds: 2_000_000_000) { [self] result in
                 guard case .applied(let index, let outcome) = result else { return }
@@ -127,58 +127,58 @@ public final class StoreRun: @unchecked Sendable {
         do throws(StoreError) {
             let seen = try store.read { $0.appliedIndex }
             if seen < answered.rawValue {
-                ledger.find("\(node) answered \(answered), and then a read saw only \(seen)")
+                ledger.recordFinding("\(node) answered \(answered), and then a read saw only \(seen)")
             }
         } catch {
-            guard !(hasSmallDisks && error.isWantOfRoom), !Self.isExplained("\(error)") else { return }
-            ledger.find("\(node) cannot be read: \(error)")
+            guard !(hasSmallDisks && error.isDiskFull), !Self.isExplained("\(error)") else { return }
+            ledger.recordFinding("\(node) cannot be read: \(error)")
         }
     }
 
     // MARK: Faults
 
-    private func strike() {
-        cluster.time.schedule(afterNanoseconds: dice.between(50_000_000, 700_000_000)) { [self] in
-            guard !isCalm else { return }
-            let node = dice.pick(cluster.ids)
-            switch dice.next(below: 8) {
+    private func scheduleFault() {
+        cluster.time.schedule(afterNanoseconds: rng.between(50_000_000, 700_000_000)) { [self] in
+            guard !faultsHaveEnded else { return }
+            let node = rng.pick(cluster.ids)
+            switch rng.next(below: 8) {
             case 0, 1: end(node, .powerLoss)
             case 2: end(node, .kill)
-            case 3, 4, 5: fault(node, DiskFault(.powerLoss, namePrefix: "store", after: dice.next(below: 120)))
+            case 3, 4, 5: fault(node, DiskFault(.powerLoss, namePrefix: "store", after: rng.next(below: 120)))
             case 6:
-                let operation: DiskError.Operation = dice.pick([.write, .sync, .rename, .open])
+                let operation: DiskError.Operation = rng.pick([.write, .sync, .rename, .open])
                 let error = DiskFault.Effect.error(DiskFault.inputOutputError)
-                fault(node, DiskFault(error, on: operation, namePrefix: "store", after: dice.next(below: 30)))
+                fault(node, DiskFault(error, on: operation, namePrefix: "store", after: rng.next(below: 30)))
             default:
                 // Isolate it long enough for the others to compact their logs, so that it must catch up from a
                 // snapshot.
                 cluster.network.isolate(node, from: cluster.ids)
-                cluster.time.schedule(afterNanoseconds: dice.between(500_000_000, 2_000_000_000)) { [self] in
-                    cluster.network.joinAll()
+                cluster.time.schedule(afterNanoseconds: rng.between(500_000_000, 2_000_000_000)) { [self] in
+                    cluster.network.reconnectAll()
                 }
             }
-            strike()
+            scheduleFault()
         }
     }
 
     /// Simulates another program that temporarily fills one disk, either completely or so that a snapshot does not fit.
-    private func crowd() {
-        cluster.time.schedule(afterNanoseconds: dice.between(100_000_000, 1_000_000_000)) { [self] in
-            guard !isCalm else { return }
-            let node = dice.pick(cluster.ids)
+    private func scheduleDiskFull() {
+        cluster.time.schedule(afterNanoseconds: rng.between(100_000_000, 1_000_000_000)) { [self] in
+            guard !faultsHaveEnded else { return }
+            let node = rng.pick(cluster.ids)
             let disk = cluster.node(node).disk
-            let leftBytes: Int = dice.next(below: 2) == 0 ? 0 : dice.next(below: 500_000)
-            disk.crowd(leavingBytes: leftBytes)
-            cluster.time.schedule(afterNanoseconds: dice.between(200_000_000, 2_000_000_000)) { [self] in
+            let leftBytes: Int = rng.next(below: 2) == 0 ? 0 : rng.next(below: 500_000)
+            disk.fill(leavingBytes: leftBytes)
+            cluster.time.schedule(afterNanoseconds: rng.between(200_000_000, 2_000_000_000)) { [self] in
                 disk.setCapacity(bytes: diskBytes)
-                crowd()
+                scheduleDiskFull()
             }
         }
     }
 
     /// Records the current storage problems. It runs after every event, because apply is usually blocked only briefly,
     /// until the log releases its reserved space.
-    private func noteProblems() {
+    private func recordProblems() {
         for id in cluster.ids { problemsSeen.formUnion(cluster.raft(id)?.gauges.problems.current.map(\.kind) ?? []) }
     }
 
@@ -191,22 +191,22 @@ public final class StoreRun: @unchecked Sendable {
         cluster.node(node).disk.inject(fault)
     }
 
-    private func end(_ node: NodeID, _ end: EndOfProcess) {
+    private func end(_ node: NodeID, _ end: CrashKind) {
         guard cluster.isRunning(node) else { return }
         ledger.count(end == .kill ? .kills : .powerCuts)
         cluster.crash(node, end)
     }
 
     /// Crashes every node whose disk lost power during an operation, even if the caller ignored the error.
-    private func endPowerCuts() {
+    private func crashNodesWithoutPower() {
         for id in cluster.ids where cluster.isRunning(id) && cluster.node(id).disk.isPowerLost { end(id, .powerLoss) }
     }
 
     /// Periodically restarts some of the nodes that are down.
-    private func mend() {
-        cluster.time.schedule(afterNanoseconds: dice.between(100_000_000, 400_000_000)) { [self] in
-            for id in cluster.ids where !cluster.isRunning(id) && dice.next(below: 2) == 0 { start(id) }
-            if !isCalm { mend() }
+    private func scheduleRestarts() {
+        cluster.time.schedule(afterNanoseconds: rng.between(100_000_000, 400_000_000)) { [self] in
+            for id in cluster.ids where !cluster.isRunning(id) && rng.next(below: 2) == 0 { start(id) }
+            if !faultsHaveEnded { scheduleRestarts() }
         }
     }
 
@@ -216,8 +216,9 @@ public final class StoreRun: @unchecked Sendable {
         } catch {
             // Starting needs some free space, so it may fail on a full disk. A running node must never halt for that
             // reason.
-            let isFull = hasSmallDisks && !isCalm && ["no space", "disk is full"].contains { "\(error)".contains($0) }
-            if !isFull, !Self.isExplained("\(error)") { ledger.find("\(id) does not start: \(error)") }
+            let isFull =
+                hasSmallDisks && !faultsHaveEnded && ["no space", "disk is full"].contains { "\(error)".contains($0) }
+            if !isFull, !Self.isExplained("\(error)") { ledger.recordFinding("\(id) does not start: \(error)") }
         }
     }
 
@@ -229,8 +230,8 @@ public final class StoreRun: @unchecked Sendable {
 
     // MARK: Final checks
 
-    private func calm() {
-        isCalm = true
+    private func healAndConverge() {
+        faultsHaveEnded = true
         cluster.network.healAll()
         for id in cluster.ids {
             if cluster.node(id).disk.isPowerLost { cluster.crash(id, .powerLoss) }
@@ -239,60 +240,60 @@ public final class StoreRun: @unchecked Sendable {
             start(id)
         }
         let isEqual = cluster.run(forNanoseconds: 120_000_000_000) {
-            guard let leader = cluster.leader, let leading = cluster.glance(leader) else { return false }
+            guard let leader = cluster.leader, let leading = cluster.summary(leader) else { return false }
             return cluster.ids.allSatisfy { id in
-                guard let summary = cluster.glance(id) else { return false }
+                guard let summary = cluster.summary(id) else { return false }
                 return summary.leader == leader && summary.last == leading.last && summary.applied == leading.last.index
             }
         }
-        if !isEqual { ledger.find("the nodes do not become equal after the faults") }
+        if !isEqual { ledger.recordFinding("the nodes do not become equal after the faults") }
         guard hasSmallDisks else { return }
         let isWell = cluster.run(forNanoseconds: 10_000_000_000) {
             cluster.ids.allSatisfy { id in
                 guard let gauges = cluster.raft(id)?.gauges else { return false }
                 return gauges.current.storage?.isLow == false && gauges.problems.current.isEmpty
-                    && cluster.glance(id)?.applied.rawValue == UInt64(ledger.entries.count)
+                    && cluster.summary(id)?.applied.rawValue == UInt64(ledger.entries.count)
             }
         }
-        if !isWell { ledger.find("a node goes on lacking room although its disk has it") }
+        if !isWell { ledger.recordFinding("a node goes on lacking room although its disk has it") }
     }
 
-    private func judge() throws -> Outcome {
+    private func checkResults() throws -> Outcome {
         for stop in cluster.stops where !Self.isExplained(stop.reason) {
-            ledger.find("\(stop.node) stopped itself: \(stop.reason)")
+            ledger.recordFinding("\(stop.node) stopped itself: \(stop.reason)")
         }
-        for violation in cluster.watch.violations { ledger.find(violation) }
+        for violation in cluster.monitor.violations { ledger.recordFinding(violation) }
         // Replay the same log on a fault-free disk as the reference.
-        let reference = try MemoryStoreHome(disk: MemoryDisk(), seed: seed).openStore()
-        var (outcomes, promises) = ([[UInt8]](), PromiseJudge())
+        let reference = try MemoryStoreHost(disk: MemoryDisk(), seed: seed).openStore()
+        var (outcomes, promises) = ([[UInt8]](), PromiseChecker())
         for entry in ledger.entries {
             let outcome = try reference.apply([entry]).first ?? []
             outcomes.append(outcome)
             guard entry.kind == .command, !entry.command.isEmpty else { continue }
             let envelope = try CommandCodec.decode(entry.command)
             // All clocks are correct in this run. `PromiseRun` covers wrong clocks.
-            try promises.look(
-                at: envelope, outcome: outcome, truth: envelope.timeNanoseconds, canTellTime: true,
+            try promises.check(
+                envelope, outcome: outcome, trueTime: envelope.timeNanoseconds, canTellTime: true,
                 store: reference.store)
         }
-        for (promise, text) in promises.findings { ledger.find("promise \(promise.rawValue): \(text)") }
+        for (promise, text) in promises.findings { ledger.recordFinding("promise \(promise.rawValue): \(text)") }
         let content = try reference.store.contentDigest()
         for write in acknowledged {
             let offset = Int(write.index.rawValue) - 1
             guard ledger.entries.indices.contains(offset), ledger.entries[offset].command == write.command,
                 outcomes[offset] == write.outcome
             else {
-                ledger.find("the write acknowledged at \(write.index) is not what the log holds there")
+                ledger.recordFinding("the write acknowledged at \(write.index) is not what the log holds there")
                 continue
             }
         }
         for id in cluster.ids {
             guard let machine = (cluster.machine(id) as? LedgerMachine)?.machine else { continue }
-            for problem in try machine.store.problems() { ledger.find("\(id): \(problem)") }
+            for problem in try machine.store.problems() { ledger.recordFinding("\(id): \(problem)") }
             if machine.appliedPosition().position != reference.appliedPosition().position {
-                ledger.find("\(id) is at \(machine.appliedPosition().position)")
+                ledger.recordFinding("\(id) is at \(machine.appliedPosition().position)")
             } else if try machine.store.contentDigest() != content {
-                ledger.find("\(id) holds other rows than its log gives")
+                ledger.recordFinding("\(id) holds other rows than its log gives")
             }
         }
         return Outcome(

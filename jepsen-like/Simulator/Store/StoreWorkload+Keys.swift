@@ -12,7 +12,7 @@ extension StoreWorkload {
         case 0..<4: return .key(.create(key(), isGradual: true))
         case 4:
             let end = random.next(below: 2) == 0 ? nil : nanoseconds() + 30_000_000_000
-            return .key(.rotate(key().id, to: key(), oldEndNanoseconds: end))
+            return .key(.rotate(key().id, to: key(), oldExpiryNanoseconds: end))
         case 5: return .key(.revoke(key().id))
         case 6: return .key(.require(random.next(below: 8) == 0))
         case 7:
@@ -23,10 +23,11 @@ extension StoreWorkload {
             let publicKey = Self.computed { try Ed25519.publicKey(of: Self.signingKey) }
             let at = link.link.at
             let rows = ImportCommand(links: [ImportedLink(key: key, createdAt: at, validFrom: at)], at: at)
-            return .moveSigned(
-                MoveSignedCommand(
+            return .signedImport(
+                SignedImportCommand(
                     signers: [SignerCommand(name: signer, publicKey: publicKey)],
-                    rows: MoveInCommand(MergeRowsCommand(rows: rows, rule: .newer), rest: MovedRows()), links: [link]))
+                    rows: FullImportCommand(MergeRowsCommand(rows: rows, rule: .newer), extras: ExportExtras()),
+                    links: [link]))
         default:
             let publicKey = Self.computed { try Ed25519.publicKey(of: Self.signingKey) }
             return .signer(SignerCommand(name: signer, publicKey: random.next(below: 6) == 0 ? nil : publicKey))
@@ -66,9 +67,9 @@ extension StoreWorkload {
         let grants = (0..<2).map { _ in
             Grant(random.pick(roles), in: random.pick(["**", "team/**", "global", "team-b"]))
         }
-        var key = AccessKey(proof: .secret, hash: hash, agentID: random.pick(Self.agents), grants: grants)
+        var key = AccessKey(kind: .secret, hash: hash, agentID: random.pick(Self.agents), grants: grants)
         key.createdNanoseconds = nanoseconds()
-        if random.next(below: 3) == 0 { key.endNanoseconds = nanoseconds() + 200_000_000_000 }
+        if random.next(below: 3) == 0 { key.expiryNanoseconds = nanoseconds() + 200_000_000_000 }
         return key
     }
 

@@ -59,26 +59,27 @@ extension StoreWorkload {
             decidedBy: isDecided ? "bob" : nil, decidedAt: isDecided ? time() : nil, votes: [])
     }
 
-    mutating func peerNotes() -> NotePeersCommand {
+    mutating func peerProgress() -> RecordProgressCommand {
         let address = "http://peer-\(random.next(below: 3))"
         let position = Change.number(index: UInt64(random.next(below: 1_000)))
-        let parked = ParkedItem(change: position, kind: "stored", id: id(), reason: "skipped")
-        let subscriber = SubscriberNote(
-            id: id(), told: position, deliveredCount: 2, parked: [parked], taken: [position - 1], again: [position])
-        return NotePeersCommand(
-            notes: [
+        let parked = DeadLetter(change: position, kind: "stored", id: id(), reason: "skipped")
+        let subscriber = SubscriberUpdate(
+            id: id(), cursor: position, deliveredCount: 2, deadLetters: [parked], redelivered: [position - 1],
+            retries: [position])
+        return RecordProgressCommand(
+            peers: [
                 .init(
                     address: address, acked: position, failed: random.next(below: 2) == 0 ? position : nil,
                     copy: random.next(below: 4) == 0 ? "7" : nil, pulledThrough: time(),
-                    parked: random.next(below: 4) == 0 ? [parked] : [])
+                    deadLetters: random.next(below: 4) == 0 ? [parked] : [])
             ], dropped: random.next(below: 9) == 0 ? ["http://peer-0"] : [],
             subscribers: random.next(below: 2) == 0 ? [subscriber] : [], at: time())
     }
 
     /// Draws a clock reading for a round at a recent index. One reading in four is off by hours to years.
-    mutating func clockAnswer() -> TellTimeCommand {
+    mutating func clockReading() -> ReportTimeCommand {
         let wrong = random.next(below: 4) == 0 ? Int64(random.next(below: 20_000) - 10_000) * 3_600_000_000_000 : 0
-        return TellTimeCommand(
+        return ReportTimeCommand(
             node: UInt64(1 + random.next(below: 4)), round: max(12, sequence) - UInt64(random.next(below: 12)),
             nanoseconds: nanoseconds() + wrong)
     }

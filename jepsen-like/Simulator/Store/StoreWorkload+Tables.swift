@@ -43,51 +43,51 @@ extension StoreWorkload {
         case 22: return subscription()
         case 23, 24: return .setVectors(lateVectors())
         case 25..<28: return .push(push())
-        case 28: return .notePeers(peerNotes())
-        case 29: return .askTime(AskTimeCommand(voters: [1, 2, 3]))
-        case 30: return .tellTime(clockAnswer())
+        case 28: return .recordProgress(peerProgress())
+        case 29: return .requestTime(RequestTimeCommand(voters: [1, 2, 3]))
+        case 30: return .reportTime(clockReading())
         case 31:
             return .mergeRows(MergeRowsCommand(rows: imports(), rule: random.pick(ConflictRule.allCases)))
         case 32: return .migrateRows(MigrateRowsCommand(countMax: 5))
-        case 33: return .moveIn(moveIn())
+        case 33: return .fullImport(fullImport())
         case 34..<37: return keyCommand()
         case 37..<42: return modelCommand()
         default:
             let results = (0..<3).map { index in
-                SettleCommand.Result(
+                SettleDeliveriesCommand.Result(
                     number: Int64(random.next(below: 1_000)) << 12 | Int64(index), isDelivered: index == 0)
             }
-            return .settle(SettleCommand(results: results, at: time()))
+            return .settleDeliveries(SettleDeliveriesCommand(results: results, at: time()))
         }
     }
 
     /// Adds a caller and the command options of feature level 4 to a request.
-    mutating func addTerms(to envelope: inout CommandEnvelope) {
-        var options = CommandTerms()
-        options.setLives = (0..<6).map { _ in id() }
+    mutating func addOptions(to envelope: inout CommandEnvelope) {
+        var options = CommandOptions()
+        options.explicitExpiryIDs = (0..<6).map { _ in id() }
         options.replacesRank = random.next(below: 4) == 0
         options.isDryRun = random.next(below: 8) == 0
-        if random.next(below: 4) == 0 { options.position = namespace() }
+        if random.next(below: 4) == 0 { options.viewingNamespace = namespace() }
         if random.next(below: 2) == 0 {
             (options.tags, options.namespace, options.relation) = ([word()], namespace(), random.pick(Self.relations))
         }
-        envelope.terms = options
+        envelope.options = options
         envelope.caller = random.pick(Self.callers + ["system"])
     }
 
-    private mutating func moveIn() -> MoveInCommand {
-        var rest = MovedRows()
-        rest.setLives = [MovedRows.Pair(id(), time(plusSeconds: 3_600))]
-        rest.stewards = [MovedRows.Pair(namespace(), random.pick(Self.callers))]
+    private mutating func fullImport() -> FullImportCommand {
+        var rest = ExportExtras()
+        rest.explicitExpiries = [ExportExtras.Pair(id(), time(plusSeconds: 3_600))]
+        rest.policySetters = [ExportExtras.Pair(namespace(), random.pick(Self.callers))]
         rest.archivedLinks = [ImportedLink(key: linkKey())]
         rest.linkHistory = [ImportedLink(key: linkKey(), validUntil: time())]
         let pending = PushedPending(
             request: governed(), memoryID: nil, namespace: namespace(), payload: "{}", status: "pending",
             decidedBy: nil,
             decidedAt: nil, votes: [])
-        rest.requests = [MovedRows.Request(pending)]
+        rest.requests = [ExportExtras.Request(pending)]
         if case .subscribe(let command) = subscription() { rest.subscriptions = [command] }
-        return MoveInCommand(MergeRowsCommand(rows: imports(), rule: .newer), rest: rest)
+        return FullImportCommand(MergeRowsCommand(rows: imports(), rule: .newer), extras: rest)
     }
 
     /// Draws vectors for the texts that `command` stores. Some deliberately belong to a different text or model.
@@ -128,7 +128,7 @@ extension StoreWorkload {
         switch random.next(below: 12) {
         case 0: return .useModel(UseModelCommand(model: tag))
         case 1: return .modelStep(.finish(model: tag))
-        case 2: return .modelStep(.tell(node: UInt64(1 + random.next(below: 3)), .init(files: [tag], loaded: [tag])))
+        case 2: return .modelStep(.report(node: UInt64(1 + random.next(below: 3)), .init(files: [tag], loaded: [tag])))
         case 3, 4: return .modelStep(.drop(model: tag, rows: (0..<20).map { _ in Int64(random.next(below: 60)) }))
         case 5..<9:
             // Use a fresh ID. The shared IDs change text so often that few passages would arrive in time or survive.
@@ -136,7 +136,7 @@ extension StoreWorkload {
             (command.id, command.title) = ("lasting-\(sequence)", "lasting \(sequence)")
             let text = TextDigest(title: command.title, content: command.content)
             let item = SetPassagesCommand.Item(id: command.id, text: text, vectors: [floats(), floats()])
-            sequel = .setPassages(SetPassagesCommand(model: tag, items: [item]))
+            followUp = .setPassages(SetPassagesCommand(model: tag, items: [item]))
             return .store(command)
         default:
             let items = lateVectors().items.map { item in

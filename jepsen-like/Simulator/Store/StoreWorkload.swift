@@ -19,7 +19,7 @@ public struct StoreWorkload: Sendable {
     /// The texts that were recently proposed with a vector.
     var written: [(id: String, title: String, content: String)] = []
     /// A command that must be generated next, because it depends on the previous one.
-    var sequel: Command?
+    var followUp: Command?
     /// The embedding model whose vectors the simulated stores index in memory.
     public static let model = VectorModel(tag: "test-model", dimension: 16)
     /// The number of distinct IDs and titles.
@@ -44,7 +44,7 @@ public struct StoreWorkload: Sendable {
         var envelope = CommandEnvelope(
             timeNanoseconds: Self.baseNanoseconds + Int64(sequence) * 1_000_000_000, command: command())
         if includesTables, random.next(below: 2) == 0 { envelope.vectors = vectors(for: envelope.command) }
-        if includesTables, random.next(below: 2) == 0 { addTerms(to: &envelope) }
+        if includesTables, random.next(below: 2) == 0 { addOptions(to: &envelope) }
         if includesTables { envelope.credential = credential() }
         if random.next(below: 2) == 0 {
             envelope.idempotency = Idempotency(
@@ -68,7 +68,7 @@ public struct StoreWorkload: Sendable {
     }
 
     private mutating func command() -> Command {
-        if includesTables, let command = sequel.take() { return command }
+        if includesTables, let command = followUp.take() { return command }
         if includesTables, random.next(below: 2) == 0 { return tableCommand() }
         return switch random.next(below: 20) {
         case 0..<8: .store(store())

@@ -62,12 +62,12 @@ struct KeySpace {
         return entry.key == key ? entry.lastValue : 0
     }
 
-    mutating func saw(_ value: UInt32, at key: UInt32) {
+    mutating func recordValue(_ value: UInt32, at key: UInt32) {
         let slot = Int(key) % live.count
         if live[slot].key == key { live[slot].lastValue = value }
     }
 
-    mutating func leftOpen(_ key: UInt32) {
+    mutating func recordOpenOperation(_ key: UInt32) {
         let slot = Int(key) % live.count
         if live[slot].key == key { live[slot].open += 1 }
     }

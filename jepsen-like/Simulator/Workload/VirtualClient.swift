@@ -6,13 +6,13 @@ import SimulationCheckers
 /// It has one session and one operation in flight at a time. It never reuses a sequence number for a different request,
 /// and never reports an unanswered request as answered.
 struct VirtualClient {
-    enum Wish {
+    enum Intent {
         case request(Request)
         case read(key: UInt32, ReadConsistency)
     }
     /// The operation in flight.
-    struct Current {
-        var wish: Wish
+    struct PendingOperation {
+        var intent: Intent
         /// The operation's index in the history.
         var operation: Int
         /// The number of the current attempt.
@@ -35,7 +35,7 @@ struct VirtualClient {
     let isReader: Bool
     /// The number of reads that a read-only client has started.
     var readCount = 0
-    var current: Current?
+    var current: PendingOperation?
     private(set) var answered: [Answered] = []
     private var session: UInt64?
     private var sequence: UInt32 = 0
@@ -53,7 +53,7 @@ struct VirtualClient {
 
     // MARK: Generating operations
 
-    mutating func next(_ options: WorkloadOptions, _ keys: inout KeySpace, _ random: inout SplitMix64) -> Wish {
+    mutating func next(_ options: WorkloadOptions, _ keys: inout KeySpace, _ random: inout SplitMix64) -> Intent {
         if isReader { return .read(key: keys.currentKey(&random), consistency(options, &random)) }
         if session == nil { return .request(Request(client: number, sequence: nextSequence(), action: .open)) }
         let key = keys.nextKey(&random)
@@ -118,7 +118,7 @@ struct VirtualClient {
     mutating func lostSession() { session = nil }
 
     /// Picks a completed request to send again as a new attempt.
-    mutating func repeated(_ random: inout SplitMix64) -> Answered? {
+    mutating func nextDuplicate(_ random: inout SplitMix64) -> Answered? {
         guard !answered.isEmpty else { return nil }
         let index = random.next(below: answered.count)
         answered[index].request.attempt += 1

@@ -10,7 +10,7 @@ public final class Workload: @unchecked Sendable {
     /// Counts of the clients' attempts and their results.
     public struct Statistics: Sendable, Equatable {
         public var answered = 0
-        public var copies = 0
+        public var attempts = 0
         public var refusals = 0
         public var unknown = 0
         public var expired = 0
@@ -80,8 +80,8 @@ public final class Workload: @unchecked Sendable {
     }
 
     private func begin(_ client: Int) {
-        let intent: VirtualClient.Wish
-        if clients[client].isReader, goesOnReading(client) {
+        let intent: VirtualClient.Intent
+        if clients[client].isReader, shouldKeepReading(client) {
             clients[client].readCount += 1
             intent = clients[client].next(options, &keys, &random)
         } else if begun < options.requests, !clients[client].isReader {
@@ -99,12 +99,12 @@ public final class Workload: @unchecked Sendable {
         begin(client, intent)
     }
 
-    private func goesOnReading(_ client: Int) -> Bool {
+    private func shouldKeepReading(_ client: Int) -> Bool {
         clients[client].readCount < options.requests
             && !clients.allSatisfy { $0.isReader || $0.isFinished || $0.finalKeys != nil }
     }
 
-    private func begin(_ client: Int, _ intent: VirtualClient.Wish) {
+    private func begin(_ client: Int, _ intent: VirtualClient.Intent) {
         let number = clients[client].number
         let node = node(for: client)
         let operation: Operation
@@ -118,8 +118,8 @@ public final class Workload: @unchecked Sendable {
                 client: number, action: .read, key: key, consistency: consistency, node: node.rawValue)
         }
         let index = history.invoke(operation, atNanoseconds: cluster.nowNanoseconds)
-        clients[client].current = VirtualClient.Current(wish: intent, operation: index)
-        ask(client, on: node)
+        clients[client].current = VirtualClient.PendingOperation(intent: intent, operation: index)
+        send(client, on: node)
     }
 
     private func node(for client: Int) -> NodeID {
@@ -132,17 +132,17 @@ public final class Workload: @unchecked Sendable {
     }
 
     /// Sends the next attempt of the client's pending operation.
-    private func ask(_ client: Int, on node: NodeID) {
+    private func send(_ client: Int, on node: NodeID) {
         guard var current = clients[client].current else { return }
         current.attempt += 1
         clients[client].current = current
-        let (operation, attempt, intent) = (current.operation, current.attempt, current.wish)
-        statistics.copies += 1
+        let (operation, attempt, intent) = (current.operation, current.attempt, current.intent)
+        statistics.attempts += 1
         cluster.schedule(afterNanoseconds: options.timeoutNanoseconds + 100_000_000) { [self] in
-            guard isOut(client, operation, attempt) else { return }
+            guard isCurrentAttempt(client, operation, attempt) else { return }
             switch intent {
-            case .request(let request): answer(client, operation, attempt, request, .unknown)
-            case .read: answer(client, operation, attempt, .timedOut)
+            case .request(let request): handleResponse(client, operation, attempt, request, .unknown)
+            case .read: handleResponse(client, operation, attempt, .timedOut)
             }
         }
         switch intent {
@@ -152,38 +152,38 @@ public final class Workload: @unchecked Sendable {
             let sent = request
             cluster.propose(command(sent, on: node), on: node, timeoutNanoseconds: options.timeoutNanoseconds) {
                 [self] result in
-                answer(client, operation, attempt, sent, result)
+                handleResponse(client, operation, attempt, sent, result)
             }
         case .read(let key, let consistency):
             cluster.read(key, on: node, consistency: consistency, timeoutNanoseconds: options.timeoutNanoseconds) {
                 [self] result in
-                answer(client, operation, attempt, result)
+                handleResponse(client, operation, attempt, result)
             }
         }
     }
 
     private func command(_ request: Request, on node: NodeID) -> [UInt8] {
-        let padding = options.ballastBytesMax == 0 ? 0 : random.next(below: options.ballastBytesMax + 1)
+        let padding = options.paddingBytesMax == 0 ? 0 : random.next(below: options.paddingBytesMax + 1)
         let level = cluster.featureLevel(on: node)
-        return RegisterCommand.encode(request, ballastBytes: padding, featureLevel: level)
+        return RegisterCommand.encode(request, paddingBytes: padding, featureLevel: level)
     }
 
-    private func isOut(_ client: Int, _ operation: Int, _ attempt: UInt32) -> Bool {
+    private func isCurrentAttempt(_ client: Int, _ operation: Int, _ attempt: UInt32) -> Bool {
         guard let current = clients[client].current else { return false }
         return current.operation == operation && current.attempt == attempt
     }
 
-    private func askAgain(_ client: Int, mayHaveHappened: Bool) {
+    private func scheduleRetry(_ client: Int, mayHaveHappened: Bool) {
         guard var current = clients[client].current else { return }
         current.failures += 1
         if mayHaveHappened { current.mayHaveHappened = true }
         // No attempt is current during the backoff, so any response that still arrives counts as late.
         current.attempt += 1
         clients[client].current = current
-        let (operation, attempt, intent) = (current.operation, current.attempt, current.wish)
+        let (operation, attempt, intent) = (current.operation, current.attempt, current.intent)
         let longest = min(UInt64(10_000_000) << UInt64(min(current.failures, 6)), 500_000_000)
         cluster.schedule(afterNanoseconds: random.between(longest / 4, longest)) { [self] in
-            guard isOut(client, operation, attempt) else { return }
+            guard isCurrentAttempt(client, operation, attempt) else { return }
             let node = node(for: client)
             if case .read(let key, let consistency) = intent {
                 let read = Operation(
@@ -191,18 +191,18 @@ public final class Workload: @unchecked Sendable {
                     node: node.rawValue)
                 clients[client].current?.operation = history.invoke(read, atNanoseconds: cluster.nowNanoseconds)
             }
-            ask(client, on: node)
+            send(client, on: node)
         }
     }
 
     // MARK: Handling responses
 
-    private func answer(
+    private func handleResponse(
         _ client: Int, _ operation: Int, _ attempt: UInt32, _ sent: Request, _ result: ProposalResult
     ) {
         // A refusal guarantees that the attempt is never applied, so it is recorded even if it arrives late.
-        if case .refused = result { note(refused: sent) }
-        guard isOut(client, operation, attempt), let current = clients[client].current else {
+        if case .refused = result { record(refused: sent) }
+        guard isCurrentAttempt(client, operation, attempt), let current = clients[client].current else {
             statistics.late += 1
             return
         }
@@ -214,14 +214,15 @@ public final class Workload: @unchecked Sendable {
             decided(client, current, sent, outcome)
         case .refused:
             statistics.refusals += 1
-            askAgain(client, mayHaveHappened: false)
+            scheduleRetry(client, mayHaveHappened: false)
         case .unknown:
             statistics.unknown += 1
-            askAgain(client, mayHaveHappened: true)
+            scheduleRetry(client, mayHaveHappened: true)
         }
     }
 
-    private func decided(_ client: Int, _ current: VirtualClient.Current, _ sent: Request, _ outcome: Outcome) {
+    private func decided(_ client: Int, _ current: VirtualClient.PendingOperation, _ sent: Request, _ outcome: Outcome)
+    {
         let now = cluster.nowNanoseconds
         clients[client].current = nil
         if outcome.status == .expired {
@@ -229,7 +230,7 @@ public final class Workload: @unchecked Sendable {
             clients[client].lostSession()
             if current.mayHaveHappened {
                 statistics.leftOpen += 1
-                keys.leftOpen(sent.key)
+                keys.recordOpenOperation(sent.key)
             } else {
                 history.fail(current.operation, atNanoseconds: now)
             }
@@ -239,16 +240,16 @@ public final class Workload: @unchecked Sendable {
                 current.operation, atNanoseconds: now, status: outcome.status, index: outcome.index,
                 result: outcome.value)
             clients[client].decided(sent, outcome)
-            if outcome.status == .done, sent.action != .append { keys.saw(sent.value, at: sent.key) }
-            if outcome.status == .mismatch { keys.saw(outcome.value, at: sent.key) }
+            if outcome.status == .done, sent.action != .append { keys.recordValue(sent.value, at: sent.key) }
+            if outcome.status == .mismatch { keys.recordValue(outcome.value, at: sent.key) }
         }
-        if random.chance(perThousand: options.duplicatesPerThousand) { scheduleRepeat(client) }
+        if random.chance(perThousand: options.duplicatesPerThousand) { scheduleDuplicate(client) }
         scheduleNext(client)
     }
 
-    private func answer(_ client: Int, _ operation: Int, _ attempt: UInt32, _ result: WorkloadRead) {
-        guard isOut(client, operation, attempt), let current = clients[client].current,
-            case .read(let key, let consistency) = current.wish
+    private func handleResponse(_ client: Int, _ operation: Int, _ attempt: UInt32, _ result: WorkloadRead) {
+        guard isCurrentAttempt(client, operation, attempt), let current = clients[client].current,
+            case .read(let key, let consistency) = current.intent
         else {
             statistics.late += 1
             return
@@ -258,7 +259,7 @@ public final class Workload: @unchecked Sendable {
             // A failed read has no effect. The retry is recorded as a new operation with its own start time.
             statistics.refusals += 1
             history.fail(operation, atNanoseconds: now)
-            return askAgain(client, mayHaveHappened: false)
+            return scheduleRetry(client, mayHaveHappened: false)
         }
         statistics.answered += 1
         statistics.reads += 1
@@ -266,17 +267,17 @@ public final class Workload: @unchecked Sendable {
         history.succeed(
             operation, atNanoseconds: now, status: reading.isRetired ? .retired : .done,
             index: reading.applied.index.rawValue, result: reading.value, list: reading.list, ageNanoseconds: age)
-        if consistency != .stale, !reading.isRetired { keys.saw(reading.value, at: key) }
+        if consistency != .stale, !reading.isRetired { keys.recordValue(reading.value, at: key) }
         scheduleNext(client)
     }
 
     // MARK: Duplicate requests
 
-    private func scheduleRepeat(_ client: Int) {
+    private func scheduleDuplicate(_ client: Int) {
         let isLong = random.next(below: 4) == 0
         let delay = random.between(1, isLong ? 30_000_000_000 : 500_000_000)
         cluster.schedule(afterNanoseconds: delay) { [self] in
-            guard !isFinished, let old = clients[client].repeated(&random) else { return }
+            guard !isFinished, let old = clients[client].nextDuplicate(&random) else { return }
             statistics.repeated += 1
             let nodes = cluster.workloadNodes
             let node = nodes[random.next(below: nodes.count)]
@@ -285,14 +286,14 @@ public final class Workload: @unchecked Sendable {
             let sent = request
             cluster.propose(command(sent, on: node), on: node, timeoutNanoseconds: options.timeoutNanoseconds) {
                 [self] result in
-                heardRepeated(sent, first: old.outcome, result)
+                handleDuplicateResponse(sent, first: old.outcome, result)
             }
         }
     }
 
-    private func heardRepeated(_ sent: Request, first: Outcome, _ result: ProposalResult) {
+    private func handleDuplicateResponse(_ sent: Request, first: Outcome, _ result: ProposalResult) {
         switch result {
-        case .refused: note(refused: sent)
+        case .refused: record(refused: sent)
         case .unknown: break
         case .applied(let index, let bytes):
             statistics.repeatedAnswered += 1
@@ -306,7 +307,7 @@ public final class Workload: @unchecked Sendable {
         }
     }
 
-    private func note(refused request: Request) {
+    private func record(refused request: Request) {
         refused.insert(
             LogChecker.Refused(client: request.client, sequence: request.sequence, attempt: request.attempt))
     }

@@ -32,7 +32,7 @@ public struct WorkloadOptions: Sendable {
     /// value is unique.
     public var hasFewValues = false
     /// The maximum number of padding bytes added to a command.
-    public var ballastBytesMax = 0
+    public var paddingBytesMax = 0
     /// The maximum number of operations on a key before it is retired. One key in ten gets eight times as many.
     public var operationsPerKeyMax = 60
     /// If set, stale reads are checked against the age that they report, with this tolerance.
@@ -57,7 +57,7 @@ public struct WorkloadOptions: Sendable {
         options.thinkNanosecondsMax = [500_000, 5_000_000, 50_000_000][random.next(below: 3)]
         options.timeoutNanoseconds = [200_000_000, 1_000_000_000, 3_000_000_000][random.next(below: 3)]
         options.hasFewValues = random.next(below: 2) == 0
-        options.ballastBytesMax = [0, 0, 64, 2_000][random.next(below: 4)]
+        options.paddingBytesMax = [0, 0, 64, 2_000][random.next(below: 4)]
         options.operationsPerKeyMax = [12, 40, 100][random.next(below: 3)]
         options.limits.slots = [1, 3, 8][random.next(below: 3)]
         options.limits.sessionsMax = random.next(below: 3) == 0 ? 2 : 64

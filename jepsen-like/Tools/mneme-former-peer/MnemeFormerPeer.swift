@@ -43,7 +43,7 @@ struct MnemeFormerPeer: AsyncParsableCommand {
     var hostName: String?
 
     func run() async throws {
-        var options = FormerPeerOptions(port: port)
+        var options = LegacyNodeOptions(port: port)
         options.host = host
         options.quorumWrites = quorumWrites
         options.quorumPeers = quorumPeers.split(separator: ",").map { String($0) }
@@ -54,7 +54,7 @@ struct MnemeFormerPeer: AsyncParsableCommand {
         options.clockOffset = .seconds(clockOffsetSecs)
         options.apiKey = apiKey
         options.hostName = hostName
-        let peer = FormerPeer(options)
+        let peer = LegacyNode(options)
         try await peer.start()
         print("mneme-former-peer listens on \(peer.url)")
         // The parent process waits for this line, possibly through a pipe, where output is buffered.

@@ -12,9 +12,9 @@ struct BlackBoxMutant {
     /// Additional flags for every node.
     var serveArguments: [String] = []
     /// The indices of the nodes that have the bug, or nil for all nodes.
-    var places: Set<Int>?
+    var affectedNodes: Set<Int>?
     /// Whether the bug is in the clients instead of the nodes.
-    var isOfClients = false
+    var isClientBug = false
     /// Operations per second, if the default rate is too high.
     var rate: Int?
 
@@ -105,8 +105,8 @@ struct BlackBoxMutant {
         BlackBoxMutant(label: "M34", workload: "bank", faults: ["kill"]),
         BlackBoxMutant(label: "M43", workload: "memories", faults: []),
         BlackBoxMutant(label: "M45", workload: "governance", faults: []),
-        BlackBoxMutant(label: "M46", workload: "bank", faults: ["kill"], isOfClients: true),
+        BlackBoxMutant(label: "M46", workload: "bank", faults: ["kill"], isClientBug: true),
         // Simulates one node on an older build.
-        BlackBoxMutant(label: "M47", workload: "governance", faults: [], places: [2]),
+        BlackBoxMutant(label: "M47", workload: "governance", faults: [], affectedNodes: [2]),
     ]
 }

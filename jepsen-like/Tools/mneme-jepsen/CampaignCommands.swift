@@ -21,11 +21,11 @@ struct ChaosCommand: AsyncParsableCommand {
         ]
         let cells = pairs.compactMap { workload, mix in mixes[mix].map { Campaign.Cell(workload: workload, mix: $0) } }
         try await CampaignRunner(common: common, seconds: seconds, title: "Chaos").run(
-            cells.map { Self.possible($0, common) })
+            cells.map { Self.adaptedToNamespaces($0, common) })
     }
 
     /// Adapts a cell to `--namespaces`, where there is no proxy and webhooks cannot reach this process.
-    private static func possible(_ cell: Campaign.Cell, _ common: CommonOptions) -> Campaign.Cell {
+    private static func adaptedToNamespaces(_ cell: Campaign.Cell, _ common: CommonOptions) -> Campaign.Cell {
         guard common.namespaces else { return cell }
         var cell = cell
         cell.mix.faults.removeAll(where: Nemeses.needsProxy)
@@ -53,12 +53,12 @@ struct MatrixCommand: AsyncParsableCommand {
         let chosen = try Selection.of(mixes, from: FaultMix.all.map(\.name), flag: "--mixes")
         try await CampaignRunner(common: common, seconds: seconds, title: "Matrix").run(
             Campaign.cells(
-                workloads: names ?? Self.possible(common),
+                workloads: names ?? Self.availableWorkloads(common),
                 mixes: FaultMix.all.filter { chosen?.contains($0.name) ?? true }))
     }
 
     /// Returns all workloads, except `meaning` if there is no embedding model.
-    private static func possible(_ common: CommonOptions) -> [String] {
+    private static func availableWorkloads(_ common: CommonOptions) -> [String] {
         Workloads.all.map(\.name).filter { $0 != "meaning" || common.model != nil }
     }
 }
@@ -78,19 +78,19 @@ struct PowerCommand: AsyncParsableCommand {
         let seed = common.freshSeed()
         var options = try common.runOptions(
             workload: workload, faults: ["blackout"], seed: seed, name: "power-\(workload)-\(seed)")
-        options.goal = StrikeGoal(proven: cycles)
+        options.goal = FaultGoal(proven: cycles)
         options.quietMilliseconds = 700
         let console = Console()
         let result = try await Runner.run(options, console: console)
         if let cuts = result.faults["blackout"] {
             console.line(
                 """
-                power was cut \(cuts.strikes) times for all nodes at once; \(cuts.proven) of the cuts discarded \
+                power was cut \(cuts.injected) times for all nodes at once; \(cuts.proven) of the cuts discarded \
                 unsynced data
                 """
             )
         }
-        Runner.tell(result, console: console)
+        Runner.printResult(result, console: console)
         if result.verdict == .invalid { throw ExitCode.broken }
         if result.verdict == .unknown { throw ExitCode.undecided }
     }

@@ -87,7 +87,7 @@ struct CampaignRunner {
         var texts = row.failure.map { ["the harness failed: \($0)"] } ?? []
         for judgement in row.result?.judgements ?? [] {
             texts += judgement.violations.prefix(2).map { "\(judgement.name) BROKEN: \($0.text.prefix(600))" }
-            texts += judgement.doubts.prefix(2).map { "\(judgement.name) unknown: \($0.text.prefix(300))" }
+            texts += judgement.unknownReasons.prefix(2).map { "\(judgement.name) unknown: \($0.text.prefix(300))" }
         }
         return texts + [
             """
@@ -101,14 +101,14 @@ struct CampaignRunner {
 /// The time until the first successful operation after each kind of fault, over all runs.
 struct RecoveryTable {
     private var samples: [String: [Int64]] = [:]
-    private var strikes: [String: Int] = [:]
+    private var faultCounts: [String: Int] = [:]
 
     init(_ rows: [Campaign.Row]) {
         for result in rows.compactMap(\.result) {
             for recovery in result.recoveries where !recovery.kind.hasPrefix("end-") {
                 samples[recovery.kind, default: []] += recovery.firstSuccess.nanoseconds
             }
-            for (kind, tally) in result.faults { strikes[kind, default: 0] += tally.proven }
+            for (kind, tally) in result.faults { faultCounts[kind, default: 0] += tally.proven }
         }
     }
 
@@ -120,7 +120,7 @@ struct RecoveryTable {
             let times = DurationQuantiles(samples[kind] ?? [])
             let text = { (value: Int64?) in value.map { "\($0 / 1_000_000)" } ?? "–" }
             lines.append(
-                "| \(kind) | \(strikes[kind] ?? 0) | \(text(times.p50)) | \(text(times.p99)) | \(text(times.maximum)) |"
+                "| \(kind) | \(faultCounts[kind] ?? 0) | \(text(times.p50)) | \(text(times.p99)) | \(text(times.maximum)) |"
             )
         }
         return lines.joined(separator: "\n")

@@ -31,7 +31,7 @@ struct CasesCommand: AsyncParsableCommand {
         let (results, signal) = await SignalTrap.run {
             var results: [CaseResult] = []
             for (scenario, options) in zip(chosen, runs) where !Task.isCancelled {
-                let result = await Self.play(scenario, options, console)
+                let result = await Self.runCase(scenario, options, console)
                 guard !Task.isCancelled else { break }
                 results.append(result)
                 console.line(Self.line(scenario, result))
@@ -55,10 +55,10 @@ struct CasesCommand: AsyncParsableCommand {
     /// the timing is easy to miss.
     private static let triesMax = 3
 
-    private static func play(_ scenario: NamedCase, _ options: RunOptions, _ console: Console) async -> CaseResult {
+    private static func runCase(_ scenario: NamedCase, _ options: RunOptions, _ console: Console) async -> CaseResult {
         var tries = 1
         while true {
-            var result = await playOnce(scenario, options)
+            var result = await runOnce(scenario, options)
             result.tries = tries
             guard case .unprovoked(let reason) = result.failure, tries < triesMax, !Task.isCancelled else {
                 return result
@@ -68,7 +68,7 @@ struct CasesCommand: AsyncParsableCommand {
         }
     }
 
-    private static func playOnce(_ scenario: NamedCase, _ options: RunOptions) async -> CaseResult {
+    private static func runOnce(_ scenario: NamedCase, _ options: RunOptions) async -> CaseResult {
         do throws(HarnessError) { return try await CaseRun(scenario, options).run() } catch {
             return CaseResult(
                 number: scenario.number, failure: .unprovoked("the harness failed: \(error)"), milliseconds: 0)
@@ -76,14 +76,14 @@ struct CasesCommand: AsyncParsableCommand {
     }
 
     private static let titleWidth = NamedCase.all.map(\.title.count).max() ?? 0
-    private static let beforeWidth = NamedCase.all.map(\.before.count).max() ?? 0
+    private static let legacyBehaviourWidth = NamedCase.all.map(\.legacyBehaviour.count).max() ?? 0
 
     private static func line(_ scenario: NamedCase, _ result: CaseResult) -> String {
         "\(scenario.number.padded(5)) \(scenario.title.padded(titleWidth))  "
-            + "v0.6.3: \(scenario.before.padded(beforeWidth))  \(verdict(result)) \(result.milliseconds) ms"
+            + "v0.6.3: \(scenario.legacyBehaviour.padded(legacyBehaviourWidth))  \(outcomeText(result)) \(result.milliseconds) ms"
     }
 
-    private static func verdict(_ result: CaseResult) -> String {
+    private static func outcomeText(_ result: CaseResult) -> String {
         let tries = result.tries > 1 ? " at try \(result.tries)" : ""
         return switch result.failure {
         case nil: "held\(tries)"
@@ -96,9 +96,10 @@ struct CasesCommand: AsyncParsableCommand {
         var lines = ["| | situation | ai-memory v0.6.3 | Mneme | ms |", "|---|---|---|---|---:|"]
         for (scenario, result) in zip(cases, results) {
             // Escape "|", which would end the table cell.
-            let verdict = verdict(result).split(separator: "\n")[0].replacing("|", with: "\\|")
+            let verdict = outcomeText(result).split(separator: "\n")[0].replacing("|", with: "\\|")
             lines.append(
-                "| \(scenario.number) | \(scenario.title) | \(scenario.before) | \(verdict) | \(result.milliseconds) |")
+                "| \(scenario.number) | \(scenario.title) | \(scenario.legacyBehaviour) | \(verdict) | \(result.milliseconds) |"
+            )
         }
         return lines.joined(separator: "\n")
     }

@@ -33,7 +33,7 @@ struct CheckCommand: AsyncParsableCommand {
 
     func run() async throws {
         let initialValue = try initial.map { try HistoryImport.value($0) }
-        var worst = Judgement.Result.valid
+        var worst = CheckResult.Validity.valid
         for file in files {
             guard let bytes = FileManager.default.contents(atPath: file) else {
                 throw ValidationError("cannot read \(file)")
@@ -46,35 +46,35 @@ struct CheckCommand: AsyncParsableCommand {
                 FileHandle.standardOutput.write(Data(history.edn()))
                 continue
             }
-            let name = try workload ?? history.header["workload"]?.stringValue ?? Self.guess(history, file)
+            let name = try workload ?? history.header["workload"]?.stringValue ?? Self.inferWorkload(history, file)
             let isForeign = history.header.isEmpty
             if initial != nil, !isForeign || name != "register" {
                 throw ValidationError("\(file): --initial applies only to register histories from other harnesses")
             }
-            let checkers = HistoryJudges(workload: try Workloads.named(name))
-            let judgements: [Judgement]
+            let checkers = CheckerSuite(workload: try Workloads.named(name))
+            let judgements: [CheckResult]
             if isForeign {
-                judgements = checkers.judgeForeign(history, initialValue: initialValue)
+                judgements = checkers.checkForeign(history, initialValue: initialValue)
             } else {
-                judgements = checkers.judge(history.events).judgements
+                judgements = checkers.check(history.events).judgements
             }
-            var result = judgements.overallResult
+            var result = judgements.overallValidity
             // Results that only the live run could produce, such as crashes, are taken from those stored in the file.
-            for stored in history.verdicts?.arrayValue ?? [] {
+            for stored in history.results?.arrayValue ?? [] {
                 let name = stored["name"]?.stringValue ?? ""
-                let recorded = stored["result"]?.stringValue.flatMap(Judgement.Result.init) ?? .valid
+                let recorded = stored["result"]?.stringValue.flatMap(CheckResult.Validity.init) ?? .valid
                 guard recorded != .valid, !judgements.contains(where: { $0.name == name }) else { continue }
                 print("  \(name): \(recorded.rawValue), as recorded by the run")
                 if result != .invalid { result = recorded }
             }
-            if !isForeign, history.verdicts == nil {
+            if !isForeign, history.results == nil {
                 print("  the run did not record its results, so its nodes and faults were not checked")
                 if result == .valid { result = .unknown }
             }
             print("\(file): \(result.rawValue) (\(name), \(history.events.count) events)")
             for judgement in judgements {
                 for violation in judgement.violations { print("  \(judgement.name): BROKEN: \(violation.text)") }
-                for doubt in judgement.doubts { print("  \(judgement.name): unknown: \(doubt.text)") }
+                for doubt in judgement.unknownReasons { print("  \(judgement.name): unknown: \(doubt.text)") }
             }
             if result == .invalid || worst == .valid { worst = result }
         }
@@ -82,7 +82,7 @@ struct CheckCommand: AsyncParsableCommand {
         if worst == .unknown { throw ExitCode.undecided }
     }
 
-    private static func guess(_ history: RunHistory, _ file: String) throws -> String {
+    private static func inferWorkload(_ history: RunHistory, _ file: String) throws -> String {
         let events = history.events.filter { $0.process != Event.nemesis }
         let functions = Set(events.map(\.function))
         if functions.contains("txn") { return "list-append" }

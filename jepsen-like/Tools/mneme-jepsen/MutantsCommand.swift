@@ -37,7 +37,7 @@ struct MutantsCommand: AsyncParsableCommand {
             var caught = 0
             for attempt in 1...attempts {
                 let begun = ContinuousClock.now
-                let found = try await attack(mutant, console)
+                let found = try await detect(mutant, console)
                 caught += found == nil ? 0 : 1
                 let time = Console.seconds(ContinuousClock.now - begun)
                 console.line("\(mutant.label.padded(5)) attempt \(attempt): \(found ?? "SURVIVED") (\(time) s)")
@@ -63,7 +63,7 @@ struct MutantsCommand: AsyncParsableCommand {
             options.mutant = nil
             options.clientMutant = false
             let result = try await Runner.run(options, console: console, isQuiet: true)
-            let alarm = Self.alarm(in: result)
+            let alarm = Self.firstViolation(in: result)
             isSound = isSound && result.verdict == .valid
             console.line("\(mutant.label.padded(5)) control \(attempt): \(alarm ?? result.verdict.rawValue)")
         }
@@ -71,11 +71,11 @@ struct MutantsCommand: AsyncParsableCommand {
     }
 
     /// Repeats runs until one detects the mutant. Returns the violation, or nil if time runs out.
-    private func attack(_ mutant: BlackBoxMutant, _ console: Console) async throws -> String? {
+    private func detect(_ mutant: BlackBoxMutant, _ console: Console) async throws -> String? {
         let deadline = ContinuousClock.now + .seconds(60 * minutes)
         while ContinuousClock.now < deadline {
             let result = try await Runner.run(try options(for: mutant), console: console, isQuiet: true)
-            if let alarm = Self.alarm(in: result) { return alarm }
+            if let alarm = Self.firstViolation(in: result) { return alarm }
         }
         return nil
     }
@@ -86,9 +86,9 @@ struct MutantsCommand: AsyncParsableCommand {
             workload: mutant.workload, faults: mutant.faults, seed: seed, name: "mutant-\(mutant.label)")
         options.nodes = mutant.nodes
         options.seconds = mutant.seconds
-        options.mutant = mutant.isOfClients ? nil : mutant.label
-        options.mutantPlaces = mutant.places
-        options.clientMutant = mutant.isOfClients
+        options.mutant = mutant.isClientBug ? nil : mutant.label
+        options.mutantNodes = mutant.affectedNodes
+        options.clientMutant = mutant.isClientBug
         options.isTestBuild = true
         options.rate = mutant.rate ?? common.rate
         options.serveArguments = mutant.serveArguments
@@ -98,8 +98,8 @@ struct MutantsCommand: AsyncParsableCommand {
     }
 
     /// Returns the first violation as one line.
-    private static func alarm(in result: RunResult) -> String? {
-        guard let judgement = result.judgements.first(where: { $0.result == .invalid }) else { return nil }
+    private static func firstViolation(in result: RunResult) -> String? {
+        guard let judgement = result.judgements.first(where: { $0.validity == .invalid }) else { return nil }
         let text = judgement.violations.first?.text.split(separator: "\n").first.map(String.init) ?? ""
         return "\(judgement.name): \(text.prefix(160))"
     }

@@ -39,7 +39,7 @@ struct RunCommand: AsyncParsableCommand {
         options.database = system
         options.readsAreSerializable = serializableReads
         options.mutant = mutant
-        options.mutantPlaces = try mutantNodes.map(Self.places)
+        options.mutantNodes = try mutantNodes.map(Self.nodeIndices)
         options.clientMutant = clientMutant
         if let sabotage {
             guard let chosen = Sabotage(rawValue: sabotage) else {
@@ -48,12 +48,12 @@ struct RunCommand: AsyncParsableCommand {
             options.sabotage = chosen
         }
         let result = try await Runner.run(options, console: Console())
-        Runner.tell(result, console: Console())
+        Runner.printResult(result, console: Console())
         if result.verdict == .invalid { throw ExitCode.broken }
         if result.verdict == .unknown { throw ExitCode.undecided }
     }
 
-    private static func places(_ text: String) throws -> Set<Int> {
+    private static func nodeIndices(_ text: String) throws -> Set<Int> {
         let numbers = text.split(separator: ",").map { Int($0) ?? 0 }
         guard numbers.allSatisfy({ $0 > 0 }) else {
             throw ValidationError("--mutant-nodes must be numbers such as 1,3 (got '\(text)')")

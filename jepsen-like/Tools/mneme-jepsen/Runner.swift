@@ -29,12 +29,12 @@ enum Runner {
         }
     }
 
-    static func tell(_ result: RunResult, console: Console) {
+    static func printResult(_ result: RunResult, console: Console) {
         for judgement in result.judgements {
-            let facts = judgement.facts.prefix(6).map { "\($0.name) \($0.value.text)" }.joined(separator: ", ")
-            console.line("  \(judgement.name.padded(16)) \(judgement.result.rawValue.padded(8)) \(facts.prefix(150))")
+            let facts = judgement.statistics.prefix(6).map { "\($0.name) \($0.value.text)" }.joined(separator: ", ")
+            console.line("  \(judgement.name.padded(16)) \(judgement.validity.rawValue.padded(8)) \(facts.prefix(150))")
             for violation in judgement.violations.prefix(5) { console.line("    BROKEN: \(violation.text)") }
-            for doubt in judgement.doubts.prefix(5) { console.line("    unknown: \(doubt.text)") }
+            for doubt in judgement.unknownReasons.prefix(5) { console.line("    unknown: \(doubt.text)") }
         }
         let faults = result.faults.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value.proven)" }.joined(
             separator: ", ")

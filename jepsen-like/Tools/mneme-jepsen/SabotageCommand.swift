@@ -34,7 +34,7 @@ struct SabotageCommand: AsyncParsableCommand {
             if sabotage == .skippedCountsAsDone { options.database = .etcd }
             let result = try await Runner.run(options, console: console)
             let reason = result.judgements.flatMap { judgement in
-                (judgement.violations + judgement.doubts).map {
+                (judgement.violations + judgement.unknownReasons).map {
                     "\(judgement.name): \($0.text.split(separator: "\n")[0])"
                 }
             }.first

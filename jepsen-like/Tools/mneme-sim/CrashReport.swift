@@ -16,7 +16,7 @@ enum CrashReport {
         self.arguments = arguments
         for number in [SIGILL, SIGTRAP, SIGABRT, SIGSEGV, SIGBUS, SIGFPE] {
             signal(number) { number in
-                CrashReport.tell(number)
+                CrashReport.printReport(number)
                 // Use the exit code for a crash, regardless of the signal.
                 _exit(127)
             }
@@ -25,7 +25,7 @@ enum CrashReport {
 
     static func end() { simulation = nil }
 
-    private static func tell(_ number: Int32) {
+    private static func printReport(_ number: Int32) {
         guard let simulation else { return }
         let plan = simulation.plan
         let command = replay(seed: plan.seed, profile: plan.profile, arguments)

@@ -45,7 +45,7 @@ struct ExploreCommand: ParsableCommand {
                 continue
             }
             if let statesMax { setting.statesMax = statesMax }
-            let report = ExplorationWatch.explore(setting)
+            let report = ExplorationCrashReport.explore(setting)
             for line in report.lines { print(line) }
             // Flush now, so that a reader on a pipe does not have to wait for the next setting to finish.
             fflush(nil)
@@ -78,7 +78,7 @@ struct ExploreCommand: ParsableCommand {
 }
 
 /// Prints the trace to the current state if an assertion in the core aborts the process.
-enum ExplorationWatch {
+enum ExplorationCrashReport {
     // nonisolated(unsafe): a single thread explores, and the handler runs on that thread at a trap in the core, where
     // no lock or allocation is in progress. It is a pointer because the explorer is being mutated at that moment.
     nonisolated(unsafe) private static var explorer: UnsafeMutablePointer<Explorer>?
@@ -91,7 +91,7 @@ enum ExplorationWatch {
             signal(number) { number in
                 // A second trap while printing the trace ends the process immediately.
                 signal(number, SIG_DFL)
-                ExplorationWatch.tell()
+                ExplorationCrashReport.printTrace()
                 _exit(127)
             }
         }
@@ -104,9 +104,9 @@ enum ExplorationWatch {
         return pointer.pointee.explore()
     }
 
-    private static func tell() {
+    private static func printTrace() {
         guard let explorer else { return }
-        let lines = ["an assertion of the core, after:"] + explorer.pointee.traceToHere()
+        let lines = ["an assertion of the core, after:"] + explorer.pointee.traceToCurrentState()
         FileHandle.standardError.write(Data((lines.joined(separator: "\n") + "\n").utf8))
     }
 }

@@ -45,7 +45,7 @@ enum MutantRecipe: String, CaseIterable {
         case .compacting, .overtaking: compact(&plan, &random)
         case .restarting: restart(&plan, &random)
         case .joint: contest(&plan, &random)
-        case .broken: damage(&plan, &random)
+        case .broken: corrupt(&plan, &random)
         case .upgraded: upgrade(&plan, &random)
         }
         plan.hasLivenessPhase = false
@@ -112,14 +112,14 @@ enum MutantRecipe: String, CaseIterable {
         }
     }
 
-    private func crash(_ plan: inout Plan, on events: [NodeMoment], perThousand: Int) {
+    private func crash(_ plan: inout Plan, on events: [ProtocolEvent], perThousand: Int) {
         for event in events { plan.triggersPerThousand[Int(event.rawValue)] = perThousand }
     }
 
     private func contest(_ plan: inout Plan, _ random: inout SplitMix64) {
         shortenTiming(&plan)
         plan.cluster.core.preVote = random.next(below: 4) == 0
-        plan.cluster.core.leaseReads = false
+        plan.cluster.core.leaderLeaseReads = false
         plan.workload.leaseReadsPerThousand = 0
         crash(&plan, on: [.grantedVote], perThousand: random.pick([50, 150, 300]))
         crash(&plan, on: [.becameLeader, .lostLeadership], perThousand: random.pick([0, 150]))
@@ -222,7 +222,7 @@ enum MutantRecipe: String, CaseIterable {
     }
 
     /// Uses small segments and rare checkpoints, so that recovery depends on the log.
-    private func damage(_ plan: inout Plan, _ random: inout SplitMix64) {
+    private func corrupt(_ plan: inout Plan, _ random: inout SplitMix64) {
         shortenTiming(&plan)
         chooseNodeCount(&plan, &random)
         plan.cluster.log.segmentBytes = 16 << 10
@@ -230,7 +230,7 @@ enum MutantRecipe: String, CaseIterable {
         plan.cluster.log.batchBytesMax = 4 << 10
         plan.cluster.core.entryBytesMax = 1 << 10
         plan.cluster.node.checkpointBytes = random.pick([16_000, 1 << 20])
-        plan.workload.ballastBytesMax = 500
+        plan.workload.paddingBytesMax = 500
         plan.workload.requests = 1_000
         plan.workload.readsPerThousand = 100
         plan.workload.clients = 8

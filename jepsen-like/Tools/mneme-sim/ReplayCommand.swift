@@ -24,7 +24,7 @@ struct ReplayCommand: ParsableCommand {
         }
         let simulation = Simulation(plan: drawn)
         if trace { simulation.trace = { print($0) } }
-        if html != nil { simulation.keepDiagram() }
+        if html != nil { simulation.enableDiagram() }
         CrashReport.begin(simulation, arguments: try flags.changes().arguments)
         let began = processorNanoseconds()
         let outcome = simulation.perform()

@@ -115,7 +115,7 @@ final class Campaign: Sendable {
             if outcome.runClass > .unrecoverable { state.failures.append(outcome) }
         }
         if outcome.runClass > .unrecoverable {
-            print("seed \(outcome.seed) \(outcome.profile.rawValue): \(outcome.runClass.word)")
+            print("seed \(outcome.seed) \(outcome.profile.rawValue): \(outcome.runClass.name)")
             for finding in outcome.findings.prefix(4) { print("    \(finding.prefix(600))") }
             print("    " + CrashReport.replay(seed: outcome.seed, profile: outcome.profile, changes.arguments))
         } else if isVerbose {
@@ -149,7 +149,7 @@ final class Campaign: Sendable {
         if !missed.isEmpty { print("never hit: " + missed.joined(separator: ", ")) }
         for (runClass, count) in [RunClass.crash, .liveness, .correctness].map({ kind in
             (kind, failures.filter { $0.runClass == kind }.count)
-        }) where count > 0 { print("\(runClass.word): \(count)") }
+        }) where count > 0 { print("\(runClass.name): \(count)") }
         if let worst = failures.map(\.runClass).max() { return worst.rawValue }
         return requireProbes && !missed.isEmpty ? 1 : 0
     }

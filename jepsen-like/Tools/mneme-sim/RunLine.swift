@@ -5,7 +5,7 @@ import Simulator
 enum RunLine {
     static func summary(_ outcome: RunOutcome, cpuSeconds: Double) -> String {
         let virtual = Double(outcome.virtualNanoseconds) * 1e-9
-        return "seed \(outcome.seed) \(outcome.profile.rawValue): \(outcome.runClass.word), "
+        return "seed \(outcome.seed) \(outcome.profile.rawValue): \(outcome.runClass.name), "
             + "hash \(String(outcome.eventHash, radix: 16)), \(outcome.events) events, \(outcome.answered) answered, "
             + "\(outcome.leaders) leaders, \(Int(virtual)) simulated s in \(Int(cpuSeconds * 1_000)) ms of a core = "
             + "\(Int(virtual / max(1e-6, cpuSeconds))) x real time"

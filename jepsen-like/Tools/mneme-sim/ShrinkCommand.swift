@@ -64,7 +64,7 @@ struct Shrinker {
         guard let outcome = try outcome(changes), outcome.runClass > .unrecoverable else { return false }
         let (runClass, words) = signature(outcome)
         wanted = (runClass, words)
-        print("\(runClass.word): \(outcome.findings.first ?? ""), \(plan.faults.count) faults planned")
+        print("\(runClass.name): \(outcome.findings.first ?? ""), \(plan.faults.count) faults planned")
         return true
     }
 

@@ -22,14 +22,14 @@ public final class BackupDownload: Sendable {
     private struct NodeFailure: Error {
         var reason: String
         /// Whether the node reported a temporary condition (503 or 429), so that it is worth retrying.
-        var isPassing = false
+        var isTransient = false
     }
 
     /// The path argument that selects standard output.
     public static let standardOutput = "-"
     /// How long to wait for data before checking for cancellation and for a timeout.
     private static let pollMilliseconds: Int64 = 250
-    private static let refusalBytesMax = 4_096
+    private static let errorBodyBytesMax = 4_096
 
     private let client: MemoryClient
     private let progress: ProgressLine
@@ -42,7 +42,7 @@ public final class BackupDownload: Sendable {
         self.progress = progress
     }
 
-    private var patience: Duration { .milliseconds(client.options.callTimeoutMilliseconds) }
+    private var idleTimeout: Duration { .milliseconds(client.options.callTimeoutMilliseconds) }
 
     /// Downloads a backup to `path`, trying the nodes in order and retrying those that are temporarily unavailable.
     /// - Parameters:
@@ -56,12 +56,12 @@ public final class BackupDownload: Sendable {
             return output
         }
         defer { output.close() }
-        let deadline = ContinuousClock.now + patience
+        let deadline = ContinuousClock.now + idleTimeout
         var failures = [NodeFailure?](repeating: nil, count: client.endpoints.count)
         repeat {
-            for index in failures.indices where failures[index]?.isPassing != false {
+            for index in failures.indices where failures[index]?.isTransient != false {
                 do {
-                    let manifest = try await take(from: index, into: &output)
+                    let manifest = try await download(from: index, into: &output)
                     progress.show("syncing")
                     return Outcome(manifest: manifest, path: try output.commit(manifest), bytes: output.writtenBytes)
                 } catch let failure as NodeFailure {
@@ -69,13 +69,13 @@ public final class BackupDownload: Sendable {
                     failures[index] = failure
                     let text = "\(client.endpoints[index]): \(failure.reason)"
                     let hadBegun = output.writtenBytes > 0
-                    guard try output.beginAnew() else {
+                    guard try output.reset() else {
                         throw ToolError("\(text). The output written so far is not a valid backup")
                     }
                     if hadBegun, index + 1 < failures.count { progress.note("warning: \(text); trying the next node") }
                 }
             }
-            guard failures.contains(where: { $0?.isPassing == true }) else { break }
+            guard failures.contains(where: { $0?.isTransient == true }) else { break }
             try await Task.sleep(for: .milliseconds(2 * Self.pollMilliseconds))
         } while ContinuousClock.now < deadline
         let lines = zip(client.endpoints, failures).map { "\n  \($0): \($1?.reason.escapedLine ?? "")" }
@@ -85,7 +85,7 @@ public final class BackupDownload: Sendable {
     /// Removes the partial file when the process is about to exit during `run`. Safe to call from any thread.
     public func abandon() { opened.withLock { $0?.removePartial() } }
 
-    private func take(from index: Int, into output: inout BackupOutput) async throws -> BackupManifest {
+    private func download(from index: Int, into output: inout BackupOutput) async throws -> BackupManifest {
         let endpoint = client.endpoints[index]
         // Request the status first, because `MemoryClient` gives the best errors for a wrong port, certificate or key.
         let before = try await status(of: index)
@@ -118,23 +118,23 @@ public final class BackupDownload: Sendable {
             let bytes = chunk.response?.bodyBytes ?? []
             if let status = chunk.response?.status, status != 200 {
                 errorBody += bytes
-                if chunk.isLast || errorBody.count > Self.refusalBytesMax { throw Self.failure(status, errorBody) }
+                if chunk.isLast || errorBody.count > Self.errorBodyBytesMax { throw Self.failure(status, errorBody) }
             } else if chunk.response != nil {
                 let isFirst = decoder.manifest == nil
-                _ = try decoder.take(bytes[...])
-                if let wholeBytes = decoder.wholeBytes {
-                    if isFirst { try output.requireRoom(bytes: wholeBytes) }
-                    progress.show("receiving", done: decoder.takenBytes, of: wholeBytes)
+                _ = try decoder.consume(bytes[...])
+                if let wholeBytes = decoder.totalBytes {
+                    if isFirst { try output.requireFreeSpace(bytes: wholeBytes) }
+                    progress.show("receiving", done: decoder.consumedBytes, of: wholeBytes)
                 }
                 let manifest = chunk.isLast ? try decoder.finish() : nil
                 try output.write(bytes)
                 if let manifest { return manifest }
-            } else if await showCopying(of: index, since: before) {
+            } else if await showCopyProgress(of: index, since: before) {
                 lastActivity = .now
             }
             if !bytes.isEmpty { lastActivity = .now }
-            guard ContinuousClock.now < lastActivity + patience else {
-                throw NodeFailure(reason: "it sent nothing for \(patience.components.seconds) s")
+            guard ContinuousClock.now < lastActivity + idleTimeout else {
+                throw NodeFailure(reason: "it sent nothing for \(idleTimeout.components.seconds) s")
             }
         }
     }
@@ -142,7 +142,7 @@ public final class BackupDownload: Sendable {
     /// Shows the progress of the node's database copy. A node sends nothing while it copies a large database, so its
     /// status is the only evidence that it is alive.
     /// - Returns: Whether the node responded.
-    private func showCopying(of index: Int, since before: NodeReport) async -> Bool {
+    private func showCopyProgress(of index: Int, since before: NodeReport) async -> Bool {
         func bytes(_ part: String, _ report: NodeReport) -> Int {
             report.document["storage"]?["parts"]?[part]?["bytes"]?.integerValue ?? 0
         }
@@ -189,7 +189,7 @@ public final class BackupDownload: Sendable {
                 reason:
                     "this node's version does not support backups; upgrade it, or stop it and copy its data directory")
         default:
-            return NodeFailure(reason: "\(status) \(message)", isPassing: status == 503 || status == 429)
+            return NodeFailure(reason: "\(status) \(message)", isTransient: status == 503 || status == 429)
         }
     }
 }

@@ -5,14 +5,14 @@ import Posix
 /// Writes a backup to standard output, or to a temporary file that gets its final name only once it is complete and
 /// synced.
 struct BackupOutput {
-    private enum Place {
+    private enum Destination {
         case standardOutput
         case file(String)
         /// A directory in which the file name is generated from the backup's manifest.
         case directory(String)
     }
 
-    private let place: Place
+    private let destination: Destination
     private let mayReplace: Bool
     private let descriptor: Int32
     /// The path of the hidden temporary file, or nil for standard output.
@@ -24,9 +24,9 @@ struct BackupOutput {
     /// - Parameter path: A file, a directory, or `-`.
     init(path: String, mayReplace: Bool) throws(ToolError) {
         self.mayReplace = mayReplace
-        place = try Self.place(path, mayReplace: mayReplace)
+        destination = try Self.resolveDestination(path, mayReplace: mayReplace)
         let directory: String
-        switch place {
+        switch destination {
         case .standardOutput:
             descriptor = STDOUT_FILENO
             partialPath = nil
@@ -41,7 +41,7 @@ struct BackupOutput {
         partialPath = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
-    private static func place(_ path: String, mayReplace: Bool) throws(ToolError) -> Place {
+    private static func resolveDestination(_ path: String, mayReplace: Bool) throws(ToolError) -> Destination {
         guard path != BackupDownload.standardOutput else {
             guard SystemText.isTerminal(STDOUT_FILENO) else { return .standardOutput }
             throw ToolError("standard output is a terminal: pipe the backup into a program, or name a file")
@@ -56,13 +56,13 @@ struct BackupOutput {
         switch status.st_mode & S_IFMT {
         case S_IFDIR: return .directory(path.hasSuffix("/") ? String(path.dropLast()) : path)
         case S_IFREG where mayReplace: return .file(URL(fileURLWithPath: path).resolvingSymlinksInPath().path)
-        case S_IFREG: throw taken(path)
+        case S_IFREG: throw alreadyExists(path)
         default:
             throw ToolError("\(path) is neither a file nor a directory; to write to it, use: mneme backup - > PATH")
         }
     }
 
-    private static func taken(_ path: String) -> ToolError {
+    private static func alreadyExists(_ path: String) -> ToolError {
         ToolError("\(path) already exists; choose another file or a directory, or replace it with --force")
     }
 
@@ -73,7 +73,7 @@ struct BackupOutput {
 
     /// The destination as it appears in messages.
     private var name: String {
-        switch place {
+        switch destination {
         case .standardOutput: "standard output"
         case .file(let path), .directory(let path): path
         }
@@ -81,7 +81,7 @@ struct BackupOutput {
 
     /// Throws if the backup would not fit on the disk. The check is skipped if the file system does not report its
     /// size.
-    func requireRoom(bytes: Int) throws(ToolError) {
+    func requireFreeSpace(bytes: Int) throws(ToolError) {
         var info = statvfs()
         guard partialPath != nil, fstatvfs(descriptor, &info) == 0, info.f_blocks > 0 else { return }
         let free = Int(clamping: info.f_bavail) * Int(clamping: info.f_frsize)
@@ -101,7 +101,7 @@ struct BackupOutput {
 
     /// Discards everything written so far, so that the download can restart.
     /// - Returns: False if bytes were already written to standard output, where they cannot be taken back.
-    mutating func beginAnew() throws(ToolError) -> Bool {
+    mutating func reset() throws(ToolError) -> Bool {
         guard partialPath != nil else { return writtenBytes == 0 }
         guard ftruncate(descriptor, 0) == 0, lseek(descriptor, 0, SEEK_SET) == 0 else {
             throw ToolError("write \(name)", errno: errno)
@@ -119,7 +119,7 @@ struct BackupOutput {
         }
         guard let partialPath else { return nil }
         var path = name
-        if case .directory = place { path = try freeName(for: manifest) }
+        if case .directory = destination { path = try unusedPath(for: manifest) }
         try move(partialPath, to: path)
         let directory = open(Self.directory(of: path), O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         // A directory with write permission but no read permission cannot be opened, so it cannot be synced.
@@ -133,12 +133,12 @@ struct BackupOutput {
 
     /// Returns an unused path for the backup. The name holds the creation time, so a cluster's backups sort
     /// chronologically. A log index would not sort that way, because indexes restart lower after a restore.
-    private func freeName(for manifest: BackupManifest) throws(ToolError) -> String {
+    private func unusedPath(for manifest: BackupManifest) throws(ToolError) -> String {
         let time = manifest.createdAt.prefix(19).filter { $0 != "-" && $0 != ":" }
         let cluster = String(manifest.clusterName.map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" })
         let stem = "\(name)/mneme-\(time)Z-\(cluster)"
         let names = (1...100).lazy.map { $0 == 1 ? "\(stem).tar" : "\(stem)_\($0).tar" }
-        guard let free = names.first(where: { access($0, F_OK) != 0 }) else { throw Self.taken("\(stem).tar") }
+        guard let free = names.first(where: { access($0, F_OK) != 0 }) else { throw Self.alreadyExists("\(stem).tar") }
         return free
     }
 
@@ -147,7 +147,7 @@ struct BackupOutput {
     private func move(_ partialPath: String, to path: String) throws(ToolError) {
         if !mayReplace {
             if link(partialPath, path) == 0 { return }
-            if errno == EEXIST || access(path, F_OK) == 0 { throw Self.taken(path) }
+            if errno == EEXIST || access(path, F_OK) == 0 { throw Self.alreadyExists(path) }
         }
         guard rename(partialPath, path) == 0 else { throw ToolError("create \(path)", errno: errno) }
     }

@@ -11,12 +11,13 @@ struct ChangeDrill: Sendable {
     struct Plan: Sendable {
         /// Used in the names of the directory, the cluster and the memories.
         var name: String
-        var founders: Int
+        var initialMembers: Int
         /// The number of extra nodes that steps can start later.
         var joiners: Int
         /// The executable that the initial members start with.
         var executable: String
-        var play: @Sendable (ChangeStage, _ ended: (ChangeDrillReport.Step) -> Void) async throws(ToolError) -> Void
+        var play:
+            @Sendable (ChangeDrillContext, _ ended: (ChangeDrillReport.Step) -> Void) async throws(ToolError) -> Void
     }
 
     let plan: Plan
@@ -36,7 +37,7 @@ struct ChangeDrill: Sendable {
         do throws(ToolError) {
             directory = try TemporaryDirectory(prefix: "mneme-\(plan.name)")
             let layout = try ClusterLayout(
-                nodes: plan.founders, joiners: plan.joiners, directory: directory.path,
+                nodes: plan.initialMembers, joiners: plan.joiners, directory: directory.path,
                 clusterID: "\(plan.name) drill", basePort: nil)
             cluster = LocalCluster(layout: layout, executable: plan.executable, embeds: false)
         } catch {
@@ -66,20 +67,21 @@ struct ChangeDrill: Sendable {
     /// The load runs from before the first step to after the last.
     private func drill(_ cluster: LocalCluster) async -> Outcome {
         var outcome = Outcome()
-        let nodes = NodeRota(Array(cluster.layout.founders.indices))
-        let register = RegisterWatch(endpoints: cluster.endpoints, nodes: nodes)
+        let nodes = NodeRotation(Array(cluster.layout.initialMembers.indices))
+        let register = RegisterMonitor(endpoints: cluster.endpoints, nodes: nodes)
         let ledger = WriteLedger()
         do throws(ToolError) {
             try cluster.startAll()
-            let poller = ClusterWatcher(endpoints: cluster.layout.founders.map(\.endpoint))
+            let poller = ClusterPoller(endpoints: cluster.layout.initialMembers.map(\.endpoint))
             _ = try await poller.wait(
-                for: "all initial members up with a leader", within: .seconds(30), abort: { cluster.deaths().first },
-                until: ClusterWatcher.isWhole)
+                for: "all initial members up with a leader", within: .seconds(30),
+                abort: { cluster.unexpectedExits().first },
+                until: ClusterPoller.isHealthy)
         } catch {
             outcome.failure = error.description
             return outcome
         }
-        let context = ChangeStage(
+        let context = ChangeDrillContext(
             cluster: cluster, nodes: nodes, ledger: ledger, register: register, writesPerStep: options.writesPerStep)
         let stop = StopFlag()
         async let load: Void = run(cluster, nodes, ledger, register, stop)
@@ -103,11 +105,13 @@ struct ChangeDrill: Sendable {
     }
 
     private func run(
-        _ cluster: LocalCluster, _ nodes: NodeRota, _ ledger: WriteLedger, _ register: RegisterWatch, _ stop: StopFlag
+        _ cluster: LocalCluster, _ nodes: NodeRotation, _ ledger: WriteLedger, _ register: RegisterMonitor,
+        _ stop: StopFlag
     ) async {
         let counter = SharedCounter()
         let writes = WriteLoad(
-            endpoints: cluster.endpoints, writers: options.writers, ledger: ledger, choose: { nodes.place($0) })
+            endpoints: cluster.endpoints, writers: options.writers, ledger: ledger, choose: { nodes.index(forTurn: $0) }
+        )
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await writes.run { stop.isSet ? nil : request(counter.next()) } }
             group.addTask { await register.write(until: stop) }
@@ -116,7 +120,7 @@ struct ChangeDrill: Sendable {
     }
 
     /// Checks that every acknowledged write was applied exactly once on each remaining node.
-    private func verify(_ cluster: LocalCluster, _ nodes: NodeRota, _ ledger: WriteLedger) async -> [String] {
+    private func verify(_ cluster: LocalCluster, _ nodes: NodeRotation, _ ledger: WriteLedger) async -> [String] {
         let endpoints = nodes.current.map { cluster.layout.members[$0].endpoint }
         let report = await ClusterVerifier(endpoints).verify(
             acknowledged: ledger.acknowledged, unacknowledgedTitles: ledger.unacknowledgedTitles)

@@ -9,9 +9,9 @@ public struct MembershipDrill: Sendable {
     public init(options: ChangeDrillOptions, executable: String = SystemText.ownExecutable()) {
         drill = ChangeDrill(
             plan: ChangeDrill.Plan(
-                name: "membership", founders: 5, joiners: 3, executable: executable,
+                name: "membership", initialMembers: 5, joiners: 3, executable: executable,
                 play: { (context, ended) async throws(ToolError) in
-                    try await MembershipStory(stage: context).play(ended)
+                    try await MembershipScenario(context: context).play(ended)
                 }),
             options: options)
     }

@@ -16,9 +16,9 @@ public struct UpgradeDrill: Sendable {
         self.after = after
         drill = ChangeDrill(
             plan: ChangeDrill.Plan(
-                name: "upgrade", founders: 3, joiners: 0, executable: before,
+                name: "upgrade", initialMembers: 3, joiners: 0, executable: before,
                 play: { (context, ended) async throws(ToolError) in
-                    try await UpgradeStory(stage: context, before: before, after: after).play(ended)
+                    try await UpgradeScenario(context: context, before: before, after: after).play(ended)
                 }),
             options: options)
     }

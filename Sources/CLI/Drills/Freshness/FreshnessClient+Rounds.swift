@@ -7,23 +7,23 @@ import JSON
 /// acknowledged the write.
 extension FreshnessClient {
     private enum Kind: CaseIterable {
-        case store, storeAndGoOn, update, delete, forget, archive, restore, promote, move, askAgain
+        case store, storeThenModify, update, delete, forget, archive, restore, promote, move, recallAgain
 
         /// The percentage of rounds that are of this kind.
         var share: Int {
             switch self {
             case .store: 32
-            case .storeAndGoOn: 10
+            case .storeThenModify: 10
             case .update: 18
             case .delete: 15
             case .forget, .archive, .promote, .move: 4
             case .restore: 3
-            case .askAgain: 6
+            case .recallAgain: 6
             }
         }
     }
 
-    private mutating func draw() -> Kind {
+    private mutating func randomKind() -> Kind {
         var left = random.below(Kind.allCases.reduce(0) { $0 + $1.share })
         for kind in Kind.allCases {
             left -= kind.share
@@ -33,18 +33,18 @@ extension FreshnessClient {
     }
 
     mutating func playRound() async {
-        let kind = draw()
+        let kind = randomKind()
         if kind == .restore, !archived.isEmpty { return await restore() }
-        if kind == .storeAndGoOn { return await storeAndGoOn() }
-        guard kind != .store, kind != .restore, let memory = anyMemory() else { return await store() }
-        let writing = random.below(wire.nodes)
+        if kind == .storeThenModify { return await storeThenModify() }
+        guard kind != .store, kind != .restore, let memory = randomMemory() else { return await store() }
+        let writing = random.below(connection.nodes)
         switch kind {
         case .update: await update(memory, through: writing)
         case .delete, .forget, .archive: await remove(memory, kind, through: writing)
         case .promote: await promote(memory, through: writing)
         case .move: await move(memory, through: writing)
-        case .askAgain, .store, .storeAndGoOn, .restore:
-            await ask(question(about: memory), through: writing, wanted: memory, after: nil)
+        case .recallAgain, .store, .storeThenModify, .restore:
+            await checkRecall(makeQuery(matching: memory), through: writing, wanted: memory, after: nil)
         }
     }
 
@@ -53,38 +53,38 @@ extension FreshnessClient {
     /// - Returns: The response, or nil if the outcome of the write is unknown.
     private func write(
         _ request: ClientRequest, through index: Int
-    ) async -> (done: Done, status: Int, body: JSONValue)? {
-        let reply = await wire.send(request, to: index)
-        guard case .answered(let status, let body, _) = reply.answer else {
-            ledger.unknown(reply.text)
+    ) async -> (done: CompletedWrite, status: Int, body: JSONValue)? {
+        let reply = await connection.send(request, to: index)
+        guard case .responded(let status, let body, _) = reply.outcome else {
+            ledger.recordUnknown(reply.text)
             return nil
         }
-        return (Done(request: request, place: index, reply: reply), status, body)
+        return (CompletedWrite(request: request, nodeIndex: index, reply: reply), status, body)
     }
 
     /// Records a fault for a write that had to succeed but was rejected.
-    private mutating func refused(_ done: Done, _ id: String) {
+    private mutating func recordRejectedWrite(_ done: CompletedWrite, _ id: String) {
         // A 404 means that the cluster cannot find an acknowledged memory, so it counts as a miss.
-        let kind: FreshnessFault.Kind = if case .answered(404, _, _) = done.reply.answer { .miss } else { .wrong }
-        ledger.fault(
+        let kind: FreshnessFault.Kind = if case .responded(404, _, _) = done.reply.outcome { .miss } else { .wrong }
+        ledger.recordFault(
             kind,
             """
             \(kind.rawValue) of \(id): a write to this memory was \
-            rejected\n\(tale(done.request, done.place, done.reply))
+            rejected\n\(transcript(done.request, done.nodeIndex, done.reply))
             """
         )
-        drop(id)
+        untrack(id)
     }
 
     private mutating func store() async {
         let (writing, asked) = twoNodes()
         guard let (memory, done) = await newMemory(through: writing) else { return }
-        await ask(question(about: memory), through: asked, wanted: memory, after: done)
+        await checkRecall(makeQuery(matching: memory), through: asked, wanted: memory, after: done)
     }
 
     /// Stores a memory and immediately modifies it through another node, which may not have applied the first write
     /// yet.
-    private mutating func storeAndGoOn() async {
+    private mutating func storeThenModify() async {
         let (first, second) = twoNodes()
         guard let (memory, _) = await newMemory(through: first) else { return }
         switch random.below(8) {
@@ -95,18 +95,18 @@ extension FreshnessClient {
         }
     }
 
-    private mutating func newMemory(through index: Int) async -> (FreshnessMemory, Done)? {
+    private mutating func newMemory(through index: Int) async -> (FreshnessMemory, CompletedWrite)? {
         var memory = FreshnessMemory(
             id: "", namespace: Self.namespaces[random.below(Self.namespaces.count)],
             tier: Self.tiers[random.below(Self.tiers.count)], tags: someTags(), text: texts.next(&random))
         guard let (done, status, body) = await write(FreshnessWrite.store(memory), through: index) else { return nil }
         guard status == 201, let id = body["id"]?.stringValue else {
-            refused(done, "")
+            recordRejectedWrite(done, "")
             return nil
         }
         memory.id = id
-        ledger.wrote(.stores, microseconds: done.reply.microseconds)
-        keep(memory)
+        ledger.recordWrite(.stores, microseconds: done.reply.microseconds)
+        track(memory)
         return (memory, done)
     }
 
@@ -118,14 +118,16 @@ extension FreshnessClient {
 
     private mutating func update(_ old: FreshnessMemory, through writing: Int) async {
         let (request, new) = change(of: old)
-        guard let (done, status, body) = await write(request, through: writing) else { return drop(old.id) }
-        guard status == 200 || status == 201, body["id"]?.stringValue == old.id else { return refused(done, old.id) }
-        ledger.wrote(.updates, microseconds: done.reply.microseconds)
-        if new.text.content != old.text.content { ledger.bury(old.text.content) }
-        keep(new)
-        await ask(question(about: new), through: other(than: writing), wanted: new, after: done)
-        let before = question(after: old.text, of: new)
-        await ask(before, through: other(than: writing), wanted: nil, after: done)
+        guard let (done, status, body) = await write(request, through: writing) else { return untrack(old.id) }
+        guard status == 200 || status == 201, body["id"]?.stringValue == old.id else {
+            return recordRejectedWrite(done, old.id)
+        }
+        ledger.recordWrite(.updates, microseconds: done.reply.microseconds)
+        if new.text.content != old.text.content { ledger.markRemoved(old.text.content) }
+        track(new)
+        await checkRecall(makeQuery(matching: new), through: other(than: writing), wanted: new, after: done)
+        let before = makeQuery(matchingOld: old.text, of: new)
+        await checkRecall(before, through: other(than: writing), wanted: nil, after: done)
     }
 
     /// Picks one of five changes: the content alone, the title alone, content and title, content and tags, or a store
@@ -134,7 +136,7 @@ extension FreshnessClient {
         var new = old
         let variant = random.below(5)
         if variant == 1 || variant == 2 { new.text.title = texts.title(&random) }
-        if variant != 1 { (new.text.content, new.text.mark) = texts.content(&random) }
+        if variant != 1 { (new.text.content, new.text.marker) = texts.content(&random) }
         if variant == 3 { new.tags = someTags() }
         return (variant == 4 ? FreshnessWrite.store(new) : FreshnessWrite.update(old, to: new), new)
     }
@@ -146,48 +148,49 @@ extension FreshnessClient {
             case .archive: FreshnessWrite.archive(memory)
             default: FreshnessWrite.delete(memory)
             }
-        guard let (done, status, body) = await write(request, through: writing) else { return drop(memory.id) }
+        guard let (done, status, body) = await write(request, through: writing) else { return untrack(memory.id) }
         let isDone =
             switch kind {
             case .forget: body["deleted"]?.integerValue == 1
             case .archive: body["archived"] == [.string(memory.id)]
             default: body["deleted"]?.boolValue == true
             }
-        guard status == 200, isDone else { return refused(done, memory.id) }
-        ledger.wrote(.deletes, microseconds: done.reply.microseconds)
-        bury(memory)
+        guard status == 200, isDone else { return recordRejectedWrite(done, memory.id) }
+        ledger.recordWrite(.deletes, microseconds: done.reply.microseconds)
+        markDeleted(memory)
         if kind != .delete { archived.append(memory) }
-        await ask(question(after: memory.text, of: memory), through: other(than: writing), wanted: nil, after: done)
+        await checkRecall(
+            makeQuery(matchingOld: memory.text, of: memory), through: other(than: writing), wanted: nil, after: done)
     }
 
     private mutating func restore() async {
         let (writing, asked) = twoNodes()
         var memory = archived.remove(at: random.below(archived.count))
         // The memory may reappear as soon as the restore request is sent.
-        ledger.exhume(memory.text.content)
-        drop(memory.id)
+        ledger.unmarkRemoved(memory.text.content)
+        untrack(memory.id)
         guard let (done, status, _) = await write(FreshnessWrite.restore(memory), through: writing) else { return }
-        guard status == 200 else { return refused(done, memory.id) }
-        ledger.wrote(.others, microseconds: done.reply.microseconds)
+        guard status == 200 else { return recordRejectedWrite(done, memory.id) }
+        ledger.recordWrite(.others, microseconds: done.reply.microseconds)
         memory.tier = "long"
-        keep(memory)
-        await ask(question(about: memory), through: asked, wanted: memory, after: done)
+        track(memory)
+        await checkRecall(makeQuery(matching: memory), through: asked, wanted: memory, after: done)
     }
 
     private mutating func promote(_ memory: FreshnessMemory, through writing: Int) async {
         let request = FreshnessWrite.promote(id: memory.id)
-        guard let (done, status, _) = await write(request, through: writing) else { return drop(memory.id) }
-        guard status == 200 else { return refused(done, memory.id) }
-        ledger.wrote(.others, microseconds: done.reply.microseconds)
+        guard let (done, status, _) = await write(request, through: writing) else { return untrack(memory.id) }
+        guard status == 200 else { return recordRejectedWrite(done, memory.id) }
+        ledger.recordWrite(.others, microseconds: done.reply.microseconds)
         var promoted = memory
         promoted.tier = "long"
-        keep(promoted)
-        var query = question(about: promoted)
+        track(promoted)
+        var query = makeQuery(matching: promoted)
         query.tier = promoted.tier
-        await ask(query, through: other(than: writing), wanted: promoted, after: done)
+        await checkRecall(query, through: other(than: writing), wanted: promoted, after: done)
         guard memory.tier != promoted.tier else { return }
         query.tier = memory.tier
-        await ask(query, through: other(than: writing), wanted: nil, after: done)
+        await checkRecall(query, through: other(than: writing), wanted: nil, after: done)
     }
 
     private mutating func move(_ memory: FreshnessMemory, through writing: Int) async {
@@ -195,15 +198,15 @@ extension FreshnessClient {
         var moved = memory
         moved.namespace = targets[random.below(targets.count)]
         let request = FreshnessWrite.update(memory, to: moved)
-        guard let (done, status, _) = await write(request, through: writing) else { return drop(memory.id) }
-        guard status == 200 else { return refused(done, memory.id) }
-        ledger.wrote(.others, microseconds: done.reply.microseconds)
-        keep(moved)
-        var query = question(about: moved)
+        guard let (done, status, _) = await write(request, through: writing) else { return untrack(memory.id) }
+        guard status == 200 else { return recordRejectedWrite(done, memory.id) }
+        ledger.recordWrite(.others, microseconds: done.reply.microseconds)
+        track(moved)
+        var query = makeQuery(matching: moved)
         query.namespace = moved.namespace
-        query.reachesSubtree = false
-        await ask(query, through: other(than: writing), wanted: moved, after: done)
+        query.includesSubtree = false
+        await checkRecall(query, through: other(than: writing), wanted: moved, after: done)
         query.namespace = memory.namespace
-        await ask(query, through: other(than: writing), wanted: nil, after: done)
+        await checkRecall(query, through: other(than: writing), wanted: nil, after: done)
     }
 }

@@ -12,7 +12,7 @@ struct FreshnessClient: Sendable {
     static let tags = ["red", "green", "blue", "amber"]
 
     let number: Int
-    let wire: FreshnessWire
+    let connection: FreshnessConnection
     let ledger: FreshnessLedger
     let embeds: Bool
     var random: SeededGenerator
@@ -22,13 +22,13 @@ struct FreshnessClient: Sendable {
     private(set) var ids: [String] = []
     private(set) var own: [String: FreshnessMemory] = [:]
     /// The IDs of the memories known to be deleted.
-    private(set) var gone: Set<String> = []
+    private(set) var deletedIDs: Set<String> = []
     var archived: [FreshnessMemory] = []
     private(set) var round = 0
 
-    init(number: Int, wire: FreshnessWire, ledger: FreshnessLedger, embeds: Bool, seed: UInt64) {
+    init(number: Int, connection: FreshnessConnection, ledger: FreshnessLedger, embeds: Bool, seed: UInt64) {
         self.number = number
-        self.wire = wire
+        self.connection = connection
         self.ledger = ledger
         self.embeds = embeds
         random = SeededGenerator(seed: seed &* 1_000_003 &+ UInt64(number))
@@ -46,59 +46,59 @@ struct FreshnessClient: Sendable {
     // MARK: tracked memories
 
     /// A completed write and the node that handled it, kept for the report of a failed check.
-    struct Done: Sendable {
+    struct CompletedWrite: Sendable {
         var request: ClientRequest
-        var place: Int
-        var reply: FreshnessWire.Reply
+        var nodeIndex: Int
+        var reply: FreshnessConnection.Reply
     }
 
-    mutating func keep(_ memory: FreshnessMemory) {
+    mutating func track(_ memory: FreshnessMemory) {
         if own[memory.id] == nil { ids.append(memory.id) }
         own[memory.id] = memory
-        gone.remove(memory.id)
+        deletedIDs.remove(memory.id)
     }
 
     /// Stops tracking a memory, so that nothing more is expected of it.
-    mutating func drop(_ id: String) {
+    mutating func untrack(_ id: String) {
         if let index = ids.firstIndex(of: id) { ids.remove(at: index) }
         own[id] = nil
-        gone.remove(id)
+        deletedIDs.remove(id)
     }
 
     /// Records that the deletion of a memory was acknowledged.
-    mutating func bury(_ memory: FreshnessMemory) {
-        drop(memory.id)
-        gone.insert(memory.id)
-        ledger.bury(memory.text.content)
+    mutating func markDeleted(_ memory: FreshnessMemory) {
+        untrack(memory.id)
+        deletedIDs.insert(memory.id)
+        ledger.markRemoved(memory.text.content)
     }
 
-    mutating func anyMemory() -> FreshnessMemory? {
+    mutating func randomMemory() -> FreshnessMemory? {
         guard !ids.isEmpty else { return nil }
         return own[ids[random.below(ids.count)]]
     }
 
     /// Picks two different nodes at random: one for the write and one for the recall.
     mutating func twoNodes() -> (writing: Int, asked: Int) {
-        let writing = random.below(wire.nodes)
+        let writing = random.below(connection.nodes)
         return (writing, other(than: writing))
     }
 
-    mutating func other(than index: Int) -> Int { (index + 1 + random.below(wire.nodes - 1)) % wire.nodes }
+    mutating func other(than index: Int) -> Int { (index + 1 + random.below(connection.nodes - 1)) % connection.nodes }
 
     // MARK: queries
 
     /// Builds a random query for which this memory is the best match.
-    mutating func question(about memory: FreshnessMemory) -> FreshnessQuestion {
-        var query = FreshnessQuestion(context: memory.text.content, ranking: .default)
+    mutating func makeQuery(matching memory: FreshnessMemory) -> FreshnessQuery {
+        var query = FreshnessQuery(context: memory.text.content, ranking: .default)
         if embeds, random.chance(50) {
-            query.context = memory.text.whole
+            query.context = memory.text.embeddedText
             query.ranking = .vector
         } else if random.chance(40) {
-            var words = memory.text.words.filter { $0 != memory.text.mark }
+            var words = memory.text.words.filter { $0 != memory.text.marker }
             words.shuffle(using: &random)
-            query.context = (words.prefix(words.count / 2) + [memory.text.mark]).joined(separator: " ")
+            query.context = (words.prefix(words.count / 2) + [memory.text.marker]).joined(separator: " ")
         } else if random.chance(20) {
-            query.context = memory.text.mark
+            query.context = memory.text.marker
             query.ranking = .keyword
         }
         filter(&query, memory)
@@ -106,10 +106,10 @@ struct FreshnessClient: Sendable {
     }
 
     /// Builds a query for which the deleted or replaced `text` used to be the best match.
-    mutating func question(after text: FreshnessText, of memory: FreshnessMemory) -> FreshnessQuestion {
-        var query = FreshnessQuestion(context: text.content, ranking: .default)
+    mutating func makeQuery(matchingOld text: FreshnessText, of memory: FreshnessMemory) -> FreshnessQuery {
+        var query = FreshnessQuery(context: text.content, ranking: .default)
         if embeds, random.chance(50) {
-            query.context = text.whole
+            query.context = text.embeddedText
             query.ranking = .vector
         }
         if random.chance(50) { filter(&query, memory) }
@@ -117,14 +117,14 @@ struct FreshnessClient: Sendable {
     }
 
     /// In half of the calls, adds random filters that the memory passes.
-    private mutating func filter(_ query: inout FreshnessQuestion, _ memory: FreshnessMemory) {
+    private mutating func filter(_ query: inout FreshnessQuery, _ memory: FreshnessMemory) {
         guard random.chance(50) else { return }
         if random.chance(50) {
             query.namespace = memory.namespace
             let top = memory.namespace.prefix { $0 != "/" }
             if random.chance(50) {
                 query.namespace = String(top)
-                query.reachesSubtree = true
+                query.includesSubtree = true
             }
         }
         if random.chance(40) { query.tag = memory.tags[random.below(memory.tags.count)] }
@@ -135,60 +135,63 @@ struct FreshnessClient: Sendable {
     /// - Parameters:
     ///   - wanted: The memory that must be in the result, if any.
     ///   - done: The preceding write, which is quoted in fault reports.
-    mutating func ask(
-        _ query: FreshnessQuestion, through index: Int, wanted: FreshnessMemory?, after done: Done?
+    mutating func checkRecall(
+        _ query: FreshnessQuery, through index: Int, wanted: FreshnessMemory?, after done: CompletedWrite?
     ) async {
-        let removalCount = ledger.burials
-        let request = query.request(wire.consistency)
-        let reply = await wire.send(request, to: index)
-        let details = tale(request, index, reply, after: done)
-        guard case .answered(let status, let body, _) = reply.answer else { return ledger.unknown(details) }
-        ledger.recalled(byMeaning: query.ranking == .vector, microseconds: reply.microseconds)
+        let removalCount = ledger.removalCount
+        let request = query.request(connection.consistency)
+        let reply = await connection.send(request, to: index)
+        let details = transcript(request, index, reply, after: done)
+        guard case .responded(let status, let body, _) = reply.outcome else { return ledger.recordUnknown(details) }
+        ledger.recordRecall(byVector: query.ranking == .vector, microseconds: reply.microseconds)
         guard status == 200, let rows = body["memories"]?.arrayValue else {
-            return ledger.fault(.wrong, "\(FreshnessFault.Kind.wrong.rawValue): a recall was rejected\n\(details)")
+            return ledger.recordFault(
+                .wrong, "\(FreshnessFault.Kind.wrong.rawValue): a recall was rejected\n\(details)")
         }
         let ledger = ledger
-        let checker = FreshnessJudge(
-            question: query, wanted: wanted, own: own, gone: gone,
-            isBuried: { ledger.isBuried($0, before: removalCount) })
+        let checker = FreshnessChecker(
+            query: query, wanted: wanted, own: own, deletedIDs: deletedIDs,
+            isRemoved: { ledger.isRemoved($0, before: removalCount) })
         let hits = rows.compactMap(MemoryRecord.init)
         let faults = checker.faults(in: hits)
         guard !faults.isEmpty else { return }
-        let later = await sightings(faults, request, asked: index, wrote: done?.place)
+        let later = await recheck(faults, request, asked: index, wrote: done?.nodeIndex)
         for fault in faults {
-            ledger.fault(fault.kind, "\(fault.kind.rawValue) of \(fault.id): \(fault.reason)\n\(details)\(later)")
+            ledger.recordFault(fault.kind, "\(fault.kind.rawValue) of \(fault.id): \(fault.reason)\n\(details)\(later)")
             // Report each memory only once. After a fault its state is unknown, so stop tracking it.
-            if let hit = hits.first(where: { $0.id == fault.id }) { ledger.exhume(hit.content) }
-            drop(fault.id)
+            if let hit = hits.first(where: { $0.id == fault.id }) { ledger.unmarkRemoved(hit.content) }
+            untrack(fault.id)
         }
     }
 
     /// Repeats the recall and reports whether the affected memories are found now, which distinguishes a delay from a
     /// loss.
-    private func sightings(
+    private func recheck(
         _ faults: [FreshnessFault], _ request: ClientRequest, asked: Int, wrote: Int?
     ) async -> String {
         var lines = ""
         for index in [asked, wrote ?? asked, asked] {
-            let reply = await wire.send(request, to: index)
-            guard case .answered(_, let body, _) = reply.answer else { continue }
+            let reply = await connection.send(request, to: index)
+            guard case .responded(_, let body, _) = reply.outcome else { continue }
             let ids = Set((body["memories"]?.arrayValue ?? []).compactMap { $0["id"]?.stringValue })
             let seen = faults.map { "\($0.id) \(ids.contains($0.id) ? "found" : "not found")" }
-            lines += "\n  again through \(wire.client.endpoints[index]): \(seen.joined(separator: ", "))"
+            lines += "\n  again through \(connection.client.endpoints[index]): \(seen.joined(separator: ", "))"
         }
         return lines
     }
 
-    private static let answerCharactersMax = 4_000
+    private static let responseCharactersMax = 4_000
 
     /// Formats a request, its response and any preceding write for a fault report.
-    func tale(_ request: ClientRequest, _ index: Int, _ reply: FreshnessWire.Reply, after done: Done? = nil) -> String {
+    func transcript(
+        _ request: ClientRequest, _ index: Int, _ reply: FreshnessConnection.Reply, after done: CompletedWrite? = nil
+    ) -> String {
         var text = "  client \(number), round \(round)"
         if let done {
-            text += "\n  through \(wire.client.endpoints[done.place]): \(done.request.summary)"
+            text += "\n  through \(connection.client.endpoints[done.nodeIndex]): \(done.request.summary)"
             text += "\n    response: \(done.reply.text)"
         }
-        text += "\n  through \(wire.client.endpoints[index]): \(request.summary)"
-        return text + "\n    response: \(reply.text.prefix(Self.answerCharactersMax))"
+        text += "\n  through \(connection.client.endpoints[index]): \(request.summary)"
+        return text + "\n    response: \(reply.text.prefix(Self.responseCharactersMax))"
     }
 }

@@ -90,11 +90,11 @@ public struct FreshnessDrill: Sendable {
         let shown = SharedCounter()
         do throws(ToolError) {
             try cluster.startAll()
-            let poller = ClusterWatcher(endpoints: cluster.endpoints)
+            let poller = ClusterPoller(endpoints: cluster.endpoints)
             let results = try await poller.wait(
-                for: "all nodes up with a leader", within: Self.startLimit, abort: { cluster.deaths().first },
-                until: ClusterWatcher.isWhole)
-            if !options.printsJSON { console.line(opening(results)) }
+                for: "all nodes up with a leader", within: Self.startLimit, abort: { cluster.unexpectedExits().first },
+                until: ClusterPoller.isHealthy)
+            if !options.printsJSON { console.line(introduction(results)) }
             let report = try await FreshnessRun(endpoints: cluster.endpoints, options: options.run).run { event in
                 switch event {
                 case .round(let number):
@@ -104,14 +104,14 @@ public struct FreshnessDrill: Sendable {
                     if shown.next() < Self.faultsShown { Console.error(block: text) }
                 }
             }
-            if let death = cluster.deaths().first { throw ToolError(death) }
+            if let death = cluster.unexpectedExits().first { throw ToolError(death) }
             return .success(report)
         } catch {
             return .failure(error)
         }
     }
 
-    private func opening(_ results: [ClusterWatcher.Sight]) -> String {
+    private func introduction(_ results: [ClusterPoller.PollResult]) -> String {
         let embeds = results.allSatisfy { $0.report?.document["vectors"]?.objectValue != nil }
         let how =
             embeds

@@ -12,8 +12,8 @@ final class FreshnessLedger: Sendable {
     private struct State {
         var report = FreshnessReport()
         /// The sequence number of each removed content, assigned in order of acknowledgement.
-        var graves: [String: Int] = [:]
-        var burials = 0
+        var tombstones: [String: Int] = [:]
+        var removalCount = 0
     }
     private static let faultsMax = 100
     private static let reasonsMax = 5
@@ -33,20 +33,20 @@ final class FreshnessLedger: Sendable {
     // MARK: removed content
 
     /// The number of removals so far. Content removed up to now must not appear in the result of any query sent later.
-    var burials: Int { state.withLock { $0.burials } }
+    var removalCount: Int { state.withLock { $0.removalCount } }
 
-    func bury(_ content: String) {
+    func markRemoved(_ content: String) {
         state.withLock { state in
-            state.burials += 1
-            state.graves[content] = state.burials
+            state.removalCount += 1
+            state.tombstones[content] = state.removalCount
         }
     }
 
     /// Allows content that was marked as removed to appear in results again.
-    func exhume(_ content: String) { state.withLock { $0.graves[content] = nil } }
+    func unmarkRemoved(_ content: String) { state.withLock { $0.tombstones[content] = nil } }
 
-    func isBuried(_ content: String, before count: Int) -> Bool {
-        state.withLock { state in state.graves[content].map { $0 <= count } ?? false }
+    func isRemoved(_ content: String, before count: Int) -> Bool {
+        state.withLock { state in state.tombstones[content].map { $0 <= count } ?? false }
     }
 
     // MARK: statistics
@@ -59,7 +59,7 @@ final class FreshnessLedger: Sendable {
         observe(.round(rounds))
     }
 
-    func wrote(_ count: Count, microseconds: Int64) {
+    func recordWrite(_ count: Count, microseconds: Int64) {
         state.withLock { state in
             switch count {
             case .stores:
@@ -72,22 +72,22 @@ final class FreshnessLedger: Sendable {
         }
     }
 
-    func recalled(byMeaning: Bool, microseconds: Int64) {
+    func recordRecall(byVector: Bool, microseconds: Int64) {
         state.withLock { state in
             state.report.recalls += 1
-            if byMeaning { state.report.byMeaning += 1 }
+            if byVector { state.report.vectorRecalls += 1 }
             state.report.recallMicroseconds.append(microseconds)
         }
     }
 
-    func unknown(_ reason: String) {
+    func recordUnknown(_ reason: String) {
         state.withLock { state in
             state.report.unknown += 1
             if state.report.unknownReasons.count < Self.reasonsMax { state.report.unknownReasons.append(reason) }
         }
     }
 
-    func fault(_ kind: FreshnessFault.Kind, _ text: String) {
+    func recordFault(_ kind: FreshnessFault.Kind, _ text: String) {
         state.withLock { state in
             switch kind {
             case .miss: state.report.misses += 1

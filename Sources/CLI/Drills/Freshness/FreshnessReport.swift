@@ -22,7 +22,7 @@ public struct FreshnessReport: Hashable, Sendable {
     public var others = 0
     public var recalls = 0
     /// The number of recalls that used `ranking=vector`.
-    public var byMeaning = 0
+    public var vectorRecalls = 0
     public var misses = 0
     public var ghosts = 0
     /// The number of faults that are neither misses nor ghosts.
@@ -40,16 +40,16 @@ public struct FreshnessReport: Hashable, Sendable {
     public init() {}
 
     /// Whether the run observed too little to prove anything.
-    public var isBlind: Bool {
+    public var isInconclusive: Bool {
         rounds < roundsPlanned || recalls == 0 || Double(unknown) > Self.unknownShareMax * Double(rounds)
     }
-    public var passed: Bool { misses == 0 && ghosts == 0 && wrongs == 0 && !isBlind }
+    public var passed: Bool { misses == 0 && ghosts == 0 && wrongs == 0 && !isInconclusive }
 
     public var summary: String {
         var lines = [
             "\(rounds) rounds (seed \(seed)): \(stores) stores, \(updates) updates, \(deletes) deletes, "
                 + "\(others) promotions, moves and restores",
-            "\(recalls) recalls through other nodes, \(byMeaning) of them with vector ranking: \(misses) misses, "
+            "\(recalls) recalls through other nodes, \(vectorRecalls) of them with vector ranking: \(misses) misses, "
                 + "\(ghosts) ghosts, \(wrongs) other faults; \(unknown) outcomes unknown",
             "store p50 \(Self.milliseconds(storeMicroseconds, 50)) ms, p99 \(Self.milliseconds(storeMicroseconds, 99)) "
                 + "ms; recall p50 \(Self.milliseconds(recallMicroseconds, 50)) ms, "
@@ -57,7 +57,9 @@ public struct FreshnessReport: Hashable, Sendable {
             "\(Console.fixed(seconds, decimals: 1)) s",
         ]
         lines += unknownReasons.map { "unknown: \($0)" }
-        if isBlind { lines.append("BLIND: too few rounds completed with a known outcome, so the run is inconclusive") }
+        if isInconclusive {
+            lines.append("BLIND: too few rounds completed with a known outcome, so the run is inconclusive")
+        }
         lines.append(passed ? "PASSED" : "FAILED")
         return lines.joined(separator: "\n")
     }
@@ -68,7 +70,7 @@ public struct FreshnessReport: Hashable, Sendable {
             ["p50": .integer(Percentile.of(values, 50)), "p99": .integer(Percentile.of(values, 99))]
         }
         return [
-            "by_meaning": number(byMeaning), "deletes": number(deletes), "embeds": .bool(embeds),
+            "by_meaning": number(vectorRecalls), "deletes": number(deletes), "embeds": .bool(embeds),
             "faults": .array(faults.map(JSONValue.string)), "ghosts": number(ghosts), "misses": number(misses),
             "others": number(others), "passed": .bool(passed), "recall_us": latency(recallMicroseconds),
             "recalls": number(recalls), "rounds": number(rounds), "seconds": .double(seconds),

@@ -35,7 +35,7 @@ public struct FreshnessRun: Sendable {
     }
     private static let readyLimit = Duration.seconds(30)
     /// A full-length ID that no memory has.
-    private static let nobody = "00000000-0000-4000-8000-000000000000"
+    private static let unusedID = "00000000-0000-4000-8000-000000000000"
 
     private let endpoints: [Endpoint]
     private let options: Options
@@ -56,7 +56,7 @@ public struct FreshnessRun: Sendable {
         var report = FreshnessReport()
         report.seed = options.seed
         report.roundsPlanned = options.rounds
-        report.embeds = try await ready()
+        report.embeds = try await waitUntilReady()
         let ledger = FreshnessLedger(report, observe: observe)
         let begun = ContinuousClock.now
         await withTaskGroup(of: Void.self) { group in
@@ -65,7 +65,8 @@ public struct FreshnessRun: Sendable {
                 let embeds = report.embeds
                 group.addTask {
                     var client = FreshnessClient(
-                        number: number, wire: wire(), ledger: ledger, embeds: embeds, seed: options.seed)
+                        number: number, connection: makeConnection(), ledger: ledger, embeds: embeds, seed: options.seed
+                    )
                     await client.run(rounds: share)
                 }
             }
@@ -75,8 +76,8 @@ public struct FreshnessRun: Sendable {
         return report
     }
 
-    private func wire() -> FreshnessWire {
-        FreshnessWire(
+    private func makeConnection() -> FreshnessConnection {
+        FreshnessConnection(
             client: MemoryClient(endpoints: endpoints, options: ClientOptions(agentID: "mneme-drill")),
             consistency: options.consistency)
     }
@@ -84,21 +85,21 @@ public struct FreshnessRun: Sendable {
     /// Waits until every node has processed a command of the newest feature level. From then on, nodes include vectors
     /// in their writes.
     /// - Returns: Whether all nodes have an embedding model.
-    private func ready() async throws(ToolError) -> Bool {
-        let poller = ClusterWatcher(endpoints: endpoints)
-        let connection = wire()
+    private func waitUntilReady() async throws(ToolError) -> Bool {
+        let poller = ClusterPoller(endpoints: endpoints)
+        let connection = makeConnection()
         let deadline = ContinuousClock.now + Self.readyLimit
         var embeds = true
         for index in endpoints.indices {
             while true {
-                let reply = await connection.send(FreshnessWrite.promote(id: Self.nobody), to: index)
-                if case .answered(404, _, _) = reply.answer { break }
+                let reply = await connection.send(FreshnessWrite.promote(id: Self.unusedID), to: index)
+                if case .responded(404, _, _) = reply.outcome { break }
                 guard ContinuousClock.now < deadline, !Task.isCancelled else {
                     throw ToolError("\(endpoints[index]) is not ready for writes: \(reply.text)")
                 }
                 try await poller.pause()
             }
-            guard let report = await poller.look(at: index).report else {
+            guard let report = await poller.poll(at: index).report else {
                 throw ToolError("\(endpoints[index]) processed a write but did not return its status")
             }
             embeds = embeds && report.document["vectors"]?.objectValue != nil
@@ -108,23 +109,23 @@ public struct FreshnessRun: Sendable {
 }
 
 /// Sends one client's requests to specific nodes without failover, so that it is known which node responded.
-struct FreshnessWire: Sendable {
+struct FreshnessConnection: Sendable {
     let client: MemoryClient
     let consistency: ReadLevel
 
     struct Reply: Sendable {
-        enum Answer: Sendable {
-            case answered(status: Int, body: JSONValue, text: String)
+        enum Outcome: Sendable {
+            case responded(status: Int, body: JSONValue, text: String)
             /// There was no response, or a 503 (no leader), so the request may or may not have taken effect.
             case unknown(String)
         }
-        var answer: Answer
+        var outcome: Outcome
         var microseconds: Int64
 
         /// A one-line description for the terminal.
         var text: String {
-            switch answer {
-            case .answered(let status, _, let text): "\(status) \(text)"
+            switch outcome {
+            case .responded(let status, _, let text): "\(status) \(text)"
             case .unknown(let reason): reason
             }
         }
@@ -134,12 +135,12 @@ struct FreshnessWire: Sendable {
 
     func send(_ request: ClientRequest, to index: Int) async -> Reply {
         let begun = ContinuousClock.now
-        let result = await answer(request, index)
+        let result = await exchange(request, index)
         let (seconds, attoseconds) = (ContinuousClock.now - begun).components
-        return Reply(answer: result, microseconds: seconds * 1_000_000 + attoseconds / 1_000_000_000_000)
+        return Reply(outcome: result, microseconds: seconds * 1_000_000 + attoseconds / 1_000_000_000_000)
     }
 
-    private func answer(_ request: ClientRequest, _ index: Int) async -> Reply.Answer {
+    private func exchange(_ request: ClientRequest, _ index: Int) async -> Reply.Outcome {
         let response: HTTPResponse
         do throws(ClientError) {
             response = try await client.sendOnce(request, to: index).response
@@ -149,9 +150,9 @@ struct FreshnessWire: Sendable {
         let text = response.bodyText
         if response.status == 503 { return .unknown("\(client.endpoints[index]): 503 \(text)") }
         do throws(JSONError) {
-            return .answered(status: response.status, body: try JSONValue.parse(response.bodyBytes), text: text)
+            return .responded(status: response.status, body: try JSONValue.parse(response.bodyBytes), text: text)
         } catch {
-            return .answered(status: response.status, body: .null, text: text)
+            return .responded(status: response.status, body: .null, text: text)
         }
     }
 }

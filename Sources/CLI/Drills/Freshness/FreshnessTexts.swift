@@ -8,10 +8,10 @@ struct FreshnessText: Hashable, Sendable {
     var title: String
     var content: String
     /// The word in the content that appears in no other text.
-    var mark: String
+    var marker: String
 
     /// The text that a node embeds for this memory. A query with this text has a cosine similarity of 1.
-    var whole: String { title + " " + content }
+    var embeddedText: String { title + " " + content }
     var words: [String] { content.split(separator: " ").map(String.init) }
 }
 
@@ -23,8 +23,8 @@ struct FreshnessTexts: Sendable {
         static let title = 2
     }
     /// The percentage of contents that repeat a recent one except for one word.
-    private static let copies = 30
-    private static let lately = 8
+    private static let nearDuplicatePercent = 30
+    private static let recentContentsMax = 8
 
     private let client: Int
     private var count = 0
@@ -35,25 +35,25 @@ struct FreshnessTexts: Sendable {
     mutating func next(_ random: inout SeededGenerator) -> FreshnessText {
         let title = self.title(&random)
         let (content, mark) = self.content(&random)
-        return FreshnessText(title: title, content: content, mark: mark)
+        return FreshnessText(title: title, content: content, marker: mark)
     }
 
     mutating func title(_ random: inout SeededGenerator) -> String {
         let topic = Self.topics[random.below(Self.topics.count)]
         let words = (0..<Length.title).map { _ in topic[random.below(topic.count)] }
-        return (words + [mark()]).joined(separator: " ")
+        return (words + [nextMarker()]).joined(separator: " ")
     }
 
     mutating func content(_ random: inout SeededGenerator) -> (content: String, mark: String) {
         var words = self.words(&random)
-        last = Array((last + [words]).suffix(Self.lately))
-        let mark = mark()
+        last = Array((last + [words]).suffix(Self.recentContentsMax))
+        let mark = nextMarker()
         words.insert(mark, at: random.below(words.count + 1))
         return (words.joined(separator: " "), mark)
     }
 
     private func words(_ random: inout SeededGenerator) -> [String] {
-        if !last.isEmpty, random.chance(Self.copies) {
+        if !last.isEmpty, random.chance(Self.nearDuplicatePercent) {
             var words = last[random.below(last.count)]
             words[random.below(words.count)] = Self.common[random.below(Self.common.count)]
             return words
@@ -67,7 +67,7 @@ struct FreshnessTexts: Sendable {
 
     /// Returns a new marker word. It consists of letters and digits, so tokenizers treat it as one word (or its
     /// subwords) and no other word stems to it.
-    private mutating func mark() -> String {
+    private mutating func nextMarker() -> String {
         count += 1
         return "k\(client)x\(count)"
     }
@@ -110,7 +110,7 @@ public struct VariedText: Sendable {
     public let title: String
     public let content: String
     /// The text that a node embeds for a memory with this title and content.
-    public let whole: String
+    public let embeddedText: String
 
     /// - Parameter number: A number that is unique to this text.
     public init(_ number: Int, seed: UInt64) {
@@ -121,7 +121,7 @@ public struct VariedText: Sendable {
         let text = texts.next(&random)
         title = text.title
         content = text.content
-        whole = text.whole
+        embeddedText = text.embeddedText
     }
 }
 

@@ -77,7 +77,7 @@ final class LoadClient {
         sentAt = begin
         connection.exchange(request) { result in
             self.sentAt = nil
-            self.took(result, begin: begin)
+            self.handle(result, begin: begin)
         }
     }
 
@@ -89,7 +89,7 @@ final class LoadClient {
         return (run.nextKey, ())
     }
 
-    private func took(_ result: Result<HTTPResponse, ExchangeError>, begin: NIODeadline) {
+    private func handle(_ result: Result<HTTPResponse, ExchangeError>, begin: NIODeadline) {
         let end = NIODeadline.now()
         let counts = end >= run.countsFrom && end <= run.countsUntil
         switch result {

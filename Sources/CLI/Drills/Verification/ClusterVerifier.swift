@@ -11,18 +11,18 @@ public struct ClusterVerifier: Sendable {
     /// The page size for listings, which is the largest that the API allows.
     private static let pageRows = 1000
 
-    private let watcher: ClusterWatcher
+    private let poller: ClusterPoller
     private let settleLimit: Duration
 
     /// - Parameters:
     ///   - endpoints: Every node of the cluster.
     ///   - settleLimit: How long the nodes may take to reach the same applied index.
     public init(_ endpoints: [Endpoint], settleLimit: Duration = .seconds(60)) {
-        watcher = ClusterWatcher(endpoints: endpoints)
+        poller = ClusterPoller(endpoints: endpoints)
         self.settleLimit = settleLimit
     }
 
-    private var client: MemoryClient { watcher.client }
+    private var client: MemoryClient { poller.client }
 
     /// Waits for the nodes to converge, then checks each node's rows and compares their digests.
     /// - Parameters:
@@ -62,9 +62,9 @@ public struct ClusterVerifier: Sendable {
     /// Waits until all nodes have applied all committed entries and are at the same index.
     /// - Returns: One finding per node, without row counts. The caller must check whether the digests match.
     public func settle() async throws(ToolError) -> [VerificationReport.NodeFinding] {
-        let results = try await watcher.wait(for: "all nodes at one applied index", within: settleLimit) { results in
+        let results = try await poller.wait(for: "all nodes at one applied index", within: settleLimit) { results in
             let reports = results.compactMap(\.report)
-            guard reports.count == results.count, ClusterWatcher.leader(results) != nil, let first = reports.first
+            guard reports.count == results.count, ClusterPoller.leader(results) != nil, let first = reports.first
             else { return false }
             // Digests are comparable only at the same index, so wait until no node has entries left to apply.
             return reports.allSatisfy {

@@ -16,7 +16,7 @@ public struct SourceTexts: Hashable, Sendable {
     public var kind: String
     public var texts: [SourceText]
     /// Example recall queries that match some of these texts.
-    public var questions: [String]
+    public var queries: [String]
 
     private static let outputBytesMax = 16 << 20
     private static let contentBytesMax = 8192
@@ -30,7 +30,7 @@ public struct SourceTexts: Hashable, Sendable {
         if packages.count >= min(count, 100) {
             return SourceTexts(
                 kind: "package descriptions", texts: packages,
-                questions: [
+                queries: [
                     "library for data compression", "secure connections with TLS certificates",
                     "tools to build and link programs",
                 ])
@@ -41,7 +41,7 @@ public struct SourceTexts: Hashable, Sendable {
         }
         return SourceTexts(
             kind: "paragraphs of documentation", texts: paragraphs,
-            questions: ["free software license", "copyright holders and contributors", "how to install and configure"])
+            queries: ["free software license", "copyright holders and contributors", "how to install and configure"])
     }
 
     /// Returns the dpkg description of each installed package, up to `count`.

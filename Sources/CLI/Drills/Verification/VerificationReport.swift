@@ -62,7 +62,7 @@ public struct VerificationReport: Hashable, Sendable {
             case .rewritten, .doubled, .unexpected, .sharedID, .digests, .notIdempotent, .notSettled, .unreadable: false
             }
         }
-        public var isDouble: Bool {
+        public var isDuplicate: Bool {
             switch self {
             case .rewritten, .doubled, .unexpected, .sharedID, .notIdempotent: true
             case .missing, .different, .digests, .notSettled, .unreadable: false
@@ -84,9 +84,9 @@ public struct VerificationReport: Hashable, Sendable {
     public var nodes: [NodeFinding] = []
     public var violations: [Violation] = []
 
-    public var isSound: Bool { violations.isEmpty }
+    public var passed: Bool { violations.isEmpty }
     public var lost: Int { violations.count { $0.isLoss } }
-    public var doubled: Int { violations.count { $0.isDouble } }
+    public var doubled: Int { violations.count { $0.isDuplicate } }
     public var digestsAgree: Bool {
         nodes.count > 1
             && nodes.allSatisfy {

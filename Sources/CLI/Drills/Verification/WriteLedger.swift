@@ -60,7 +60,7 @@ public final class WriteLedger: Sendable {
     }
 
     /// Records a write that ended without an acknowledgement.
-    public func giveUp(title: String, reason: String) {
+    public func recordFailure(title: String, reason: String) {
         state.withLock { state in
             state.unacknowledgedTitles.insert(title)
             state.failures.append("'\(title)': \(reason)")
@@ -87,7 +87,7 @@ public final class WriteLedger: Sendable {
 
     /// Waits until `count` writes have been acknowledged.
     /// - Returns: False if the writers stopped first.
-    public func reached(_ count: Int) async -> Bool {
+    public func waitForCount(_ count: Int) async -> Bool {
         await withCheckedContinuation { continuation in
             let result: Bool? = state.withLock { state in
                 if state.acknowledged.count >= count { return true }

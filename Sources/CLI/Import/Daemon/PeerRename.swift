@@ -8,30 +8,30 @@ import Posix
 /// The old row is deleted and the new one is sent, followed by the links that the deletion removed. The peer's row is
 /// never deleted if it is newer than the cluster's or already has the same name.
 struct PeerRename {
-    let connection: PeerLine
+    let connection: SyncPeerConnection
     let delivery: RowDelivery
 
     /// Replaces the peer's row.
     /// - Returns: False if the peer did not skip the row because of a rename, or rejects the new row.
-    func carryOut(_ row: SharedRow) async throws(ToolError) -> Bool {
+    func perform(_ row: SyncRow) async throws(ToolError) -> Bool {
         let response = try await connection.send("GET", "/api/v1/memories/" + QueryString.percentEncoded(row.id))
         guard response.status == 200 else { return false }
         let document = try PeerSync.document(response, "/api/v1/memories")
-        guard let existing = SharedRow(document["memory"] ?? document), existing.id == row.id,
-            existing.place != row.place, let then = existing.changedAt, let now = row.changedAt, then < now
+        guard let existing = SyncRow(document["memory"] ?? document), existing.id == row.id,
+            existing.key != row.key, let then = existing.changedAt, let now = row.changedAt, then < now
         else { return false }
-        try await tell("deletions", [.string(row.id)])
+        try await push("deletions", [.string(row.id)])
         guard try await delivery.deliver([row]).isEmpty else {
             // Restore the old row, so that the peer does not lose the memory.
             _ = try await delivery.deliver([existing])
-            try await tell("links", document["links"]?.arrayValue ?? [])
+            try await push("links", document["links"]?.arrayValue ?? [])
             return false
         }
-        try await tell("links", document["links"]?.arrayValue ?? [])
+        try await push("links", document["links"]?.arrayValue ?? [])
         return true
     }
 
-    private func tell(_ list: String, _ items: [JSONValue]) async throws(ToolError) {
+    private func push(_ list: String, _ items: [JSONValue]) async throws(ToolError) {
         guard !items.isEmpty else { return }
         let body = JSONValue.object(
             JSONObject([

@@ -17,36 +17,36 @@ struct PeerSync {
     private let options: SyncDaemon.Options
     private let client: MemoryClient
     private let ledger: SyncLedger
-    private let connection: PeerLine
+    private let connection: SyncPeerConnection
     /// Reports a message to the user.
-    private let remark: @Sendable (String) -> Void
-    private var pulls: ReadCourse
-    private var pushes: ReadCourse
+    private let report: @Sendable (String) -> Void
+    private var pullCursor: SyncCursor
+    private var pushCursor: SyncCursor
     private var refusedByCluster: Set<Int64> = []
     private var refusedByPeer: Set<Int64> = []
 
     init(
         _ peer: SyncPeer, options: SyncDaemon.Options, client: MemoryClient, ledger: SyncLedger,
-        connection: PeerLine, remark: @escaping @Sendable (String) -> Void
+        connection: SyncPeerConnection, report: @escaping @Sendable (String) -> Void
     ) {
         self.peer = peer
         self.options = options
         self.client = client
         self.ledger = ledger
         self.connection = connection
-        self.remark = remark
-        pulls = ReadCourse(wholePause: options.wholePause)
-        pushes = ReadCourse(wholePause: options.wholePause)
+        self.report = report
+        pullCursor = SyncCursor(fullPassInterval: options.fullPassInterval)
+        pushCursor = SyncCursor(fullPassInterval: options.fullPassInterval)
     }
 
     mutating func cycle() async throws(ToolError) -> Result {
         var result = Result()
         // Fetch the id in every cycle, because another cluster that lacks these rows may have taken over the endpoints.
-        let pair = try await ledger.line(cluster: clusterID(), peer: peer)
+        let pair = try await ledger.pair(cluster: clusterID(), peer: peer)
         try await pull(pair, &result)
         let earliest = await ledger.takeEarliest(pair)
         do throws(ToolError) { try await push(pair, earliest: earliest, &result) } catch {
-            await ledger.hasNews(since: earliest, pair)
+            await ledger.markUnpushed(since: earliest, pair)
             throw error
         }
         return result
@@ -60,77 +60,77 @@ struct PeerSync {
 
     // MARK: Pull
 
-    private mutating func pull(_ pair: SyncLedger.Line, _ result: inout Result) async throws(ToolError) {
-        var pass = pulls.begin()
+    private mutating func pull(_ pair: SyncLedger.Pair, _ result: inout Result) async throws(ToolError) {
+        var pass = pullCursor.begin()
         let connection = connection
-        var pages = RowPages(since: pass.since, rowsWanted: options.batchSize, peer: options.agentID) {
+        var pages = RowPageReader(since: pass.since, pageSize: options.batchSize, peer: options.agentID) {
             target async throws(ToolError) in
             try Self.document(try await connection.send("GET", target), target)
         }
         let client = client
-        let delivery = RowDelivery(sender: options.agentID, rowsWanted: options.batchSize) {
+        let delivery = RowDelivery(sender: options.agentID, batchSize: options.batchSize) {
             body async throws(ToolError) in try await Self.post(body, to: client)
         }
         while let rows = try await pages.next() {
-            pass.saw(rows)
-            let news = try await news(among: rows, of: .peer, pair, without: refusedByCluster)
+            pass.observe(rows)
+            let news = try await unsyncedRows(among: rows, of: .peer, pair, without: refusedByCluster)
             if news.isEmpty { continue }
             let refused = try await delivery.deliver(news)
             for refusal in refused {
                 refusedByCluster.insert(refusal.row.version)
-                remark("the cluster rejected \(Self.name(refusal.row)): \(refusal.reason)")
+                report("the cluster rejected \(Self.name(refusal.row)): \(refusal.reason)")
             }
             let accepted = news.filter { !refusedByCluster.contains($0.version) }
-            try await ledger.wentOver(accepted, of: .peer, pair)
+            try await ledger.recordDelivered(accepted, of: .peer, pair)
             result.pulled += accepted.count
         }
-        if let warning = pages.warning { remark(warning) }
-        pulls.end(pass)
+        if let warning = pages.warning { report(warning) }
+        pullCursor.end(pass)
     }
 
     // MARK: Push
 
     private mutating func push(
-        _ pair: SyncLedger.Line, earliest: Int64, _ result: inout Result
+        _ pair: SyncLedger.Pair, earliest: Int64, _ result: inout Result
     ) async throws(ToolError) {
-        var pass = pushes.begin(earliest: earliest)
+        var pass = pushCursor.begin(earliest: earliest)
         let client = client
-        var pages = RowPages(since: pass.since, rowsWanted: options.batchSize, peer: options.agentID) {
-            target async throws(ToolError) in try await Self.ask(target, of: client)
+        var pages = RowPageReader(since: pass.since, pageSize: options.batchSize, peer: options.agentID) {
+            target async throws(ToolError) in try await Self.fetch(target, of: client)
         }
         let connection = connection
-        let delivery = RowDelivery(sender: options.agentID, rowsWanted: options.batchSize) {
+        let delivery = RowDelivery(sender: options.agentID, batchSize: options.batchSize) {
             body async throws(ToolError) in try await connection.send("POST", "/api/v1/sync/push", body: body)
         }
         while let rows = try await pages.next() {
-            pass.saw(rows)
-            let news = try await news(among: rows, of: .cluster, pair, without: refusedByPeer)
+            pass.observe(rows)
+            let news = try await unsyncedRows(among: rows, of: .cluster, pair, without: refusedByPeer)
             if news.isEmpty { continue }
             for refusal in try await delivery.deliver(news) {
-                if try await PeerRename(connection: connection, delivery: delivery).carryOut(refusal.row) { continue }
+                if try await PeerRename(connection: connection, delivery: delivery).perform(refusal.row) { continue }
                 refusedByPeer.insert(refusal.row.version)
-                remark("rejected \(Self.name(refusal.row)): \(refusal.reason)")
+                report("rejected \(Self.name(refusal.row)): \(refusal.reason)")
             }
             let accepted = news.filter { !refusedByPeer.contains($0.version) }
-            try await ledger.wentOver(accepted, of: .cluster, pair)
+            try await ledger.recordDelivered(accepted, of: .cluster, pair)
             result.pushed += accepted.count
         }
-        pushes.end(pass)
+        pushCursor.end(pass)
     }
 
     // MARK: Helpers
 
     /// Returns the rows that the other side needs. Expired rows are skipped, because their own side is about to collect
     /// them and the other side would treat them as new.
-    private func news(
-        among rows: [SharedRow], of side: SyncLedger.Side, _ pair: SyncLedger.Line, without refused: Set<Int64>
-    ) async throws(ToolError) -> [SharedRow] {
+    private func unsyncedRows(
+        among rows: [SyncRow], of side: SyncLedger.Side, _ pair: SyncLedger.Pair, without refused: Set<Int64>
+    ) async throws(ToolError) -> [SyncRow] {
         let now = RowTime.now()
         let live = rows.filter { !$0.isExpired(at: now) && !refused.contains($0.version) }
-        return try await ledger.news(among: live, of: side, pair)
+        return try await ledger.unsyncedRows(among: live, of: side, pair)
     }
 
-    private static func name(_ row: SharedRow) -> String { "'\(row.title)' (\(row.id))" }
+    private static func name(_ row: SyncRow) -> String { "'\(row.title)' (\(row.id))" }
 
     private static func post(_ body: [UInt8], to client: MemoryClient) async throws(ToolError) -> HTTPResponse {
         // The route needs no idempotency key, since merging a row twice changes nothing, but the client requires one to
@@ -142,7 +142,7 @@ struct PeerSync {
         }
     }
 
-    static func ask(_ target: String, of client: MemoryClient) async throws(ToolError) -> JSONValue {
+    static func fetch(_ target: String, of client: MemoryClient) async throws(ToolError) -> JSONValue {
         let response: HTTPResponse
         do throws(ClientError) {
             response = try await client.send(ClientRequest(method: "GET", target: target)).response

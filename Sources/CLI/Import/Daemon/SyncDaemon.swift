@@ -21,10 +21,10 @@ public struct SyncDaemon: Sendable {
         public var batchSize = 500
         public var stateFile: String
         /// The pause between two full passes over all rows.
-        public var wholePause: Duration = .seconds(30)
+        public var fullPassInterval: Duration = .seconds(30)
         public var certificateFile: String?
         public var keyFile: String?
-        public var authorityFile: String?
+        public var caFile: String?
         public var verifiesServers = true
 
         public init(peers: [SyncPeer], endpoints: [Endpoint], stateFile: String) {
@@ -50,7 +50,7 @@ public struct SyncDaemon: Sendable {
         self.log = log
         do throws(TLSError) {
             tls = try TLSContext.client(
-                authorityFile: options.authorityFile, certificateFile: options.certificateFile,
+                authorityFile: options.caFile, certificateFile: options.certificateFile,
                 keyFile: options.keyFile, verifiesServer: options.verifiesServers)
         } catch {
             throw ToolError("\(error)")
@@ -101,11 +101,11 @@ public struct SyncDaemon: Sendable {
         }
     }
 
-    func connection(to peer: SyncPeer) -> PeerLine {
-        PeerLine(peer, tls: tls, agentID: options.agentID, apiKey: options.apiKey)
+    func connection(to peer: SyncPeer) -> SyncPeerConnection {
+        SyncPeerConnection(peer, tls: tls, agentID: options.agentID, apiKey: options.apiKey)
     }
 
-    func sync(with peer: SyncPeer, over connection: PeerLine) -> PeerSync {
+    func sync(with peer: SyncPeer, over connection: SyncPeerConnection) -> PeerSync {
         let log = log
         return PeerSync(peer, options: options, client: client, ledger: ledger, connection: connection) {
             log("\(peer): \($0)")

@@ -16,13 +16,13 @@ actor SyncLedger {
         fileprivate var other: String { self == .peer ? "ours" : "theirs" }
     }
     /// Identifies one combination of cluster and peer.
-    struct Line: Hashable, Sendable { fileprivate let number: Int64 }
+    struct Pair: Hashable, Sendable { fileprivate let number: Int64 }
 
     /// The SQLite `application_id` that marks a state file: "mnes" in ASCII.
     private static let applicationID: Int64 = 0x6D6E_6573
     private let file: SQLiteFile
     /// For each pair, the oldest timestamp of the rows that were pulled into the cluster since its last push.
-    private var earliest: [Line: Int64] = [:]
+    private var earliest: [Pair: Int64] = [:]
 
     init(path: String) throws(ToolError) {
         file = try SQLiteFile(path, .create)
@@ -42,24 +42,24 @@ actor SyncLedger {
             """)
     }
 
-    func line(cluster: String, peer: SyncPeer) throws(ToolError) -> Line {
+    func pair(cluster: String, peer: SyncPeer) throws(ToolError) -> Pair {
         let key: [SQLiteFile.Value] = [.text(cluster), .text(peer.description)]
         try file.run("INSERT OR IGNORE INTO lines (cluster, peer) VALUES (?1, ?2)", key)
         guard let number = try file.number("SELECT number FROM lines WHERE cluster = ?1 AND peer = ?2", key) else {
             throw ToolError("\(file.path) is missing a row that was just written to it")
         }
-        let pair = Line(number: number)
+        let pair = Pair(number: number)
         if earliest[pair] == nil { earliest[pair] = .max }
         return pair
     }
 
     /// Returns the rows of `side` that the other side lacks. Rows that both sides turn out to have are recorded as
     /// synced.
-    func news(among rows: [SharedRow], of side: Side, _ pair: Line) throws(ToolError) -> [SharedRow] {
-        var news: [SharedRow] = []
-        var known: [SharedRow] = []
+    func unsyncedRows(among rows: [SyncRow], of side: Side, _ pair: Pair) throws(ToolError) -> [SyncRow] {
+        var news: [SyncRow] = []
+        var known: [SyncRow] = []
         for row in rows {
-            let key: [SQLiteFile.Value] = [.integer(pair.number), .integer(row.place)]
+            let key: [SQLiteFile.Value] = [.integer(pair.number), .integer(row.key)]
             let versions = try file.rows(
                 "SELECT \(side.own), \(side.other) FROM exchanged WHERE line = ?1 AND place = ?2", key
             ) { ($0.integer(0), $0.integer(1)) }.first
@@ -68,42 +68,42 @@ actor SyncLedger {
         }
         if !known.isEmpty {
             try file.transaction { () throws(ToolError) in
-                for row in known { try note(row, of: side, pair, otherIsOpen: false) }
+                for row in known { try record(row, of: side, pair, clearsOther: false) }
             }
         }
         return news
     }
 
     /// Records that the other side accepted these rows.
-    func wentOver(_ rows: [SharedRow], of side: Side, _ pair: Line) throws(ToolError) {
+    func recordDelivered(_ rows: [SyncRow], of side: Side, _ pair: Pair) throws(ToolError) {
         guard !rows.isEmpty else { return }
         try file.transaction { () throws(ToolError) in
             // After a pull, clear the cluster's recorded version, so that it is pushed again: it may be newer than the
             // peer's current row even though it was pushed before. A push does not clear the peer's version, or two
             // versions that cannot be merged would be exchanged forever.
-            for row in rows { try note(row, of: side, pair, otherIsOpen: side == .peer) }
+            for row in rows { try record(row, of: side, pair, clearsOther: side == .peer) }
         }
         guard side == .peer, let oldest = rows.compactMap(\.changedAt).min() else { return }
-        for pair in earliest.keys { hasNews(since: oldest, pair) }
+        for pair in earliest.keys { markUnpushed(since: oldest, pair) }
     }
 
-    private func note(
-        _ row: SharedRow, of side: Side, _ pair: Line, otherIsOpen: Bool
+    private func record(
+        _ row: SyncRow, of side: Side, _ pair: Pair, clearsOther: Bool
     ) throws(ToolError) {
         try file.run(
             """
             INSERT INTO exchanged (line, place, \(side.own)) VALUES (?1, ?2, ?3)
-            ON CONFLICT DO UPDATE SET \(side.own) = ?3\(otherIsOpen ? ", \(side.other) = NULL" : "")
-            """, [.integer(pair.number), .integer(row.place), .integer(row.version)])
+            ON CONFLICT DO UPDATE SET \(side.own) = ?3\(clearsOther ? ", \(side.other) = NULL" : "")
+            """, [.integer(pair.number), .integer(row.key), .integer(row.version)])
     }
 
     // MARK: Rows that reached the cluster with old timestamps
 
-    func hasNews(since time: Int64, _ pair: Line) { earliest[pair] = min(earliest[pair] ?? .max, time) }
+    func markUnpushed(since time: Int64, _ pair: Pair) { earliest[pair] = min(earliest[pair] ?? .max, time) }
 
     /// Returns and resets the timestamp from which the cluster's rows must be reread for this pair. It is `max` if none
     /// must be.
-    func takeEarliest(_ pair: Line) -> Int64 {
+    func takeEarliest(_ pair: Pair) -> Int64 {
         defer { earliest[pair] = .max }
         return earliest[pair] ?? .max
     }

@@ -41,7 +41,7 @@ public struct FileSync: Sendable {
     public func run(
         path: String, _ direction: Direction, isDryRun: Bool
     ) async throws(ToolError) -> FileSyncReport {
-        let database = try FormerDatabase(path: path, isWritten: direction != .pull && !isDryRun)
+        let database = try LegacyDatabase(path: path, isWritable: direction != .pull && !isDryRun)
         let rows = try await export(into: database)
         if isDryRun {
             let (pull, push) = try database.compare()
@@ -57,47 +57,47 @@ public struct FileSync: Sendable {
 
     // MARK: From the cluster
 
-    private func export(into database: FormerDatabase) async throws(ToolError) -> Int {
-        let document = try await ask("/api/v1/export")
-        let rows = (document["memories"]?.arrayValue ?? []).compactMap(SharedRow.init)
+    private func export(into database: LegacyDatabase) async throws(ToolError) -> Int {
+        let document = try await fetch("/api/v1/export")
+        let rows = (document["memories"]?.arrayValue ?? []).compactMap(SyncRow.init)
         try database.add(rows)
         let links = (document["links"]?.arrayValue ?? []).compactMap(\.objectValue)
         // An export does not include the validity periods of links, so read them from the timeline.
         var timeline: [[String]: JSONObject] = [:]
         for source in Set(links.compactMap { $0["source_id"]?.stringValue }) {
             let id = QueryString.percentEncoded(source)
-            let events = try await ask("/api/v1/kg/timeline?limit=1000&source_id=\(id)")["events"]?.arrayValue ?? []
-            for event in events.compactMap(\.objectValue) { timeline[Self.name(event, source: source)] = event }
+            let events = try await fetch("/api/v1/kg/timeline?limit=1000&source_id=\(id)")["events"]?.arrayValue ?? []
+            for event in events.compactMap(\.objectValue) { timeline[Self.linkKey(event, source: source)] = event }
         }
         try database.add(
             links: links.map { link in
                 var link = link
-                let event = timeline[Self.name(link, source: link["source_id"]?.stringValue ?? "")]
+                let event = timeline[Self.linkKey(link, source: link["source_id"]?.stringValue ?? "")]
                 for key in ["valid_from", "valid_until", "observed_by"] { link[key] = event?[key] }
                 return link
             })
         return rows.count
     }
 
-    private static func name(_ link: JSONObject, source: String) -> [String] {
+    private static func linkKey(_ link: JSONObject, source: String) -> [String] {
         [source, link["target_id"]?.stringValue ?? "", link["relation"]?.stringValue ?? ""]
     }
 
-    private func ask(_ target: String) async throws(ToolError) -> JSONValue {
-        try await PeerSync.ask(target, of: client)
+    private func fetch(_ target: String) async throws(ToolError) -> JSONValue {
+        try await PeerSync.fetch(target, of: client)
     }
 
     // MARK: To the cluster
 
     /// - Returns: The number of the file's rows that the cluster accepted, and a description of each rejected row.
     private func pull(
-        _ path: String, _ direction: Direction, _ database: FormerDatabase
+        _ path: String, _ direction: Direction, _ database: LegacyDatabase
     ) async throws(ToolError) -> (taken: Int, refused: [String]) {
         let source = try DatabaseImportSource(path: path)
         // A pull overwrites the cluster's rows. A merge uses the sync route, which compares timestamps and respects
         // deletions.
         let target = direction == .pull ? "/cluster/v1/import?on_conflict=replace" : "/api/v1/sync/push"
-        let delivery = RowDelivery(sender: agentID ?? "mneme-sync", rowsWanted: Self.rowsMax) {
+        let delivery = RowDelivery(sender: agentID ?? "mneme-sync", batchSize: Self.rowsMax) {
             body async throws(ToolError) in try await post(target, body)
         }
         let now = RowTime.now()
@@ -106,7 +106,7 @@ public struct FileSync: Sendable {
         while true {
             let page = try source.next(.memories, limit: Self.rowsMax)
             if page.isEmpty { break }
-            let rows = page.compactMap(SharedRow.init).filter { !$0.isExpired(at: now) }
+            let rows = page.compactMap(SyncRow.init).filter { !$0.isExpired(at: now) }
             let rejected = try await delivery.deliver(rows.map { row in agentID.map { row.restamped(by: $0) } ?? row })
             count += rows.count - rejected.count
             refused += rejected.map { refusal in

@@ -6,7 +6,7 @@ public struct FileSyncReport: Sendable {
         /// The counts include all rows that were processed, not only those that changed.
         case done(pulled: Int, pushed: Int)
         /// The result of a dry run. The counts are nil for a direction that was not requested.
-        case wouldDo(pull: FormerDatabase.Counts?, push: FormerDatabase.Counts?)
+        case wouldDo(pull: LegacyDatabase.Counts?, push: LegacyDatabase.Counts?)
     }
     let direction: FileSync.Direction
     let outcome: Outcome

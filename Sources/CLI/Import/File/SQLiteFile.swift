@@ -26,7 +26,7 @@ final class SQLiteFile {
         }
     }
     /// How long to wait for a lock that another process holds.
-    private static let patienceMilliseconds: Int32 = 10_000
+    private static let busyTimeoutMilliseconds: Int32 = 10_000
 
     let path: String
     private let handle: OpaquePointer
@@ -42,7 +42,7 @@ final class SQLiteFile {
             // `deinit` closes the handle. It still runs, because all properties are initialized.
             throw failure("open")
         }
-        sqlite3_busy_timeout(opened, Self.patienceMilliseconds)
+        sqlite3_busy_timeout(opened, Self.busyTimeoutMilliseconds)
     }
 
     deinit {

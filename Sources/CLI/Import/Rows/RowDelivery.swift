@@ -11,23 +11,23 @@ import Posix
 struct RowDelivery {
     typealias Post = (_ body: [UInt8]) async throws(ToolError) -> HTTPResponse
     struct Refusal: Sendable {
-        var row: SharedRow
+        var row: SyncRow
         var reason: String
     }
     /// The most rows that v0.6.3 accepts in one push.
     static let rowsMax = 1_000
 
     let sender: String
-    let rowsWanted: Int
+    let batchSize: Int
     let post: Post
 
     /// - Returns: The rows that were rejected.
-    func deliver(_ rows: [SharedRow]) async throws(ToolError) -> [Refusal] {
+    func deliver(_ rows: [SyncRow]) async throws(ToolError) -> [Refusal] {
         var refused: [Refusal] = []
         let items = rows.map { (row: $0, json: JSONValue.object($0.fields).encoded()) }
-        for batch in SyncProtocol.batches(of: items, countMax: min(rowsWanted, Self.rowsMax), size: \.json.count) {
+        for batch in SyncProtocol.batches(of: items, countMax: min(batchSize, Self.rowsMax), size: \.json.count) {
             try await SyncProtocol.bisect(batch) { part async throws(ToolError) in
-                guard let reason = try await told(part.map(\.json)) else { return true }
+                guard let reason = try await push(part.map(\.json)) else { return true }
                 if part.count == 1 { refused.append(Refusal(row: part[0].row, reason: reason)) }
                 return false
             }
@@ -37,7 +37,7 @@ struct RowDelivery {
 
     /// Sends one request.
     /// - Returns: The reason why at least one row was rejected, or nil if all were accepted.
-    private func told(_ rows: [[UInt8]]) async throws(ToolError) -> String? {
+    private func push(_ rows: [[UInt8]]) async throws(ToolError) -> String? {
         var writer = JSONWriter(capacity: 256 + rows.reduce(0) { $0 + $1.count + 1 })
         writer.beginObject()
         writer.key("dry_run")

@@ -31,7 +31,7 @@ enum CuratorCommand {
             return try await rollBack(call, CuratorLog(store: store))
         }
         let tier = (call["tier"] ?? call.settings.value("tier")?.stringValue).flatMap {
-            Offer.FeatureTier(rawValue: $0.lowercased())
+            ServerCapabilities.FeatureTier(rawValue: $0.lowercased())
         }
         let curator = Curator(
             store: store, model: call.settings.languageModel(for: tier),

@@ -15,17 +15,18 @@ enum ServerCommands {
             .option("profile", nil, .choice(["core", "full"]), or: "full", help: "Offer 7 core tools, or all"),
         ]
     ) { call in
-        var offer = Offer()
-        offer.profile = Offer.Profile(rawValue: call.text("profile")) ?? .full
-        offer.tier = call["tier"].map { Offer.FeatureTier(rawValue: $0.lowercased()) ?? .semantic }
+        var offer = ServerCapabilities()
+        offer.profile = ServerCapabilities.Profile(rawValue: call.text("profile")) ?? .full
+        offer.tier = call["tier"].map { ServerCapabilities.FeatureTier(rawValue: $0.lowercased()) ?? .semantic }
         offer.server = (Program.legacy.name, Program.legacyVersion)
         // The session generates its own agent id, and reports an invalid one itself.
         let store = try await call.store(as: "mcp")
         var options = store.options
         options.agentID = call.namedAgent
         await Relay(
-            offer: offer, destination: store.node.map { .personal($0) } ?? .cluster(store.endpoints), options: options,
-            formerDatabase: call.usesDatabase ? nil : call.databasePath,
+            capabilities: offer, destination: store.node.map { .personal($0) } ?? .cluster(store.endpoints),
+            options: options,
+            legacyDatabase: call.usesDatabase ? nil : call.databasePath,
             model: call.settings.languageModel(for: offer.tier)
         ).run()
     }
@@ -112,7 +113,7 @@ enum ServerCommands {
         options.interval = .seconds(call.count("interval").clamped(1...31_536_000))
         options.batchSize = call.count("batch-size").clamped(1...1_000_000)
         (options.certificateFile, options.keyFile) = (call["client-cert"], call["client-key"])
-        (options.authorityFile, options.verifiesServers) = (call["ca-cert"], !call.flag("insecure-skip-server-verify"))
+        (options.caFile, options.verifiesServers) = (call["ca-cert"], !call.flag("insecure-skip-server-verify"))
         let daemon = try SyncDaemon(options) { call.print("sync-daemon: \($0)") }
         let restarter = Task { try await keep(store) }
         defer { restarter.cancel() }
@@ -123,7 +124,7 @@ enum ServerCommands {
     private static func keep(_ store: StoreClient) async throws {
         while let node = store.node {
             try await Task.sleep(for: .milliseconds(500))
-            do { try await node.reach(until: .now + StoreClient.startTimeout) } catch {
+            do { try await node.ensureRunning(until: .now + StoreClient.startTimeout) } catch {
                 if !Task.isCancelled { Console.error(block: "sync-daemon: \(error)") }
                 try await Task.sleep(for: .seconds(10))
             }

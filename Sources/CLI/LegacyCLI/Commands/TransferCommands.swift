@@ -151,7 +151,7 @@ enum TransferCommands {
             let other = try await call.link(to: remote, as: store.agentID)
             report = try await exchange(sync, store, with: other, direction, isDryRun: isDryRun)
         } else {
-            if (Files.status(remote.path)?.st_size ?? 0) == 0 { try FormerSnapshot.write([:], to: remote.path) }
+            if (Files.status(remote.path)?.st_size ?? 0) == 0 { try LegacySnapshot.write([:], to: remote.path) }
             report = try await sync.run(path: remote.path, direction, isDryRun: isDryRun)
             if isOwnFile, !isDryRun, direction != .push { try remote.recordSource() }
         }
@@ -181,7 +181,7 @@ enum TransferCommands {
 extension StoreClient {
     /// Writes a consistent snapshot of the store as a database file that v0.6.3 can open.
     func writeSnapshot(to path: String) async throws {
-        try FormerSnapshot.write(try await get("/api/v1/export"), to: path)
+        try LegacySnapshot.write(try await get("/api/v1/export"), to: path)
     }
 }
 

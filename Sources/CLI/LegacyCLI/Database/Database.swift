@@ -153,7 +153,7 @@ struct Database: Sendable {
                 it with a program that has the passphrase, and pass the export to `ai-memory import`
                 """
             )
-        } else if try await FormerImport.wasImported(path, into: personal) {
+        } else if try await LegacyImport.wasImported(path, into: personal) {
             try Files.write("", to: sharedMarkPath)
             Console.error(
                 "note: \(name) was imported into \(personal.directory.path) before, and is still served from there")

@@ -27,7 +27,7 @@ public struct NodeSettings: Equatable, Sendable {
     public internal(set) var usesModel = true
 
     init() {}
-    init(_ settings: FormerSettings) { self.init { settings.value($0) } }
+    init(_ settings: LegacySettings) { self.init { settings.value($0) } }
 
     /// Reads the saved settings. Returns nil if the directory does not belong to a database.
     public init?(in directory: PersonalDirectory) {
@@ -68,7 +68,7 @@ public struct NodeSettings: Equatable, Sendable {
     }
 }
 
-extension FormerSettings {
+extension LegacySettings {
     private static let template = """
         # Settings of the command ai-memory. Each line shows the default; remove its # to change it.
 
@@ -99,7 +99,7 @@ extension FormerSettings {
             Console.error("ai-memory: loaded config from \(path)")
         } else if !Files.exists(path) {
             do {
-                try ForeignHome.check(creating: path)
+                try HomeOwnershipCheck.check(creating: path)
                 try Files.makeDirectories(Files.parent(path))
                 try Files.write(Self.template, to: path)
             } catch {

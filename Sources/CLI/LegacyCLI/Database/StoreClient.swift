@@ -36,7 +36,7 @@ struct StoreClient: Sendable {
     }
 
     init(starting node: PersonalNode, options: ClientOptions) async throws(ToolError) {
-        try await node.reach(until: .now + Self.startTimeout)
+        try await node.ensureRunning(until: .now + Self.startTimeout)
         self.init(endpoints: [node.directory.endpoint], options: options, node: node)
     }
 
@@ -102,7 +102,7 @@ struct StoreClient: Sendable {
     /// Imports complete rows with their ids, timestamps and sources. A memory with the same title is replaced and
     /// archived.
     func importRows(_ export: JSONValue) async throws -> Importer.Report {
-        try await node?.reach(until: .now + Self.startTimeout)
+        try await node?.ensureRunning(until: .now + Self.startTimeout)
         return try await Importer(endpoints, onConflict: "replace", options: options).run(export: export)
     }
 
@@ -129,7 +129,7 @@ struct StoreClient: Sendable {
     private func response(to request: ClientRequest) async throws -> HTTPResponse {
         do { return try await client.send(request).response } catch {
             guard let node, !Task.isCancelled else { throw error }
-            try await node.reach(until: .now + Self.startTimeout)
+            try await node.ensureRunning(until: .now + Self.startTimeout)
             return try await client.send(request).response
         }
     }

@@ -22,9 +22,9 @@ public struct ServerEntry: Sendable {
     static let name = "mneme"
     /// Path variables that are copied into the entry. Clients drop most variables, and without these an agent would use
     /// a different store or model than the user's shell.
-    private static let passedOn = ["XDG_DATA_HOME", "XDG_CACHE_HOME", "MNEME_MODEL_DIR"]
+    private static let pathVariables = ["XDG_DATA_HOME", "XDG_CACHE_HOME", "MNEME_MODEL_DIR"]
     /// Variables that are also copied into the entry, but are not paths.
-    private static let choices = ["MNEME_MODEL", "MNEME_RERANK"]
+    private static let optionVariables = ["MNEME_MODEL", "MNEME_RERANK"]
 
     var command: String
     public var arguments = ["mcp"]
@@ -39,8 +39,8 @@ public struct ServerEntry: Sendable {
         }
         command = link ?? executable
         self.environment = environment.filter {
-            Self.passedOn.contains($0.key)
-                ? $0.value.hasPrefix("/") : Self.choices.contains($0.key) && !$0.value.isEmpty
+            Self.pathVariables.contains($0.key)
+                ? $0.value.hasPrefix("/") : Self.optionVariables.contains($0.key) && !$0.value.isEmpty
         }
     }
 

@@ -22,7 +22,7 @@ public struct ClientFile {
         let after = try edited(before, entry)
         guard before != after else { return nil }
         let lines = [before, after].map { String(decoding: $0, as: UTF8.self).split(whereSeparator: \.isNewline) }
-        return lines[1].difference(from: lines[0]).sorted { $0.place < $1.place }.map { change in
+        return lines[1].difference(from: lines[0]).sorted { $0.sortKey < $1.sortKey }.map { change in
             switch change {
             case .remove(_, let line, _): "- " + line.prefix(600)
             case .insert(_, let line, _): "+ " + line.prefix(600)
@@ -34,7 +34,7 @@ public struct ClientFile {
     /// changed it while the user was being prompted.
     public func write(setting entry: ServerEntry?) throws(ToolError) {
         let bytes = try edited(read(), entry)
-        try ForeignHome.check(creating: path)
+        try HomeOwnershipCheck.check(creating: path)
         var status = stat()
         let exists = lstat(path, &status) == 0
         if exists, access(path, W_OK) != 0 { throw ToolError("write \(path)", errno: errno) }
@@ -78,8 +78,9 @@ public struct ClientFile {
         let lineEnd = content.contains(0x0d) ? "\r\n" : "\n"
         do throws(ToolError) {
             guard !bytes.contains(0) else { throw ToolError("it is not UTF-8") }
-            if client == .codex { return try byteOrderMark + ServerTables(bytes, lineEnd: lineEnd).setting(entry) }
-            let servers = ServerObjects(bytes, section: client == .vscode ? "servers" : "mcpServers", lineEnd: lineEnd)
+            if client == .codex { return try byteOrderMark + TOMLConfigEditor(bytes, lineEnd: lineEnd).setting(entry) }
+            let servers = JSONConfigEditor(
+                bytes, section: client == .vscode ? "servers" : "mcpServers", lineEnd: lineEnd)
             return try byteOrderMark + servers.setting(entry)
         } catch {
             throw ToolError("\(path) was not changed: \(error)")
@@ -89,7 +90,7 @@ public struct ClientFile {
 
 extension CollectionDifference.Change {
     /// Sorts removed lines before added lines.
-    fileprivate var place: (Int, Int) {
+    fileprivate var sortKey: (Int, Int) {
         switch self {
         case .remove(let offset, _, _): (0, offset)
         case .insert(let offset, _, _): (1, offset)

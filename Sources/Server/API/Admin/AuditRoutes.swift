@@ -6,7 +6,7 @@ import Operations
 /// The routes for the audit log and for signers, the public keys with which agents sign their writes.
 enum AuditRoutes {
     static let all = [
-        Route("GET", "/api/v2/audit", .audit, audit, terms: .consistency),
+        Route("GET", "/api/v2/audit", .audit, audit, optionHeaders: .consistency),
         Route("GET", "/api/v2/signers", .read, signers),
         Route("POST", "/api/v2/signers", .write, register),
         Route("GET", "/api/v2/signers/{name}", .read, signer),
@@ -14,7 +14,7 @@ enum AuditRoutes {
     ]
 
     private static func audit(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.understood(query: ["agent_id", "key", "id", "namespace", "since", "until", "before", "limit"])
+        _ = try call.strictFields(query: ["agent_id", "key", "id", "namespace", "since", "until", "before", "limit"])
         var auditQuery = AuditQuery()
         let query = call.query
         auditQuery.agentID = try query.text("agent_id")
@@ -29,10 +29,10 @@ enum AuditRoutes {
         auditQuery.limit = try query.unsigned("limit") ?? auditQuery.limit
         let page = try await call.operations.audit(auditQuery, call.caller)
         let fields: JSONValue = [
-            "count": .count(page.value.rows.count), "forgotten_through_index": .number(page.value.forgottenIndex),
+            "count": .count(page.value.rows.count), "forgotten_through_index": .number(page.value.trimmedIndex),
             "next": .nullable(page.value.next.map { String($0) }),
         ]
-        return try await call.answer(
+        return try await call.response(
             fields, lists: ["changes": ListMember(page.value.rows) { document($0.change, $0.credential) }],
             at: page.stamp)
     }
@@ -54,29 +54,29 @@ enum AuditRoutes {
 
     private static func signers(_ call: RouteCall) async throws -> APIResponse {
         let found = try await call.operations.signers(call.caller)
-        return try await call.answer(
+        return try await call.response(
             ["count": .count(found.value.count)], lists: ["signers": ListMember(found.value) { document($0) }],
             at: found.stamp)
     }
 
     private static func signer(_ call: RouteCall) async throws -> APIResponse {
         let found = try await call.operations.signer(call.parameter, call.caller)
-        return found.answer(200, document(found.value))
+        return found.response(200, document(found.value))
     }
 
     private static func register(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.understood(body: ["agent_id", "label", "public_key"], needsBody: true)
+        let fields = try call.strictFields(body: ["agent_id", "label", "public_key"], needsBody: true)
         guard let key = [UInt8](hexadecimal: try fields.requiredText("public_key"), count: Ed25519.keyBytes) else {
-            throw APIFailure.bad("public_key must be the 32 bytes of an Ed25519 key, as 64 hexadecimal digits")
+            throw APIFailure.badRequest("public_key must be the 32 bytes of an Ed25519 key, as 64 hexadecimal digits")
         }
         let name = try await call.operations.registerSigner(
             agent: fields.optionalText("agent_id"), label: fields.optionalText("label"), publicKey: key, call.caller)
-        return name.answer(201, ["name": .string(name.value), "public_key": .string(hexadecimal(key))])
+        return name.response(201, ["name": .string(name.value), "public_key": .string(hexadecimal(key))])
     }
 
     private static func revoke(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.understood()
-        return try await call.operations.revokeSigner(call.parameter, call.caller).answer(
+        _ = try call.strictFields()
+        return try await call.operations.revokeSigner(call.parameter, call.caller).response(
             200, ["name": .string(call.parameter), "revoked": true])
     }
 

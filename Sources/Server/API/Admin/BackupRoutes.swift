@@ -17,7 +17,7 @@ enum BackupRoutes {
         response.stream = { body in
             var offset = 0
             while offset < copy.manifest.stateBytes {
-                let chunk = try await call.operations.piece(of: copy, atBytes: offset, call.caller)
+                let chunk = try await call.operations.chunk(of: copy, atBytes: offset, call.caller)
                 try await body.write(chunk)
                 offset += chunk.count
             }

@@ -14,13 +14,13 @@ struct ClusterBody {
 
     private let object: JSONObject
     /// The object's JSON path for error messages: empty at the root, or for example `add[0].` when nested.
-    private let place: String
+    private let pathPrefix: String
     private var known: Set<String> = []
 
     /// - Parameter isRequired: If false, a missing body is treated as an empty object.
     init(_ request: APIRequest, isRequired: Bool) throws(APIFailure) {
         let bytesMax = APIRequest.bodyBytesMax
-        place = ""
+        pathPrefix = ""
         guard isRequired || !request.body.isEmpty || request.bodyExceedsLimit else {
             object = JSONObject()
             return
@@ -30,25 +30,26 @@ struct ClusterBody {
         }
         let value: JSONValue
         do throws(JSONError) { value = try JSONValue.parse(WrittenText.utf8(request.body)) } catch {
-            throw .bad("the body is not valid JSON: \(error.description)")
+            throw .badRequest("the body is not valid JSON: \(error.description)")
         }
         guard case .object(let object) = value else {
-            throw .bad("the body must be a JSON object (got \(value.kindName))")
+            throw .badRequest("the body must be a JSON object (got \(value.kindName))")
         }
         self.object = object
     }
 
-    private init(_ object: JSONObject, place: String) {
+    private init(_ object: JSONObject, pathPrefix: String) {
         self.object = object
-        self.place = place
+        self.pathPrefix = pathPrefix
     }
 
     /// Checks that the body has no fields other than those read so far.
     /// - Throws: A 400 failure that names the first unknown field.
-    func finish() throws(APIFailure) {
+    func rejectUnknownFields() throws(APIFailure) {
         for member in object.members where !known.contains(member.key) {
             let fields = known.sorted().joined(separator: ", ")
-            throw .bad("\(place)\(Validation.shortened(member.key)): unknown field; valid fields: \(fields)")
+            throw .badRequest(
+                "\(pathPrefix)\(Validation.shortened(member.key)): unknown field; valid fields: \(fields)")
         }
     }
 
@@ -56,67 +57,72 @@ struct ClusterBody {
 
     mutating func id(_ key: String) throws(APIFailure) -> UInt64? {
         guard let value = present(key) else { return nil }
-        return try Self.id(value, "\(place)\(key)")
+        return try Self.id(value, "\(pathPrefix)\(key)")
     }
 
     mutating func ids(_ key: String) throws(APIFailure) -> [UInt64] {
         var ids: [UInt64] = []
-        for (index, value) in try array(key).enumerated() { ids.append(try Self.id(value, "\(place)\(key)[\(index)]")) }
+        for (index, value) in try array(key).enumerated() {
+            ids.append(try Self.id(value, "\(pathPrefix)\(key)[\(index)]"))
+        }
         return ids
     }
 
     mutating func objects(_ key: String) throws(APIFailure) -> [ClusterBody] {
         var bodies: [ClusterBody] = []
         for (index, value) in try array(key).enumerated() {
-            let path = "\(place)\(key)[\(index)]"
+            let path = "\(pathPrefix)\(key)[\(index)]"
             guard case .object(let object) = value else {
-                throw .bad("\(path): must be an object (got \(value.kindName))")
+                throw .badRequest("\(path): must be an object (got \(value.kindName))")
             }
-            bodies.append(ClusterBody(object, place: path + "."))
+            bodies.append(ClusterBody(object, pathPrefix: path + "."))
         }
         return bodies
     }
 
     /// Reads a required host:port address, which the other nodes will connect to.
     mutating func address(_ key: String) throws(APIFailure) -> String {
-        guard let value = present(key) else { throw .bad("\(place)\(key): is missing; it must be host:port") }
+        guard let value = present(key) else {
+            throw .badRequest("\(pathPrefix)\(key): is missing; it must be host:port")
+        }
         guard case .string(let text) = value else {
-            throw .bad("\(place)\(key): must be host:port as a string (got \(value.kindName))")
+            throw .badRequest("\(pathPrefix)\(key): must be host:port as a string (got \(value.kindName))")
         }
         do throws(PeerAddressError) {
             let address = try PeerAddress(parsing: text)
             return "\(address)"
         } catch {
-            throw .bad("\(place)\(key): \(error)")
+            throw .badRequest("\(pathPrefix)\(key): \(error)")
         }
     }
 
     mutating func priority(_ key: String) throws(APIFailure) -> UInt8? {
         guard let value = present(key) else { return nil }
-        return try Self.priority(value, "\(place)\(key)")
+        return try Self.priority(value, "\(pathPrefix)\(key)")
     }
 
     /// Reads an object that maps node ids to priorities.
     mutating func priorities(_ key: String) throws(APIFailure) -> [MembershipPlan.Priority] {
         guard let value = present(key) else { return [] }
         guard case .object(let object) = value else {
-            throw .bad("\(place)\(key): must be an object that maps node ids to priorities (got \(value.kindName))")
+            throw .badRequest(
+                "\(pathPrefix)\(key): must be an object that maps node ids to priorities (got \(value.kindName))")
         }
         var result: [MembershipPlan.Priority] = []
         for member in object.members {
-            let path = "\(place)\(key).\(Validation.shortened(member.key))"
+            let path = "\(pathPrefix)\(key).\(Validation.shortened(member.key))"
             guard let id = UInt64(member.key), (1...Self.idMax).contains(id) else {
-                throw .bad("\(path): the key must be a node id from 1 to \(Self.idMax)")
+                throw .badRequest("\(path): the key must be a node id from 1 to \(Self.idMax)")
             }
             result.append(MembershipPlan.Priority(id: id, priority: try Self.priority(member.value, path)))
         }
-        return try Self.bounded(result, "\(place)\(key)").sorted { $0.id < $1.id }
+        return try Self.bounded(result, "\(pathPrefix)\(key)").sorted { $0.id < $1.id }
     }
 
     mutating func flag(_ key: String) throws(APIFailure) -> Bool {
         guard let value = present(key) else { return false }
         guard case .bool(let flag) = value else {
-            throw .bad("\(place)\(key): must be true or false (got \(value.kindName))")
+            throw .badRequest("\(pathPrefix)\(key): must be true or false (got \(value.kindName))")
         }
         return flag
     }
@@ -125,9 +131,9 @@ struct ClusterBody {
     mutating func waitMilliseconds(default fallback: Int) throws(APIFailure) -> Int {
         guard let value = present("wait_ms") else { return fallback }
         guard let number = Self.unsigned(value), number <= Self.waitMillisecondsMax else {
-            throw .bad(
+            throw .badRequest(
                 """
-                \(place)wait_ms: must be a whole number from 0 to \(Self.waitMillisecondsMax) (got \
+                \(pathPrefix)wait_ms: must be a whole number from 0 to \(Self.waitMillisecondsMax) (got \
                 \(Self.shown(value)))
                 """
             )
@@ -138,7 +144,7 @@ struct ClusterBody {
     static func pathID(_ text: String) throws(APIFailure) -> UInt64 {
         let isNumber = text.utf8.allSatisfy { $0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }
         guard isNumber, let id = UInt64(text), (1...idMax).contains(id) else {
-            throw .bad("id: must be a node id from 1 to \(idMax) (got '\(Validation.shortened(text))')")
+            throw .badRequest("id: must be a node id from 1 to \(idMax) (got '\(Validation.shortened(text))')")
         }
         return id
     }
@@ -155,28 +161,28 @@ struct ClusterBody {
     private mutating func array(_ key: String) throws(APIFailure) -> [JSONValue] {
         guard let value = present(key) else { return [] }
         guard case .array(let values) = value else {
-            throw .bad("\(place)\(key): must be an array (got \(value.kindName))")
+            throw .badRequest("\(pathPrefix)\(key): must be an array (got \(value.kindName))")
         }
-        return try Self.bounded(values, "\(place)\(key)")
+        return try Self.bounded(values, "\(pathPrefix)\(key)")
     }
 
     private static func bounded<Element>(_ values: [Element], _ path: String) throws(APIFailure) -> [Element] {
         guard values.count <= MembershipPlan.membersMax else {
-            throw .bad("\(path): \(values.count) items, the limit is \(MembershipPlan.membersMax)")
+            throw .badRequest("\(path): \(values.count) items, the limit is \(MembershipPlan.membersMax)")
         }
         return values
     }
 
     private static func id(_ value: JSONValue, _ path: String) throws(APIFailure) -> UInt64 {
         guard let id = unsigned(value), (1...idMax).contains(id) else {
-            throw .bad("\(path): must be a node id from 1 to \(idMax) (got \(shown(value)))")
+            throw .badRequest("\(path): must be a node id from 1 to \(idMax) (got \(shown(value)))")
         }
         return id
     }
 
     private static func priority(_ value: JSONValue, _ path: String) throws(APIFailure) -> UInt8 {
         guard let number = unsigned(value), let priority = UInt8(exactly: number) else {
-            throw .bad("\(path): must be a whole number from 0 to 255 (got \(shown(value)))")
+            throw .badRequest("\(path): must be a whole number from 0 to 255 (got \(shown(value)))")
         }
         return priority
     }

@@ -8,25 +8,25 @@ import Operations
 enum KeyRoutes {
     static let all = [
         Route("GET", "/cluster/v1/keys", .admin, list),
-        Route("POST", "/cluster/v1/keys", .admin, create, terms: .idempotency),
-        Route("DELETE", "/cluster/v1/keys/{id}", .admin, revoke, terms: .idempotency),
-        Route("POST", "/cluster/v1/keys/{id}/rotate", .admin, rotate, terms: .idempotency),
-        Route("PUT", "/cluster/v1/access", .admin, require, terms: .idempotency),
-        Route("GET", "/api/v2/whoami", .open, whoAmI, terms: .consistency),
+        Route("POST", "/cluster/v1/keys", .admin, create, optionHeaders: .idempotency),
+        Route("DELETE", "/cluster/v1/keys/{id}", .admin, revoke, optionHeaders: .idempotency),
+        Route("POST", "/cluster/v1/keys/{id}/rotate", .admin, rotate, optionHeaders: .idempotency),
+        Route("PUT", "/cluster/v1/access", .admin, require, optionHeaders: .idempotency),
+        Route("GET", "/api/v2/whoami", .open, whoAmI, optionHeaders: .consistency),
     ]
 
     private static let inputFields = ["secret_sha256", "certificate_sha256", "certificate_name", "ttl_secs"]
 
     private static func list(_ call: RouteCall) async throws -> APIResponse {
         let keys = try await call.operations.keys(call.caller)
-        return try await call.answer(
-            ["count": .count(keys.count), "mode": .string("\(call.operations.doorStanding.mode)")],
+        return try await call.response(
+            ["count": .count(keys.count), "mode": .string("\(call.operations.authStatus.mode)")],
             lists: ["keys": ListMember(keys) { document($0, call) }], at: nil)
     }
 
     private static func create(_ call: RouteCall) async throws -> APIResponse {
         let known = ["agent_id", "grants", "gradually", "requests_per_second", "bytes_per_second", "waiting_requests"]
-        let fields = try call.understood(body: known + inputFields, needsBody: true, refusesNull: true)
+        let fields = try call.strictFields(body: known + inputFields, needsBody: true, refusesNull: true)
         var limits = AccessKey.Limits()
         limits.requestsPerSecond = try fields.optionalUnsigned("requests_per_second") ?? 0
         limits.bytesPerSecond = try fields.optionalUnsigned("bytes_per_second") ?? 0
@@ -35,26 +35,26 @@ enum KeyRoutes {
         let made = try await call.operations.createKey(
             for: fields.requiredText("agent_id"), grants: grants, limits: limits, input(fields),
             isGradual: fields.optionalBool("gradually") ?? false, isRelayed: call.request.isRelayed, call.caller)
-        return answer(made, call)
+        return response(made, call)
     }
 
     private static func rotate(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.understood(body: inputFields + ["grace_secs"], refusesNull: true)
+        let fields = try call.strictFields(body: inputFields + ["grace_secs"], refusesNull: true)
         let made = try await call.operations.rotateKey(
             id: call.parameter, input(fields), graceSeconds: fields.optionalInteger64("grace_secs") ?? 0, call.caller)
-        return answer(made, call)
+        return response(made, call)
     }
 
     private static func revoke(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.understood()
-        return try await call.operations.revokeKey(id: call.parameter, call.caller).answer(
+        _ = try call.strictFields()
+        return try await call.operations.revokeKey(id: call.parameter, call.caller).response(
             200, ["id": .string(call.parameter), "revoked": true])
     }
 
     private static func require(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.understood(body: ["required"], needsBody: true)
+        let fields = try call.strictFields(body: ["required"], needsBody: true)
         guard let isRequired = try fields.optionalBool("required") else { throw fields.missing("required") }
-        return try await call.operations.requireKeys(isRequired, call.caller).answer(
+        return try await call.operations.requireKeys(isRequired, call.caller).response(
             200, ["required": .bool(isRequired)])
     }
 
@@ -69,12 +69,12 @@ enum KeyRoutes {
         guard value.objectValue?.count == 2, let names = value["may"]?.arrayValue,
             let pattern = value["in"]?.stringValue
         else {
-            throw APIFailure.bad(#"a grant must have the form {"may": ["write"], "in": "ops/**"}"#)
+            throw APIFailure.badRequest(#"a grant must have the form {"may": ["write"], "in": "ops/**"}"#)
         }
         var grant = Grant([], in: WrittenText.trimmed(pattern))
         for name in names {
             guard let role = Access.roles.first(where: { $0.key == name.stringValue }) else {
-                throw APIFailure.bad(
+                throw APIFailure.badRequest(
                     """
                     unknown role \(Validation.shortened(name.text)); valid roles: \
                     \(Access.all.names.joined(separator: ", "))
@@ -88,26 +88,26 @@ enum KeyRoutes {
 
     private static func input(_ fields: BodyFields) throws -> KeyInput {
         var input = KeyInput()
-        input.lifeSeconds = try fields.optionalInteger64("ttl_secs")
-        let kinds: [AccessKey.Proof] = [.secret, .certificate, .subject]
+        input.ttlSeconds = try fields.optionalInteger64("ttl_secs")
+        let kinds: [AccessKey.Kind] = [.secret, .certificate, .subject]
         for (name, kind) in zip(inputFields, kinds) {
             guard let text = try fields.optionalText(name) else { continue }
             guard input.proof == nil else {
-                throw APIFailure.bad("a key has only one secret or certificate, so \(name) cannot also be given")
+                throw APIFailure.badRequest("a key has only one secret or certificate, so \(name) cannot also be given")
             }
             guard !text.isEmpty,
                 let hash = kind == .subject ? AccessKey.hash(subject: text) : [UInt8](hexadecimal: text, count: 32)
             else {
-                throw APIFailure.bad("\(name) must be \(kind == .subject ? "a name" : "64 hexadecimal digits")")
+                throw APIFailure.badRequest("\(name) must be \(kind == .subject ? "a name" : "64 hexadecimal digits")")
             }
             input.proof = (kind, hash)
         }
         return input
     }
 
-    private static func answer(_ made: Stamped<NewKey>, _ call: RouteCall) -> APIResponse {
-        let body = document(made.value.key, call).adding("mode", .string("\(call.operations.doorStanding.mode)"))
-        return made.answer(201, body.adding("secret", made.value.secret.map(JSONValue.string)))
+    private static func response(_ made: Stamped<NewKey>, _ call: RouteCall) -> APIResponse {
+        let body = document(made.value.key, call).adding("mode", .string("\(call.operations.authStatus.mode)"))
+        return made.response(201, body.adding("secret", made.value.secret.map(JSONValue.string)))
     }
 
     private static func document(_ key: AccessKey, _ call: RouteCall) -> JSONValue {
@@ -116,10 +116,10 @@ enum KeyRoutes {
         object["bytes_per_second"] = .count(key.limits.bytesPerSecond)
         object["created_at"] = .string(Timestamp.text(nanoseconds: key.createdNanoseconds))
         object["expires_at"] = .nullable(
-            key.endNanoseconds == .max ? nil : Timestamp.text(nanoseconds: key.endNanoseconds))
+            key.expiryNanoseconds == .max ? nil : Timestamp.text(nanoseconds: key.expiryNanoseconds))
         object["grants"] = .array(key.grants.map { ["in": .string($0.pattern), "may": .strings($0.roles.names)] })
         object["id"] = .string(key.id.description)
-        object["proof"] = .string("\(key.proof)")
+        object["proof"] = .string("\(key.kind)")
         object["requests_per_second"] = .count(key.limits.requestsPerSecond)
         object["state"] = .string(call.operations.state(of: key))
         object["waiting_requests"] = .count(key.limits.waitingRequests)
@@ -127,7 +127,7 @@ enum KeyRoutes {
     }
 }
 
-extension DoorStanding {
+extension AuthStatus {
     var json: JSONValue {
         let callers = keyless.map { caller -> JSONValue in
             [
@@ -137,7 +137,7 @@ extension DoorStanding {
             ]
         }
         return [
-            "mode": .string("\(mode)"), "warning": .nullable(isExposed ? DoorOptions.warning : nil),
+            "mode": .string("\(mode)"), "warning": .nullable(isExposed ? AuthOptions.warning : nil),
             "without_key": .array(callers),
         ]
     }
@@ -148,7 +148,7 @@ extension DoorStanding {
             text.sample("mneme_keys_" + name, value)
         }
         add("limited_total", .counter, limitedCount, "Requests rejected for exceeding a limit of their key.")
-        add("open_to_network", .gauge, isExposed ? 1 : 0, "1 while \(DoorOptions.warning).")
+        add("open_to_network", .gauge, isExposed ? 1 : 0, "1 while \(AuthOptions.warning).")
         add("refused_total", .counter, refusalCount, "Requests rejected because they had no valid key.")
         add("required", .gauge, mode == .required ? 1 : 0, "1 when this node requires authentication.")
     }

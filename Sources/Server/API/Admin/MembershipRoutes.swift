@@ -42,7 +42,7 @@ enum MembershipRoutes {
         var plan = MembershipPlan()
         for var item in try body.objects("add") {
             plan.add.append(try addition(&item))
-            try item.finish()
+            try item.rejectUnknownFields()
         }
         plan.remove = try body.ids("remove")
         plan.promote = try body.ids("promote")
@@ -53,7 +53,7 @@ enum MembershipRoutes {
     private static func transfer(_ call: RouteCall) async throws -> APIResponse {
         var body = try ClusterBody(call.request, isRequired: false)
         let (target, wait) = try (body.id("to"), body.waitMilliseconds(default: transferWaitMilliseconds))
-        try body.finish()
+        try body.rejectUnknownFields()
         let outcome = try await call.operations.transferLeadership(to: target, waitMilliseconds: wait, call.caller)
         return APIResponse(
             200,
@@ -68,7 +68,7 @@ enum MembershipRoutes {
     ) async throws -> APIResponse {
         var body = rest
         let wait = try body.waitMilliseconds(default: changeWaitMilliseconds)
-        try body.finish()
+        try body.rejectUnknownFields()
         let outcome = try await call.operations.change(plan, waitMilliseconds: wait, call.caller)
         var result = JSONObject()
         if plan.add.count == 1, let id = outcome.addedIDs.first { result["id"] = .number(id) }

@@ -5,17 +5,17 @@ import Operations
 
 /// The route that changes the cluster's embedding model, and the `model` field of the node status.
 enum ModelRoutes {
-    static let all = [Route("PUT", "/cluster/v1/model", .admin, use, terms: .idempotency)]
+    static let all = [Route("PUT", "/cluster/v1/model", .admin, use, optionHeaders: .idempotency)]
 
     private static func use(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.understood(body: ["name", "force"], needsBody: true)
+        let fields = try call.strictFields(body: ["name", "force"], needsBody: true)
         let found = try await call.operations.useModel(
             fields.requiredText("name"), isForced: fields.optionalBool("force") ?? false, call.caller)
         let change = found.value
-        return found.answer(
-            change.isUnderWay ? 202 : 200,
+        return found.response(
+            change.isInProgress ? 202 : 200,
             [
-                "model": .string(change.tag), "state": change.isUnderWay ? "under way" : "done",
+                "model": .string(change.tag), "state": change.isInProgress ? "under way" : "done",
                 "warning": .nullable(change.warning),
             ])
     }

@@ -11,8 +11,8 @@ enum NodeRoutes {
         Route("GET", "/cluster/v1/metrics", .monitor, ownMetrics),
         Route("GET", "/cluster/v1/digests", .admin, digests),
         Route("GET", "/cluster/v1/digests/{table}", .admin, rowDigests),
-        Route("GET", "/cluster/v1/webhooks", .admin, webhooks, terms: .consistency),
-        Route("POST", "/cluster/v1/webhooks/{id}/resend", .admin, resend, terms: .consistency),
+        Route("GET", "/cluster/v1/webhooks", .admin, webhooks, optionHeaders: .consistency),
+        Route("POST", "/cluster/v1/webhooks/{id}/resend", .admin, resend, optionHeaders: .consistency),
         Route("DELETE", "/cluster/v1/peers", .admin, forgetPeer),
     ]
 
@@ -27,7 +27,7 @@ enum NodeRoutes {
             "commit_index": .number(status.commitIndex), "digest": .string(status.digest),
             "elections": .array(status.leaders.elections.map(\.document)),
             "leader_state": status.leaders.state?.document ?? .null,
-            "federation": federation, "keys": call.operations.doorStanding.json,
+            "federation": federation, "keys": call.operations.authStatus.json,
             "first_index": .number(status.firstIndex), "last_index": .number(status.lastIndex),
             "leader_id": .number(status.leaderID), "log_bytes": .number(status.logBytes),
             "membership": .string(status.membership), "node_id": .number(status.nodeID),
@@ -54,8 +54,8 @@ enum NodeRoutes {
         }
         return [
             "free_bytes": .number(report.freeBytes), "low": .bool(report.isLow), "parts": .object(parts),
-            "problems": .array(report.problems.map(JSONValue.string)), "room_bytes": .number(report.roomBytes),
-            "wanted_bytes": .number(report.wantedBytes),
+            "problems": .array(report.problems.map(JSONValue.string)), "room_bytes": .number(report.capacityBytes),
+            "wanted_bytes": .number(report.minimumFreeBytes),
         ]
     }
 
@@ -84,7 +84,7 @@ enum NodeRoutes {
                 "address": .string(view.peer.address), "copying": .bool(!view.peer.copy.isEmpty),
                 "failures_in_a_row": .number(view.record?.failuresInARow),
                 "last_problem": .nullable(view.record?.lastProblem),
-                "owed_changes": .count(view.owed), "refused_changes": .integer(view.peer.parkedCount),
+                "owed_changes": .count(view.backlogCount), "refused_changes": .integer(view.peer.deadLetterCount),
             ]
         }
         return ["peers": .array(peers), "quorum_writes": .count(federation.quorumWrites)]
@@ -99,7 +99,7 @@ enum NodeRoutes {
     static func metrics(after start: PrometheusText, _ call: RouteCall) async -> APIResponse {
         var text = start
         call.counters.write(to: &text)
-        call.operations.doorStanding.write(to: &text)
+        call.operations.authStatus.write(to: &text)
         write(await call.operations.peerViews(call.caller), to: &text)
         text.append(await call.operations.metricsText(call.caller))
         return APIResponse(
@@ -118,12 +118,12 @@ enum NodeRoutes {
             }
         }
 
-        family("owed_changes", .gauge, "Changes not yet pushed to the peer.") { Int64($0.owed) }
+        family("owed_changes", .gauge, "Changes not yet pushed to the peer.") { Int64($0.backlogCount) }
         family(
             "lag_seconds", .gauge, "Seconds since the peer last acknowledged a push, or 0 if it is up to date.",
             \.lagSeconds)
         family("refused_changes", .gauge, "Changes that the peer rejected. They are retried periodically.") {
-            $0.peer.parkedCount
+            $0.peer.deadLetterCount
         }
         family("failures_total", .counter, "Pushes that failed since this node started.") { view in
             view.record.map { Int64(clamping: $0.failures) }
@@ -139,12 +139,12 @@ enum NodeRoutes {
         let wantsTables = try call.query.bool("tables") ?? false
         let recent = try call.operations.recentDigests(call.caller)
         var lists = ["recent": ListMember(recent) { [.number($0.index), .string(hexadecimal($0.digest))] }]
-        guard wantsTables else { return try await call.answer([:], lists: lists, at: nil) }
+        guard wantsTables else { return try await call.response([:], lists: lists, at: nil) }
         let tables = try await call.operations.tableDigests(call.caller)
         lists["tables"] = ListMember(tables.value) {
             ["digest": .string(hexadecimal($0.digest)), "rows": .integer(Int64($0.rows)), "table": .string($0.table)]
         }
-        return try await call.answer(["applied_index": .number(tables.stamp?.appliedIndex)], lists: lists, at: nil)
+        return try await call.response(["applied_index": .number(tables.stamp?.appliedIndex)], lists: lists, at: nil)
     }
 
     private static func rowDigests(_ call: RouteCall) async throws -> APIResponse {
@@ -152,7 +152,7 @@ enum NodeRoutes {
             of: call.parameter, offset: call.query.unsigned("offset") ?? 0, limit: call.query.unsigned("limit"),
             call.caller)
         let rows = ListMember(found.value) { .strings([$0.key, hexadecimal($0.digest)]) }
-        return try await call.answer(
+        return try await call.response(
             ["applied_index": .number(found.stamp?.appliedIndex)], lists: ["rows": rows], at: nil)
     }
 
@@ -171,29 +171,29 @@ enum NodeRoutes {
                 }
                 writer.value([
                     "id": .string(webhook.subscription.id), "refused": .array(refused),
-                    "told_index": .number(webhook.toldIndex),
+                    "told_index": .number(webhook.deliveredIndex),
                     "url": .string(webhook.subscription.url), "waiting": .count(webhook.waitingCount),
                 ])
             }
         }
-        return try await call.answer(["count": .count(found.value.count)], lists: ["webhooks": rows], at: found.stamp)
+        return try await call.response(["count": .count(found.value.count)], lists: ["webhooks": rows], at: found.stamp)
     }
 
     private static func resend(_ call: RouteCall) async throws -> APIResponse {
         let named = call.request.body.isEmpty ? nil : try call.body().optionalText("delivery")
         let delivery = named.flatMap { Int64($0) }
         if named != nil, delivery == nil {
-            throw APIFailure.bad("delivery must be a number, as sent in the x-mneme-delivery header")
+            throw APIFailure.badRequest("delivery must be a number, as sent in the x-mneme-delivery header")
         }
         let result = try await call.operations.resend(to: call.parameter, delivery: delivery, call.caller)
-        return result.answer(200, ["id": .string(call.parameter), "resent": .count(result.value)])
+        return result.response(200, ["id": .string(call.parameter), "resent": .count(result.value)])
     }
 
     private static func forgetPeer(_ call: RouteCall) async throws -> APIResponse {
         guard let address = try call.query.text("address"), !address.isEmpty else {
-            throw APIFailure.bad("address is required: use the peer's address as shown by /cluster/v1/status")
+            throw APIFailure.badRequest("address is required: use the peer's address as shown by /cluster/v1/status")
         }
         let result = try await call.operations.forgetPeer(address: address, call.caller)
-        return result.answer(200, ["address": .string(address), "forgotten": true])
+        return result.response(200, ["address": .string(address), "forgotten": true])
     }
 }

@@ -15,7 +15,7 @@ enum RegisterRoutes {
         var response = APIResponse(status: 200, body: found.value.value)
         response.headers.fields.reserveCapacity(5)
         response.add("content-type", "application/octet-stream")
-        response.mark(found.stamp)
+        response.addStampHeaders(found.stamp)
         return response.tagged(version: found.value.version)
     }
 
@@ -27,7 +27,7 @@ enum RegisterRoutes {
         let (isSet, version) = result.value
         guard isSet else {
             let text = "version differs: the register " + (version == 0 ? "is absent" : "has version \(version)")
-            let response = result.answer(409, ["error": .string(text), "version": .number(version)])
+            let response = result.response(409, ["error": .string(text), "version": .number(version)])
             return version == 0 ? response : response.tagged(version: version)
         }
         var writer = JSONWriter()
@@ -45,14 +45,14 @@ enum RegisterRoutes {
     private static func registerCondition(_ headers: APIHeaders) throws(APIFailure) -> UInt64? {
         if let value = try headers.single("If-None-Match") {
             guard value == "*", headers["if-match"] == nil else {
-                throw .bad("If-None-Match must be *, and cannot be combined with If-Match")
+                throw .badRequest("If-None-Match must be *, and cannot be combined with If-Match")
             }
             return 0
         }
         switch try VersionCondition.ifMatch(headers) {
         case .none: return nil
         case .exactly(let version): return version
-        case .exists: throw .bad("If-Match: * is not supported for registers; specify a version")
+        case .exists: throw .badRequest("If-Match: * is not supported for registers; specify a version")
         }
     }
 }

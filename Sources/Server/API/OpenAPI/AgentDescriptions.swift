@@ -5,7 +5,8 @@ enum AgentDescriptions {
     private static let level = Shape.choice(GovernancePolicy.Level.allCases.map(\.rawValue)).named("PolicyLevel")
 
     private static let policy = Shape.object([
-        "write": level, "promote?": level, "delete?": level, "attested?": .flag.note("Accept only signed memories."),
+        "write": level, "promote?": level, "delete?": level,
+        "attested?": .flag.described("Accept only signed memories."),
         "approver?": .either(.choice(["human"]), ["agent": .text], ["consensus": .count]),
     ]).named("Policy")
 
@@ -19,7 +20,8 @@ enum AgentDescriptions {
     ]).named("InheritedStandards")
 
     private static let newStandard = Shape.object([
-        "id?": .text.note("The memory to use as the standard. If omitted, a placeholder is created."), "parent?": .text,
+        "id?": .text.described("The memory to use as the standard. If omitted, a placeholder is created."),
+        "parent?": .text,
         "governance?": policy,
     ]).named("NewStandard")
 
@@ -38,31 +40,31 @@ enum AgentDescriptions {
         RouteDescription(
             "GET /api/v1/namespaces", "listNamespaces", "List namespaces; with `namespace`, read its standard",
             query: ["namespace?": .text, "inherit?": .flag],
-            answers: [200: .either(["namespaces": .list(.namespaceCount)], standard, inherited)]),
+            responses: [200: .either(["namespaces": .list(.namespaceCount)], standard, inherited)]),
         RouteDescription(
             "POST /api/v1/namespaces", "setStandardByBody", "Set the standard of the namespace in the body",
-            body: newStandard.adding(["namespace": .text]), answers: [201: standardSet]),
+            body: newStandard.adding(["namespace": .text]), responses: [201: standardSet]),
         RouteDescription(
             "DELETE /api/v1/namespaces", "clearStandardByQuery", "Clear the standard of the namespace in the query",
-            query: ["namespace": .text], answers: [200: cleared]),
+            query: ["namespace": .text], responses: [200: cleared]),
         RouteDescription(
             "POST /api/v1/namespaces/{ns}/standard", "setStandard", "Set the standard and the policy of a namespace",
-            body: newStandard, answers: [201: standardSet]),
+            body: newStandard, responses: [201: standardSet]),
         RouteDescription(
             "GET /api/v1/namespaces/{ns}/standard", "getStandard", "Read the standard of a namespace",
-            query: ["inherit?": .flag.note("Include the standards of its ancestors.")],
-            answers: [200: .either(standard, inherited)]),
+            query: ["inherit?": .flag.described("Include the standards of its ancestors.")],
+            responses: [200: .either(standard, inherited)]),
         RouteDescription(
             "DELETE /api/v1/namespaces/{ns}/standard", "clearStandard", "Clear the standard of a namespace",
-            answers: [200: cleared]),
+            responses: [200: cleared]),
         RouteDescription(
             "GET /api/v1/taxonomy", "getTaxonomy", "Read the namespaces as a tree",
             query: ["prefix?": .text, "depth?": .count, "limit?": .count],
-            answers: [200: ["tree": tree, "total_count": .count, "truncated": .flag]]),
+            responses: [200: ["tree": tree, "total_count": .count, "truncated": .flag]]),
     ]
 
     private static let agent: Shape = [
-        "agent_id": .text, "agent_type": .text.note("`human`, `system` or `ai:NAME`."), "capabilities?": .texts,
+        "agent_id": .text, "agent_type": .text.described("`human`, `system` or `ai:NAME`."), "capabilities?": .texts,
     ]
     private static let known = agent.adding(["registered_at": .time, "last_seen_at": .time]).named("Agent")
     private static let approved: Shape = [
@@ -75,20 +77,20 @@ enum AgentDescriptions {
     static let approvals: [RouteDescription] = [
         RouteDescription(
             "GET /api/v1/agents", "listAgents", "List the registered agents",
-            answers: [200: ["agents": .list(known), "count": .count]]),
+            responses: [200: ["agents": .list(known), "count": .count]]),
         RouteDescription(
             "POST /api/v1/agents", "registerAgent", "Register an agent", body: agent,
-            answers: [201: agent.adding(["id": .text, "registered": .flag])]),
+            responses: [201: agent.adding(["id": .text, "registered": .flag])]),
         RouteDescription(
             "GET /api/v1/pending", "listPending", "List pending and decided approval requests",
             query: ["status?": .pendingStatus, "limit?": .count, "cursor?": .cursor],
-            answers: [200: ["pending": .list(.pendingAction), "count": .count, "next?": .next]]),
+            responses: [200: ["pending": .list(.pendingAction), "count": .count, "next?": .next]]),
         RouteDescription(
             "POST /api/v1/pending/{id}/approve", "approve", "Approve an action, or vote for it",
-            answers: [200: approved, 202: voted]),
+            responses: [200: approved, 202: voted]),
         RouteDescription(
             "POST /api/v1/pending/{id}/reject", "reject", "Reject an action",
-            answers: [200: ["id": .text, "rejected": .flag, "decided_by": .text]]),
+            responses: [200: ["id": .text, "rejected": .flag, "decided_by": .text]]),
     ]
 
     private static let newMessage: Shape = [
@@ -106,9 +108,9 @@ enum AgentDescriptions {
     ]
 
     private static let newSubscription: Shape = [
-        "url?": .text.note("Required unless `namespace` is given."), "namespace?": .text,
-        "events?": .text.note("Comma-separated event names. The default is `*`."),
-        "secret?": .text.note("Used to sign each delivery."),
+        "url?": .text.described("Required unless `namespace` is given."), "namespace?": .text,
+        "events?": .text.described("Comma-separated event names. The default is `*`."),
+        "secret?": .text.described("Used to sign each delivery."),
         "namespace_filter?": .text, "agent_filter?": .text,
     ]
     private static let subscribed: Shape = [
@@ -127,23 +129,23 @@ enum AgentDescriptions {
 
     static let messages: [RouteDescription] = [
         RouteDescription(
-            "POST /api/v1/notify", "notify", "Send a message to an agent", body: newMessage, answers: [201: sent]),
+            "POST /api/v1/notify", "notify", "Send a message to an agent", body: newMessage, responses: [201: sent]),
         RouteDescription(
             "GET /api/v1/inbox", "getInbox", "List an agent's messages",
-            query: ["agent_id?": .text, "unread_only?": .flag, "limit?": .count], answers: [200: inbox]),
+            query: ["agent_id?": .text, "unread_only?": .flag, "limit?": .count], responses: [200: inbox]),
         RouteDescription(
             "POST /api/v1/subscriptions", "subscribe", "Subscribe a webhook", body: newSubscription,
-            answers: [201: subscribed]),
+            responses: [201: subscribed]),
         RouteDescription(
             "GET /api/v1/subscriptions", "listSubscriptions", "List subscriptions", query: ["agent_id?": .text],
-            answers: [200: ["subscriptions": .list(subscription), "count": .count]]),
+            responses: [200: ["subscriptions": .list(subscription), "count": .count]]),
         RouteDescription(
             "DELETE /api/v1/subscriptions", "unsubscribeByQuery", "Delete a subscription by id or namespace",
-            query: ["id?": .text, "namespace?": .text, "agent_id?": .text], answers: [200: removed]),
+            query: ["id?": .text, "namespace?": .text, "agent_id?": .text], responses: [200: removed]),
         RouteDescription(
-            "DELETE /api/v1/subscriptions/{id}", "unsubscribe", "Delete a subscription", answers: [200: removed]),
+            "DELETE /api/v1/subscriptions/{id}", "unsubscribe", "Delete a subscription", responses: [200: removed]),
         RouteDescription(
             "POST /api/v1/session/start", "startSession", "Get the memories and standards for a new session",
-            body: ["namespace?": .text, "limit?": .count, "agent_id?": .text], answers: [200: session]),
+            body: ["namespace?": .text, "limit?": .count, "agent_id?": .text], responses: [200: session]),
     ]
 }

@@ -7,7 +7,7 @@ enum ClusterDescriptions {
     static let member = Shape.object([
         "id": .count, "address": .text, "role": .choice(MemberRole.allCases.map(\.rawValue)), "priority": priority,
         "incarnation": .text.orNull, "replaces?": .count,
-        "match_index": .count.orNull.note("Reported only by the leader."),
+        "match_index": .count.orNull.described("Reported only by the leader."),
         "lag_entries": .count.orNull, "last_contact_ms": .count.orNull,
     ]).named("Member")
 
@@ -17,12 +17,12 @@ enum ClusterDescriptions {
     ]).named("Membership")
 
     private static let wait: Shape = [
-        "wait_ms?": .integer.range(0...Int(ClusterBody.waitMillisecondsMax)).note(
+        "wait_ms?": .integer.range(0...Int(ClusterBody.waitMillisecondsMax)).described(
             "How long to wait for the change to finish.")
     ]
 
     private static let addition = Shape.object([
-        "address": .text.note("The host:port of the node's Raft listener."), "id?": .count, "priority?": priority,
+        "address": .text.described("The host:port of the node's Raft listener."), "id?": .count, "priority?": priority,
         "learner?": .flag, "replaces?": .count,
     ]).named("NewMember")
 
@@ -43,50 +43,51 @@ enum ClusterDescriptions {
     ]).named("Webhook")
 
     private static let condition = Shape.ifMatch.adding([
-        "If-None-Match?": Shape.text.note("`*` sets the register only if it does not exist.")
+        "If-None-Match?": Shape.text.described("`*` sets the register only if it does not exist.")
     ])
 
     static let all: [RouteDescription] = [
-        RouteDescription("GET /cluster/v1/members", "listMembers", "List the members", answers: [200: membership]),
+        RouteDescription("GET /cluster/v1/members", "listMembers", "List the members", responses: [200: membership]),
         RouteDescription(
-            "POST /cluster/v1/members", "addMember", "Add a member", body: addition.adding(wait), answers: outcomes),
+            "POST /cluster/v1/members", "addMember", "Add a member", body: addition.adding(wait), responses: outcomes),
         RouteDescription(
-            "DELETE /cluster/v1/members/{id}", "removeMember", "Remove a member", body: wait, answers: outcomes
+            "DELETE /cluster/v1/members/{id}", "removeMember", "Remove a member", body: wait, responses: outcomes
         ).with(\.needsBody, false),
         RouteDescription(
             "POST /cluster/v1/members/{id}/promote", "promoteMember", "Promote a learner to voter", body: wait,
-            answers: outcomes
+            responses: outcomes
         ).with(\.needsBody, false),
         RouteDescription(
-            "POST /cluster/v1/change", "changeMembers", "Change several members at once", body: plan, answers: outcomes),
+            "POST /cluster/v1/change", "changeMembers", "Change several members at once", body: plan,
+            responses: outcomes),
         RouteDescription(
             "POST /cluster/v1/transfer", "transferLeadership", "Transfer leadership to another node",
             body: wait.adding(["to?": .count]),
-            answers: [200: ["leader_id": .count, "term": .count, "milliseconds": .count]]
+            responses: [200: ["leader_id": .count, "term": .count, "milliseconds": .count]]
         ).with(\.needsBody, false),
         RouteDescription(
-            "GET /cluster/v1/registers/{key}", "getRegister", "Read a register", answers: [200: .bytes]
+            "GET /cluster/v1/registers/{key}", "getRegister", "Read a register", responses: [200: .bytes]
         ).with(\.mediaTypes.response, "application/octet-stream").with(\.isVersioned, true),
         RouteDescription(
             "PUT /cluster/v1/registers/{key}", "setRegister", "Set a register's value (up to 65536 bytes)",
             body: .bytes,
-            answers: [200: ["key": .text, "version": .count], 409: ["error": .text, "version?": .count]]
+            responses: [200: ["key": .text, "version": .count], 409: ["error": .text, "version?": .count]]
         ).with(\.mediaTypes.body, "application/octet-stream").with(\.headers, condition).with(\.isVersioned, true),
         RouteDescription(
             "GET /cluster/v1/backup", "getBackup",
             "Download a point-in-time backup, as a tar archive for mneme restore",
-            answers: [200: .bytes]
+            responses: [200: .bytes]
         ).with(\.mediaTypes.response, "application/octet-stream"),
         RouteDescription(
             "GET /cluster/v1/webhooks", "listWebhooks", "List webhooks with their pending and dead-lettered deliveries",
-            answers: [200: ["webhooks": .list(webhook), "count": .count]]),
+            responses: [200: ["webhooks": .list(webhook), "count": .count]]),
         RouteDescription(
             "POST /cluster/v1/webhooks/{id}/resend", "resendWebhook",
             "Resend one delivery, or all dead-lettered deliveries",
-            body: ["delivery?": .text], answers: [200: ["id": .text, "resent": .count]]
+            body: ["delivery?": .text], responses: [200: ["id": .text, "resent": .count]]
         ).with(\.needsBody, false),
         RouteDescription(
             "DELETE /cluster/v1/peers", "forgetPeer", "Delete the replication offset of a federation peer",
-            query: ["address": .text], answers: [200: ["address": .text, "forgotten": .flag]]),
+            query: ["address": .text], responses: [200: ["address": .text, "forgotten": .flag]]),
     ]
 }

@@ -8,7 +8,7 @@ enum GraphDescriptions {
     private static let step = event.adding(["depth": .count, "path": .text]).named("GraphStep")
 
     private static let walk: Shape = [
-        "source_id": .text, "max_depth?": .count.note("The default is 1."), "limit?": .count,
+        "source_id": .text, "max_depth?": .count.described("The default is 1."), "limit?": .count,
         "allowed_agents?": .texts, "valid_at?": .writtenTime,
     ]
 
@@ -38,39 +38,40 @@ enum GraphDescriptions {
         RouteDescription(
             "POST /api/v1/links", "linkMemories", "Link two memories; the default relation is `related_to`",
             body: Shape.linkKey.adding(["relation?": .relation, "signature?": .signature]),
-            answers: [201: ["linked": .flag, "attested?": .text]]),
+            responses: [201: ["linked": .flag, "attested?": .text]]),
         RouteDescription(
             "DELETE /api/v1/links", "unlinkMemories",
             "Remove a link, or all links from source to target if no relation is given",
-            body: Shape.linkKey.adding(["relation?": .relation]), answers: [200: ["deleted": .flag]]),
+            body: Shape.linkKey.adding(["relation?": .relation]), responses: [200: ["deleted": .flag]]),
         RouteDescription(
             "GET /api/v1/links/{id}", "listLinks", "List the links from and to a memory",
-            answers: [200: ["links": .list(.link)]]),
+            responses: [200: ["links": .list(.link)]]),
         RouteDescription(
             "GET /api/v1/kg/timeline", "getTimeline", "List a memory's outgoing links in chronological order",
             query: ["source_id": .text, "since?": .writtenTime, "until?": .writtenTime, "limit?": .count],
-            answers: [200: ["source_id": .text, "count": .count, "events": .list(event)]]),
+            responses: [200: ["source_id": .text, "count": .count, "events": .list(event)]]),
         RouteDescription(
             "POST /api/v1/kg/invalidate", "invalidateLink", "End a link's validity, by default at the current time",
             body: Shape.linkKey.adding(["valid_until?": .writtenTime]),
-            answers: [200: ended, 404: Shape.linkKey.adding(["found": .flag])]),
+            responses: [200: ended, 404: Shape.linkKey.adding(["found": .flag])]),
         RouteDescription(
-            "POST /api/v1/kg/query", "walkGraph", "Follow the links from a memory", body: walk, answers: [200: walked]),
+            "POST /api/v1/kg/query", "walkGraph", "Follow the links from a memory", body: walk, responses: [200: walked]
+        ),
         RouteDescription(
             "POST /api/v1/entities", "registerEntity", "Register an entity, or add aliases to it", body: newEntity,
-            answers: [200: registered, 201: registered]),
+            responses: [200: registered, 201: registered]),
         RouteDescription(
             "GET /api/v1/entities/by_alias", "findEntity", "Find an entity by an alias",
             query: ["alias": .text, "namespace?": .text],
-            answers: [
+            responses: [
                 200: entity.adding([
                     "found": .flag,
-                    "entities?": Shape.list(entity).note("All matches, if several entities have the alias."),
+                    "entities?": Shape.list(entity).described("All matches, if several entities have the alias."),
                 ])
             ]
         ),
         RouteDescription(
             "GET /api/v1/contradictions", "listContradictions", "List memories that may contradict each other",
-            query: ["topic?": .text, "namespace?": .text, "limit?": .count], answers: [200: contradictions]),
+            query: ["topic?": .text, "namespace?": .text, "limit?": .count], responses: [200: contradictions]),
     ]
 }

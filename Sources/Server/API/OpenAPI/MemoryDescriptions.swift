@@ -9,16 +9,17 @@ enum MemoryDescriptions {
     ]).named("MemoryChange")
 
     private static let creation = change.adding([
-        "title": .text.note("Unique in its namespace, at most \(Validation.titleCharactersMax) characters."),
-        "content": .text.note("At most \(Validation.contentBytesMax) bytes."),
-        "namespace?": .text.note("The default is `global`."), "source?": .choice(Validation.sources),
+        "title": .text.described("Unique in its namespace, at most \(Validation.titleCharactersMax) characters."),
+        "content": .text.described("At most \(Validation.contentBytesMax) bytes."),
+        "namespace?": .text.described("The default is `global`."), "source?": .choice(Validation.sources),
         "ttl_secs?": .integer.range(1...Int(Validation.ttlSecondsMax)), "agent_id?": .text,
         "scope?": .choice(Validation.scopes),
     ]).named("NewMemory")
 
     private static let receipt = Shape.object([
         "id": .text, "tier": .tier, "namespace": .text, "title": .text, "agent_id": .text, "attested?": .text,
-        "potential_contradictions?": .texts.note("The ids of memories with similar titles."), "quorum_acks?": .count,
+        "potential_contradictions?": .texts.described("The ids of memories with similar titles."),
+        "quorum_acks?": .count,
     ]).named("StoreReceipt")
 
     private static let queued = Shape.object([
@@ -27,56 +28,56 @@ enum MemoryDescriptions {
     ]).named("QueuedAction")
 
     private static let filter: Shape = [
-        "namespace?": .text, "tier?": .tier, "limit?": .count.note("The default is \(MemoryRoutes.pageDefault)."),
-        "min_priority?": .integer, "since?": .writtenTime, "until?": .writtenTime, "tags?": .text.note("One tag."),
-        "agent_id?": .text.note("The author."),
+        "namespace?": .text, "tier?": .tier, "limit?": .count.described("The default is \(MemoryRoutes.pageDefault)."),
+        "min_priority?": .integer, "since?": .writtenTime, "until?": .writtenTime, "tags?": .text.described("One tag."),
+        "agent_id?": .text.described("The author."),
     ]
 
     static let memories: [RouteDescription] = [
         RouteDescription(
             "GET /api/v1/memories", "listMemories", "List memories by priority, then newest first",
             query: filter.adding(["offset?": .count, "cursor?": .cursor]),
-            answers: [200: ["memories": .list(.memory), "count": .count, "next?": .next]]),
+            responses: [200: ["memories": .list(.memory), "count": .count, "next?": .next]]),
         RouteDescription(
             "POST /api/v1/memories", "storeMemory", "Store a memory, or merge it into the memory with the same title",
-            body: creation, answers: [201: receipt, 202: queued]
+            body: creation, responses: [201: receipt, 202: queued]
         ).with(\.isVersioned, true),
         RouteDescription(
             "POST /api/v1/memories/bulk", "storeMemories", "Store up to 1000 memories", body: .list(creation),
-            answers: [200: ["created": .count, "errors": .texts]]),
+            responses: [200: ["created": .count, "errors": .texts]]),
         RouteDescription(
             "GET /api/v1/memories/{id}", "getMemory", "Read a memory and its links, by its id or a unique prefix",
-            answers: [200: Shape.memory.adding(["memory": .memory, "links": .list(.link)]).named("MemoryWithLinks")]
+            responses: [200: Shape.memory.adding(["memory": .memory, "links": .list(.link)]).named("MemoryWithLinks")]
         ).with(\.isVersioned, true),
         RouteDescription(
             "PUT /api/v1/memories/{id}", "updateMemory", "Change the given fields of a memory", body: change,
-            answers: [200: .memory, 409: ["error": .text, "current?": .memory]]
+            responses: [200: .memory, 409: ["error": .text, "current?": .memory]]
         ).with(\.headers, .ifMatch).with(\.isVersioned, true),
         RouteDescription(
             "DELETE /api/v1/memories/{id}", "deleteMemory", "Delete a memory",
-            answers: [200: ["deleted": .flag], 202: queued, 409: ["error": .text, "current?": .memory]]
+            responses: [200: ["deleted": .flag], 202: queued, 409: ["error": .text, "current?": .memory]]
         ).with(\.headers, .ifMatch),
         RouteDescription(
             "POST /api/v1/memories/{id}/promote", "promoteMemory", "Move a memory to the long tier",
-            answers: [200: ["id": .text, "promoted": .flag, "tier": .tier], 202: queued]),
+            responses: [200: ["id": .text, "promoted": .flag, "tier": .tier], 202: queued]),
     ]
 
     private static let question: Shape = [
-        "context": .text.note("The query, in free text."), "namespace?": .text,
-        "subtree?": .flag.note("Include the descendants of `namespace`."),
-        "limit?": .count.note("10 by default, at most 50."),
-        "tags?": .text.note("One tag."), "tier?": .tier, "since?": .writtenTime, "until?": .writtenTime,
-        "budget_tokens?": .count.note("The results stop before the first memory that would exceed this budget."),
+        "context": .text.described("The query, in free text."), "namespace?": .text,
+        "subtree?": .flag.described("Include the descendants of `namespace`."),
+        "limit?": .count.described("10 by default, at most 50."),
+        "tags?": .text.described("One tag."), "tier?": .tier, "since?": .writtenTime, "until?": .writtenTime,
+        "budget_tokens?": .count.described("The results stop before the first memory that would exceed this budget."),
         "ranking?": Shape.choice(RecallQuery.Ranking.allCases.map(\.rawValue)).named("Ranking"),
-        "explain?": .flag.note("Include the components of each memory's score."),
-        "touch?": .flag.note("If false, the recall does not count as an access."),
-        "rerank?": .flag.note("Whether to rerank the best candidates. The default depends on the node."),
-        "snippet?": .flag.note("Include the best-matching passage of each memory."),
+        "explain?": .flag.described("Include the components of each memory's score."),
+        "touch?": .flag.described("If false, the recall does not count as an access."),
+        "rerank?": .flag.described("Whether to rerank the best candidates. The default depends on the node."),
+        "snippet?": .flag.described("Include the best-matching passage of each memory."),
     ]
 
     private static let recalled = Shape.object([
         "memories": .list(.scoredMemory), "count": .count,
-        "mode": .text.note("`hybrid` or `keyword`, followed by `+rerank` if reranked."),
+        "mode": .text.described("`hybrid` or `keyword`, followed by `+rerank` if reranked."),
         "tokens_used": .count, "budget_tokens?": .count, "reranked?": .count,
     ]).named("Recalled")
 
@@ -85,27 +86,28 @@ enum MemoryDescriptions {
         "nearest": Shape.object(["id": .text, "namespace": .text, "title": .text, "similarity": .number]).orNull,
     ]
 
-    static let finding: [RouteDescription] = [
+    static let search: [RouteDescription] = [
         RouteDescription(
             "GET /api/v1/search", "searchMemories", "Find the memories that contain all given words",
             query: Shape.object(["q": .text]).adding(filter),
-            answers: [200: ["results": .list(.memory), "memories": .list(.memory), "count": .count, "query": .text]]),
+            responses: [200: ["results": .list(.memory), "memories": .list(.memory), "count": .count, "query": .text]]),
         RouteDescription(
             "GET /api/v1/recall", "recall", "Rank memories by relevance to a query", query: question,
-            answers: [200: recalled]),
+            responses: [200: recalled]),
         RouteDescription(
             "POST /api/v1/recall", "recallByBody", "Recall with a request body, for long queries or several tags",
-            body: question.adding(["tags?": .texts.note("A memory must have all of these tags.")]).named("Question"),
-            answers: [200: recalled]),
+            body: question.adding(["tags?": .texts.described("A memory must have all of these tags.")]).named(
+                "Question"),
+            responses: [200: recalled]),
         RouteDescription(
             "POST /api/v1/check_duplicate", "checkDuplicate",
             "Find the most similar memory; requires an embedding model",
             body: ["title": .text, "content": .text, "namespace?": .text, "threshold?": .number],
-            answers: [200: duplicate]),
+            responses: [200: duplicate]),
     ]
 
     private static let archived = Shape.memory.adding([
-        "tags": .text.note("A JSON array, as text."), "archived_at": .time, "archive_reason": .text,
+        "tags": .text.described("A JSON array, as text."), "archived_at": .time, "archive_reason": .text,
         "last_accessed_at": .time.orNull, "expires_at": .time.orNull,
     ]).named("ArchivedMemory")
 
@@ -122,33 +124,35 @@ enum MemoryDescriptions {
         RouteDescription(
             "POST /api/v1/forget", "forgetMemories", "Remove all memories that meet every given condition",
             body: ["namespace?": .text, "pattern?": .text, "tier?": .tier, "tags?": .texts, "dry_run?": .dryRun],
-            answers: [200: removal(counting: "deleted")]),
+            responses: [200: removal(counting: "deleted")]),
         RouteDescription(
             "POST /api/v1/consolidate", "consolidateMemories", "Replace several memories with a summary",
             body: [
                 "ids": .texts, "title": .text, "summary": .text, "namespace?": .text, "tier?": .tier,
                 "agent_id?": .text,
-            ], answers: [201: ["id": .text, "consolidated": .count]]),
+            ], responses: [201: ["id": .text, "consolidated": .count]]),
         RouteDescription(
             "POST /api/v1/gc", "collectExpired", "Remove expired memories", query: ["dry_run?": .dryRun],
-            answers: [200: ["expired_deleted": .count, "dry_run?": .flag, "would_delete?": .count, "deferred?": .text]]),
+            responses: [
+                200: ["expired_deleted": .count, "dry_run?": .flag, "would_delete?": .count, "deferred?": .text]
+            ]),
         RouteDescription(
             "GET /api/v1/archive", "listArchive", "List archived memories",
             query: ["namespace?": .text, "limit?": .count, "offset?": .count, "cursor?": .cursor],
-            answers: [200: ["archived": .list(archived), "count": .count, "next?": .next]]),
+            responses: [200: ["archived": .list(archived), "count": .count, "next?": .next]]),
         RouteDescription(
             "POST /api/v1/archive", "archiveMemories", "Move memories to the archive",
-            body: ["ids": .texts, "reason?": .text, "dry_run?": .dryRun], answers: [200: archiving]),
+            body: ["ids": .texts, "reason?": .text, "dry_run?": .dryRun], responses: [200: archiving]),
         RouteDescription(
             "DELETE /api/v1/archive", "purgeArchive",
             "Permanently delete archived memories; all of them if no filter is given",
             query: ["older_than_days?": .count, "namespace?": .text, "dry_run?": .dryRun],
-            answers: [200: removal(counting: "purged")]),
+            responses: [200: removal(counting: "purged")]),
         RouteDescription(
             "POST /api/v1/archive/{id}/restore", "restoreMemory", "Restore a memory from the archive",
-            answers: [200: ["id": .text, "restored": .flag]]),
+            responses: [200: ["id": .text, "restored": .flag]]),
         RouteDescription(
             "GET /api/v1/archive/stats", "getArchiveStats", "Count archived memories",
-            answers: [200: ["archived_total": .count, "by_namespace": .list(.namespaceCount)]]),
+            responses: [200: ["archived_total": .count, "by_namespace": .list(.namespaceCount)]]),
     ]
 }

@@ -59,7 +59,7 @@ enum NodeDescriptions {
         "node_id": .count, "cluster_id": .text, "role": .text, "membership": .text, "term": .count,
         "leader_id": .count.orNull, "commit_index": .count, "applied_index": .count, "first_index": .count,
         "last_index": .count, "digest": .text, "log_bytes": .count, "uptime_ms": .count,
-        "peers": .list(ClusterDescriptions.member), "keys": KeyDescriptions.standing, "storage": storage.orNull,
+        "peers": .list(ClusterDescriptions.member), "keys": KeyDescriptions.authStatus, "storage": storage.orNull,
         "vectors": vectors.orNull, "tls": tls.orNull, "elections": .list(election), "leader_state": leaderState.orNull,
         "version?": .text, "cluster_identity?": .text.orNull, "model?": model,
         "clock": ["error_ms": .integer, "disputed": .flag, "agreed_seconds_ago": .count.orNull],
@@ -67,7 +67,7 @@ enum NodeDescriptions {
     ]).named("NodeStatus")
 
     private static let digests: Shape = [
-        "recent": Shape.list(.list(.either(.count, .text))).note("Pairs of a log index and a digest."),
+        "recent": Shape.list(.list(.either(.count, .text))).described("Pairs of a log index and a digest."),
         "applied_index?": .count, "tables?": .list(["table": .text, "rows": .count, "digest": .text]),
     ]
 
@@ -79,38 +79,41 @@ enum NodeDescriptions {
     ]
 
     private static func metrics(_ path: String, _ name: String, _ summary: String) -> RouteDescription {
-        RouteDescription("GET \(path)", name, summary, answers: [200: .text]).with(\.mediaTypes.response, "text/plain")
+        RouteDescription("GET \(path)", name, summary, responses: [200: .text]).with(
+            \.mediaTypes.response, "text/plain")
     }
 
     static let all: [RouteDescription] = [
         RouteDescription(
             "GET /api/v1/health", "getHealth", "Check this node's health; needs no key and no leader",
-            answers: [200: health, 503: health]),
+            responses: [200: health, 503: health]),
         RouteDescription(
             "GET /api/v1/capabilities", "getCapabilities", "Read this node's features and models",
-            answers: [200: capabilities]),
-        RouteDescription("GET /api/v1/stats", "getStats", "Count memories and links", answers: [200: stats]),
+            responses: [200: capabilities]),
+        RouteDescription("GET /api/v1/stats", "getStats", "Count memories and links", responses: [200: stats]),
         metrics("/metrics", "getMetrics", "Read all metrics, as Prometheus text"),
         metrics("/api/v1/metrics", "getMetricsV1", "The same as /metrics"),
         metrics("/cluster/v1/metrics", "getNodeMetrics", "Read the metrics without the v0.6.3 families"),
         RouteDescription(
             "GET /cluster/v1/status", "getStatus", "Read this node's status; needs no leader",
-            answers: [200: status]),
+            responses: [200: status]),
         RouteDescription(
             "PUT /cluster/v1/model", "useModel", "Change the cluster's embedding model",
-            body: ["name": .text, "force?": .flag.note("Proceed even if some members lack the model's files.")],
-            answers: [200: modelChange, 202: modelChange]),
+            body: ["name": .text, "force?": .flag.described("Proceed even if some members lack the model's files.")],
+            responses: [200: modelChange, 202: modelChange]),
         RouteDescription(
             "GET /cluster/v1/digests", "getDigests", "Read the digests used to compare replicas",
-            query: ["tables?": .flag], answers: [200: digests]),
+            query: ["tables?": .flag], responses: [200: digests]),
         RouteDescription(
             "GET /cluster/v1/digests/{table}", "getRowDigests", "Read the digest of each row of a table",
             query: ["offset?": .count, "limit?": .count],
-            answers: [200: ["applied_index": .count, "rows": Shape.list(.texts).note("Pairs of a key and a digest.")]]),
-        RouteDescription("GET /api/v2/openapi.json", "getOpenAPI", "Read this document", answers: [200: .anyObject]),
+            responses: [
+                200: ["applied_index": .count, "rows": Shape.list(.texts).described("Pairs of a key and a digest.")]
+            ]),
+        RouteDescription("GET /api/v2/openapi.json", "getOpenAPI", "Read this document", responses: [200: .anyObject]),
         RouteDescription(
             "POST /mcp", "callMCP",
             "Send one MCP message; a notification gets 202, and `subscriptions/listen` gets an event stream",
-            query: ["profile?": .choice(["core", "full"]), "tier?": .text], body: call, answers: [200: reply]),
+            query: ["profile?": .choice(["core", "full"]), "tier?": .text], body: call, responses: [200: reply]),
     ]
 }

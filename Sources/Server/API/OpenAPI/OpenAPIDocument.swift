@@ -20,8 +20,8 @@ enum OpenAPIDocument {
         var shapes = [failure]
         for route in routes {
             let found = described.first { $0.route.label == route.label }
-            let description = found?.route ?? RouteDescription(route.label, route.label, "Undescribed", answers: [:])
-            shapes += [description.query, description.body ?? .anything] + description.answers.values
+            let description = found?.route ?? RouteDescription(route.label, route.label, "Undescribed", responses: [:])
+            shapes += [description.query, description.body ?? .anything] + description.responses.values
             paths[route.pattern] = (paths[route.pattern] ?? [:]).adding(
                 route.method.lowercased(), operation(route, description).adding("tags", found.map { [.string($0.tag)] })
             )
@@ -29,8 +29,9 @@ enum OpenAPIDocument {
         let schemas = shapes.reduce(into: [String: JSONValue]()) { $0.merge($1.definitions) { first, _ in first } }
         let shared = commonHeaders.members.map { ($0.name, parameter($0, in: "header")) }
         let components: JSONValue = [
-            "parameters": .object(JSONObject(shared + position.members.map { ($0.name, parameter($0, in: "query")) })),
-            "headers": answerHeaders, "responses": ["Failure": failureResponse],
+            "parameters": .object(
+                JSONObject(shared + commonQuery.members.map { ($0.name, parameter($0, in: "query")) })),
+            "headers": responseHeaders, "responses": ["Failure": failureResponse],
             "schemas": .object(JSONObject(schemas.map { ($0.key, $0.value) })), "securitySchemes": securitySchemes,
         ]
         return [
@@ -53,12 +54,12 @@ enum OpenAPIDocument {
             ]
         }
         var responses = JSONObject([("default", reference("responses/Failure"))])
-        for (status, shape) in description.answers {
+        for (status, shape) in description.responses {
             var headers: JSONValue = ["X-Mneme-Applied-Index": reference("headers/AppliedIndex")]
             if description.isVersioned, status != 202 { headers = headers.adding("ETag", reference("headers/ETag")) }
             responses[String(status)] = [
                 "content": content(shape, as: status < 300 ? description.mediaTypes.response : "application/json"),
-                "description": .string(meanings[status] ?? "OK"), "headers": headers,
+                "description": .string(statusDescriptions[status] ?? "OK"), "headers": headers,
             ]
         }
         object["responses"] = .object(responses)
@@ -70,7 +71,7 @@ enum OpenAPIDocument {
             parameter((String(segment.dropFirst().dropLast()), true, .text), in: "path")
         }
         var shared: [String] =
-            switch route.terms {
+            switch route.optionHeaders {
             case .consistency: ["X-Consistency", "X-Max-Staleness-Ms"]
             case .idempotency: ["Idempotency-Key"]
             case .ignored: []
@@ -105,22 +106,22 @@ enum OpenAPIDocument {
         headers `traceparent` and `tracestate`. Future versions may add fields to responses.
         """
 
-    private static let meanings = [
+    private static let statusDescriptions = [
         200: "OK", 201: "Created", 202: "Accepted, but not finished yet", 404: "Not found", 409: "Conflict",
         503: "Service unavailable",
     ]
 
     private static let commonHeaders: Shape = [
-        "Idempotency-Key?": .text.note(
+        "Idempotency-Key?": .text.described(
             "1 to 128 visible ASCII characters. A retry with the same key returns the original outcome."),
-        "X-Agent-Id?": .text.note("The calling agent. With a key, it must be the key's agent."),
-        "X-Consistency?": Shape.choice(["linearizable", "lease", "stale"]).note("The default is linearizable."),
-        "X-Max-Staleness-Ms?": .count.note("With `stale`: the response includes every write older than this."),
+        "X-Agent-Id?": .text.described("The calling agent. With a key, it must be the key's agent."),
+        "X-Consistency?": Shape.choice(["linearizable", "lease", "stale"]).described("The default is linearizable."),
+        "X-Max-Staleness-Ms?": .count.described("With `stale`: the response includes every write older than this."),
     ]
 
-    private static let position: Shape = ["as_agent?": .position]
+    private static let commonQuery: Shape = ["as_agent?": .viewingNamespace]
 
-    private static let answerHeaders: JSONValue = [
+    private static let responseHeaders: JSONValue = [
         "AppliedIndex": [
             "description": "The log index of the write, or of the last entry that the read saw.",
             "schema": Shape.count.json,

@@ -15,7 +15,7 @@ struct RouteDescription: Sendable {
     var body: Shape?
     var needsBody = true
     /// The response schemas by status code. Errors in the standard envelope are omitted.
-    var answers: [Int: Shape]
+    var responses: [Int: Shape]
     /// The media types of the request body and of responses with a status below 300.
     var mediaTypes = (body: "application/json", response: "application/json")
     /// Whether a successful response has an `ETag` header.
@@ -23,14 +23,14 @@ struct RouteDescription: Sendable {
 
     init(
         _ label: String, _ name: String, _ summary: String, query: Shape = [:], body: Shape? = nil,
-        answers: [Int: Shape]
+        responses: [Int: Shape]
     ) {
         self.label = label
         self.name = name
         self.summary = summary
         self.query = query
         self.body = body
-        self.answers = answers
+        self.responses = responses
     }
 
     func with<Value>(_ part: WritableKeyPath<RouteDescription, Value>, _ value: Value) -> RouteDescription {
@@ -41,7 +41,7 @@ struct RouteDescription: Sendable {
 
     /// All descriptions, grouped by OpenAPI tag in display order.
     static let groups: KeyValuePairs<String, [RouteDescription]> = [
-        "memories": MemoryDescriptions.memories, "recall": MemoryDescriptions.finding,
+        "memories": MemoryDescriptions.memories, "recall": MemoryDescriptions.search,
         "lifecycle": MemoryDescriptions.lifecycle, "graph": GraphDescriptions.all,
         "namespaces": AgentDescriptions.namespaces, "approvals": AgentDescriptions.approvals,
         "messages": AgentDescriptions.messages, "transfer": TransferDescriptions.all,

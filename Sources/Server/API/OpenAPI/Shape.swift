@@ -85,7 +85,7 @@ struct Shape: Sendable, ExpressibleByDictionaryLiteral {
         return with("type", [type, "null"])
     }
 
-    func note(_ text: String) -> Shape { with("description", .string(text)) }
+    func described(_ text: String) -> Shape { with("description", .string(text)) }
     func range(_ bounds: ClosedRange<Int>) -> Shape {
         with("minimum", .count(bounds.lowerBound)).with("maximum", .count(bounds.upperBound))
     }

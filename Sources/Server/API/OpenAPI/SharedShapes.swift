@@ -6,28 +6,33 @@ extension Shape {
     static let relation = Shape.choice(Validation.relations).named("Relation")
     static let priority = Shape.integer.range(1...10)
     static let confidence = Shape.number.range(0...1)
-    static let position = Shape.text.note("The viewing namespace. The request sees only memories visible from it.")
-    static let writtenTime = Shape.text.note(
+    static let viewingNamespace = Shape.text.described(
+        "The viewing namespace. The request sees only memories visible from it.")
+    static let writtenTime = Shape.text.described(
         "RFC 3339, a date, or seconds since 1970. A time without an offset is UTC.")
-    static let cursor = Shape.text.note(
+    static let cursor = Shape.text.described(
         "Empty for the first page, then the previous page's `next`. Cannot be combined with `offset`.")
-    static let next = Shape.text.orNull.note("Present if `cursor` was sent; null on the last page.")
-    static let dryRun = Shape.flag.note("Report what would change without changing anything.")
-    static let ifMatch: Shape = ["If-Match?": .text.note("An ETag. The request is refused if the version differs.")]
+    static let next = Shape.text.orNull.described("Present if `cursor` was sent; null on the last page.")
+    static let dryRun = Shape.flag.described("Report what would change without changing anything.")
+    static let ifMatch: Shape = [
+        "If-Match?": .text.described("An ETag. The request is refused if the version differs.")
+    ]
 
     static let failureMembers: Shape = [
         "error": .text, "outcome?": .choice(["unknown"]), "committed?": .flag, "detail?": .text, "got?": .count,
         "needed?": .count, "reason?": .text,
     ]
 
-    static let signature = object(["key": .text.note("The name of a signer."), "value": .text.note("Ed25519, in hex.")])
-        .named("Signature")
+    static let signature = object([
+        "key": .text.described("The name of a signer."), "value": .text.described("Ed25519, in hex."),
+    ])
+    .named("Signature")
 
     static let memory = object([
         "id": .text, "tier": .tier, "namespace": .text, "title": .text, "content": .text, "tags": .texts,
         "priority": .integer, "confidence": .number, "source": .text, "access_count": .integer, "created_at": .time,
         "updated_at": .time, "last_accessed_at?": .time, "expires_at?": .time, "metadata": .anyObject,
-        "attested?": .text.note("The signer whose signature was verified."),
+        "attested?": .text.described("The signer whose signature was verified."),
     ]).named("Memory")
 
     private static let scoreParts = object([

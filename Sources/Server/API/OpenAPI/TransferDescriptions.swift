@@ -23,7 +23,8 @@ enum TransferDescriptions {
 
     private static let imported = Shape.object([
         "imported": .count, "links": .count, "errors": .texts,
-        "merged": Shape.map(.text).note("Maps the id of each merged row to the id of the memory with the same title."),
+        "merged": Shape.map(.text).described(
+            "Maps the id of each merged row to the id of the memory with the same title."),
         "created?": .count, "replaced?": .count, "skipped?": .count, "unchanged?": .count, "notes?": .texts,
     ]).named("ImportReport")
 
@@ -53,19 +54,19 @@ enum TransferDescriptions {
 
     static let all: [RouteDescription] = [
         RouteDescription(
-            "GET /api/v1/export", "exportAll", "Export a point-in-time snapshot of all data", answers: [200: export]),
+            "GET /api/v1/export", "exportAll", "Export a point-in-time snapshot of all data", responses: [200: export]),
         RouteDescription(
             "POST /api/v1/import", "importExport", "Import an export of up to \(ImportBatch.memoriesMax) memories",
-            query: conflict, body: export, answers: [200: imported]),
+            query: conflict, body: export, responses: [200: imported]),
         RouteDescription(
             "POST /cluster/v1/import", "importRows", "Import the rows of a v0.6.3 database, skipping invalid ones",
-            query: conflict, body: export, answers: [200: imported]),
+            query: conflict, body: export, responses: [200: imported]),
         RouteDescription(
             "POST /api/v1/sync/push", "pushChanges", "Receive changes from a federated store", body: push,
-            answers: [200: pushed]),
+            responses: [200: pushed]),
         RouteDescription(
             "GET /api/v1/sync/since", "listChanged", "List the memories that changed after a time",
             query: ["since?": .writtenTime, "after_id?": .text, "limit?": .count, "peer?": .text],
-            answers: [200: changed]),
+            responses: [200: changed]),
     ]
 }

@@ -14,7 +14,7 @@ enum ApprovalRoutes {
 
     private static func agents(_ call: RouteCall) async throws -> APIResponse {
         let found = try await call.operations.agents(call.caller)
-        return try await call.answer(
+        return try await call.response(
             ["count": .count(found.value.count)], lists: ["agents": ListMember(found.value) { $0.json }],
             at: found.stamp)
     }
@@ -25,7 +25,7 @@ enum ApprovalRoutes {
         let capabilities = try fields.texts("capabilities")
         let result = try await call.operations.registerAgent(
             id: agent, type: type, capabilities: capabilities, call.caller)
-        return result.answer(
+        return result.response(
             201,
             [
                 "agent_id": .string(agent), "agent_type": .string(type), "capabilities": .strings(capabilities),
@@ -38,7 +38,7 @@ enum ApprovalRoutes {
         let page = try await call.operations.pending(
             status: call.query.text("status"), limit: call.query.unsigned("limit"), before: cursor??.pendingPosition(),
             call.caller)
-        return try await call.answer(
+        return try await call.response(
             page.value.fields(hasCursor: cursor != nil, PageCursor.init),
             lists: ["pending": ListMember(page.value.rows) { $0.pendingAction($1) }], at: page.stamp)
     }
@@ -47,14 +47,14 @@ enum ApprovalRoutes {
         let result = try await call.operations.approve(id: call.parameter, call.caller)
         switch result.value {
         case .executed(let memoryID, let decider):
-            return result.answer(
+            return result.response(
                 200,
                 [
                     "approved": true, "decided_by": .string(decider), "executed": true, "id": .string(call.parameter),
                     "memory_id": .nullable(memoryID),
                 ])
         case .voted(let votes, let quorum):
-            return result.answer(
+            return result.response(
                 202,
                 [
                     "approved": false, "id": .string(call.parameter), "quorum": .count(quorum),
@@ -65,7 +65,7 @@ enum ApprovalRoutes {
 
     private static func reject(_ call: RouteCall) async throws -> APIResponse {
         let result = try await call.operations.reject(id: call.parameter, call.caller)
-        return result.answer(
+        return result.response(
             200, ["decided_by": .string(result.value), "id": .string(call.parameter), "rejected": true])
     }
 }

@@ -21,28 +21,28 @@ enum GraphRoutes {
     private static func link(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.body()
         let key = try fields.linkKey(relationDefault: relationDefault)
-        let (signature, body): (MemorySignature?, JSONValue) = (try .sent(fields.value("signature")), ["linked": true])
+        let (signature, body): (MemorySignature?, JSONValue) = (try .parse(fields.value("signature")), ["linked": true])
         let result = try await call.operations.link(key, signature: signature, call.caller(fields))
-        return result.answer(201, body.adding("attested", signature.map { .string($0.signer) }))
+        return result.response(201, body.adding("attested", signature.map { .string($0.signer) }))
     }
 
     private static func unlink(_ call: RouteCall) async throws -> APIResponse {
         // Accept the extra fields of a link as it was read, such as `created_at`, because clients may send it back as
         // is.
-        let fields = try call.understood(
+        let fields = try call.strictFields(
             body: ["source_id", "target_id", "relation", "created_at", "attested", "signature"], needsBody: true)
         if fields.value("relation")?.isNull == true {
-            throw APIFailure.bad("relation must not be null: specify one, or omit it to remove all relations")
+            throw APIFailure.badRequest("relation must not be null: specify one, or omit it to remove all relations")
         }
         let key = try fields.linkKey(relationDefault: relationDefault)
         let result = try await call.operations.unlink(
             key, takesEveryRelation: fields.present("relation") == nil, call.caller(fields))
-        return result.answer(200, ["deleted": .bool(result.value > 0)])
+        return result.response(200, ["deleted": .bool(result.value > 0)])
     }
 
     private static func links(_ call: RouteCall) async throws -> APIResponse {
         let found = try await call.operations.links(of: call.parameter, call.caller)
-        return try await call.answer(
+        return try await call.response(
             [:], lists: ["links": ListMember(.loaded(found.value)) { $0.link($1) }], at: found.stamp)
     }
 
@@ -52,20 +52,22 @@ enum GraphRoutes {
         let events = try await call.operations.timeline(
             of: source, since: query.time("since"), until: query.time("until", isEnd: true),
             limit: query.unsigned("limit"), call.caller)
-        return try await call.answer(
+        return try await call.response(
             ["count": .count(events.value.count), "source_id": .string(source)],
             lists: ["events": ListMember(events.value) { $0.eventJSON }], at: events.stamp)
     }
 
     private static func invalidate(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.body()
-        if try call.isDryRun(fields) { throw APIFailure.bad("this route does not support dry_run; nothing was done") }
+        if try call.isDryRun(fields) {
+            throw APIFailure.badRequest("this route does not support dry_run; nothing was done")
+        }
         let key = try fields.linkKey()
         let result = try await call.operations.invalidate(
             key, until: fields.time("valid_until", isEnd: true), call.caller(fields))
         let body = json(key).adding("found", .bool(result.value != nil))
-        guard let (end, previous) = result.value else { return result.answer(404, body) }
-        return result.answer(
+        guard let (end, previous) = result.value else { return result.response(404, body) }
+        return result.response(
             200, body.adding("previous_valid_until", .nullable(previous)).adding("valid_until", .string(end)))
     }
 
@@ -77,7 +79,7 @@ enum GraphRoutes {
         query.allowedAgents = try fields.optionalTexts("allowed_agents")
         query.validAt = try fields.time("valid_at")
         let steps = try await call.operations.walk(query, call.caller(fields))
-        return try await call.answer(
+        return try await call.response(
             [
                 "count": .count(steps.value.count), "max_depth": .count(query.depthMax),
                 "source_id": .string(query.sourceID),
@@ -96,7 +98,7 @@ enum GraphRoutes {
             metadata: fields.value("metadata")?.objectValue ?? JSONObject(),
             call.caller(fields).claiming(fields.optionalText("agent_id")))
         let (id, isNew, aliases) = result.value
-        return result.answer(
+        return result.response(
             isNew ? 201 : 200,
             [
                 "aliases": .strings(aliases), "canonical_name": .string(name), "created": .bool(isNew),
@@ -107,7 +109,7 @@ enum GraphRoutes {
     private static func entity(_ call: RouteCall) async throws -> APIResponse {
         let found = try await call.operations.entities(
             alias: call.query.requiredText("alias"), namespace: call.query.text("namespace"), call.caller)
-        return found.answer(200, found.value.json)
+        return found.response(200, found.value.json)
     }
 
     private static func contradictions(_ call: RouteCall) async throws -> APIResponse {
@@ -119,7 +121,7 @@ enum GraphRoutes {
         }
         let isTruncated =
             found.value.memories.continuation != nil || found.value.pairs.count >= MemoryOperations.pairsMax
-        return try await call.answer(
+        return try await call.response(
             isTruncated ? ["truncated": true] : [:],
             lists: ["links": pairs, "memories": ListMember(found.value.memories.rows)], at: found.stamp)
     }

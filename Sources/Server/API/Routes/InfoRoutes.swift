@@ -45,7 +45,7 @@ enum InfoRoutes {
             "expiring_soon": .count(stats.expiringSoon),
             "links_count": .count(stats.linksCount), "total": .count(stats.total),
         ]
-        return try await call.answer(
+        return try await call.response(
             fields, lists: ["by_namespace": ListMember(stats.byNamespace) { $0.json }], at: found.stamp)
     }
 }

@@ -26,18 +26,19 @@ enum MemoryRoutes {
             until: query.time("until", isEnd: true), tag: query.text("tags"), agentID: query.text("agent_id"),
             after: cursor??.memoryPosition())
         let page = try await call.operations.list(list, call.caller)
-        return try await call.answer(
+        return try await call.response(
             page.value.fields(hasCursor: cursor != nil, PageCursor.init),
             lists: ["memories": ListMember(page.value.rows)], at: page.stamp)
     }
 
     private static func create(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.body()
-        let (input, agentID) = try creation(fields)
+        let (input, agentID) = try createInput(fields)
         let result = try await call.operations.store(input, call.caller(fields).claiming(agentID))
         switch result.value {
         case .waitsForApproval(let pendingID, _):
-            return result.answer(202, waiting(.store, pendingID, nil).adding("namespace", .string(input.namespace)))
+            return result.response(
+                202, pendingJSON(.store, pendingID, nil).adding("namespace", .string(input.namespace)))
         case .done(let stored):
             if stored.similarIDs == nil { call.counters.countSimilarTitlesFailure() }
             return APIResponse(201, json: json(stored, input), at: result.stamp).tagged(version: stored.version)
@@ -51,9 +52,9 @@ enum MemoryRoutes {
         guard let elements = body.arrayValue else {
             throw APIFailure.shape(BodyFields.mismatch(body, expected: "a sequence"))
         }
-        let inputs = try elements.enumerated().map { try creation(BodyFields($1, place: "[\($0)]")).input }
+        let inputs = try elements.enumerated().map { try createInput(BodyFields($1, location: "[\($0)]")).input }
         let result = try await call.operations.storeAll(inputs, call.caller)
-        return result.answer(200, ["created": .count(result.value.created), "errors": .strings(result.value.errors)])
+        return result.response(200, ["created": .count(result.value.created), "errors": .strings(result.value.errors)])
     }
 
     private static func show(_ call: RouteCall) async throws -> APIResponse {
@@ -61,7 +62,7 @@ enum MemoryRoutes {
         let (memory, links) = found.value
         // The memory's fields are repeated at the top level, next to `memory` and `links`, because v0.6.3 SDKs read
         // them there.
-        return try await call.answer(weightBytes: 2 * memory.weightBytes + links.weightBytes, at: found.stamp) {
+        return try await call.response(weightBytes: 2 * memory.estimatedBytes + links.estimatedBytes, at: found.stamp) {
             writer in
             writer.memory(memory) { writer in
                 writer.key("links")
@@ -85,7 +86,7 @@ enum MemoryRoutes {
         input.priority = try fields.optionalInteger32("priority")
         input.confidence = try fields.optionalDouble("confidence")
         input.expiresAt = try fields.storedTime("expires_at")
-        input.signature = try MemorySignature.sent(fields.value("signature"))
+        input.signature = try MemorySignature.parse(fields.value("signature"))
         input.metadata = fields.present("metadata")
         let version = try VersionCondition.ifMatch(call.request.headers).expectedVersion
         let result = try await call.operations.update(
@@ -94,24 +95,24 @@ enum MemoryRoutes {
     }
 
     private static func delete(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.understood(query: ["agent_id"], body: ["agent_id"])
+        let fields = try call.strictFields(query: ["agent_id"], body: ["agent_id"])
         let version = try VersionCondition.ifMatch(call.request.headers).expectedVersion
         let result = try await call.operations.delete(id: call.parameter, expectedVersion: version, call.caller(fields))
         switch result.value {
-        case .done: return result.answer(200, ["deleted": true])
-        case .waitsForApproval(let pendingID, let id): return result.answer(202, waiting(.delete, pendingID, id))
+        case .done: return result.response(200, ["deleted": true])
+        case .waitsForApproval(let pendingID, let id): return result.response(202, pendingJSON(.delete, pendingID, id))
         }
     }
 
     private static func promote(_ call: RouteCall) async throws -> APIResponse {
         let result = try await call.operations.promote(id: call.parameter, call.caller)
         switch result.value {
-        case .done(let id): return result.answer(200, ["id": .string(id), "promoted": true, "tier": "long"])
-        case .waitsForApproval(let pendingID, let id): return result.answer(202, waiting(.promote, pendingID, id))
+        case .done(let id): return result.response(200, ["id": .string(id), "promoted": true, "tier": "long"])
+        case .waitsForApproval(let pendingID, let id): return result.response(202, pendingJSON(.promote, pendingID, id))
         }
     }
 
-    private static func creation(_ fields: BodyFields) throws -> (input: CreateInput, agentID: String?) {
+    private static func createInput(_ fields: BodyFields) throws -> (input: CreateInput, agentID: String?) {
         var input = CreateInput()
         input.tier = try fields.tier("tier", default: input.tier)
         input.namespace = try fields.text("namespace", default: input.namespace)
@@ -126,7 +127,7 @@ enum MemoryRoutes {
         input.metadata = fields.present("metadata") ?? input.metadata
         let agentID = try fields.optionalText("agent_id")
         input.scope = try fields.optionalText("scope")
-        input.signature = try MemorySignature.sent(fields.value("signature"))
+        input.signature = try MemorySignature.parse(fields.value("signature"))
         return (input, agentID)
     }
 
@@ -160,7 +161,7 @@ enum MemoryRoutes {
         return writer.bytes
     }
 
-    private static func waiting(_ action: ActionKind, _ pendingID: String, _ memoryID: String?) -> JSONValue {
+    private static func pendingJSON(_ action: ActionKind, _ pendingID: String, _ memoryID: String?) -> JSONValue {
         let body: JSONValue = [
             "action": .string(action.name), "pending_id": .string(pendingID), "reason": "governance requires approval",
             "status": "pending",

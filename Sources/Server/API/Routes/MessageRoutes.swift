@@ -7,7 +7,7 @@ import Operations
 /// its SDKs.
 enum MessageRoutes {
     static let all = [
-        Route("POST", "/api/v1/notify", .notify, notify, terms: .idempotency),
+        Route("POST", "/api/v1/notify", .notify, notify, optionHeaders: .idempotency),
         Route("GET", "/api/v1/inbox", .read, inbox),
         Route("POST", "/api/v1/subscriptions", .write, subscribe),
         Route("DELETE", "/api/v1/subscriptions", .write, unsubscribe),
@@ -15,7 +15,7 @@ enum MessageRoutes {
         Route("POST", "/api/v1/session/start", .read, startSession),
     ]
     /// A route that the v0.6.3 SDKs call, although the v0.6.3 server does not have it.
-    static let ofSDKs = [Route("DELETE", "/api/v1/subscriptions/{id}", .write, unsubscribe)]
+    static let sdkOnly = [Route("DELETE", "/api/v1/subscriptions/{id}", .write, unsubscribe)]
 
     private static func notify(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.body()
@@ -26,15 +26,15 @@ enum MessageRoutes {
         let priority = try fields.optionalInteger64("priority") ?? 5
         let (tierName, caller) = try (fields.text("tier", default: Tier.mid.name), claimant(fields, call))
         // v0.6.3 validates the target first.
-        if let problem = Validation.agentID(target) { throw APIFailure.bad(problem) }
-        guard let payload else { throw APIFailure.bad("payload or content is required") }
+        if let problem = Validation.agentID(target) { throw APIFailure.badRequest(problem) }
+        guard let payload else { throw APIFailure.badRequest("payload or content is required") }
         guard let tier = Tier(name: tierName) else {
-            throw APIFailure.bad("invalid tier: \(Validation.shortened(tierName))")
+            throw APIFailure.badRequest("invalid tier: \(Validation.shortened(tierName))")
         }
         let result = try await call.operations.notify(
             target, title: title, payload: payload, priority: Int(priority), tier: tier, caller)
         let sent = result.value
-        return result.answer(
+        return result.response(
             201,
             [
                 "delivered_at": .string(sent.deliveredAt), "from": .string(sent.sender), "id": .string(sent.id),
@@ -48,7 +48,7 @@ enum MessageRoutes {
         let found = try await call.operations.inbox(
             isUnreadOnly: isUnreadOnly, limit: call.query.unsigned("limit"), caller)
         let (owner, namespace, page) = found.value
-        return try await call.answer(
+        return try await call.response(
             [
                 "agent_id": .string(owner), "count": .count(page.count), "namespace": .string(namespace),
                 "unread_only": .bool(isUnreadOnly),
@@ -69,7 +69,8 @@ enum MessageRoutes {
         var lists = ["memories": ListMember(.loaded(start.memories)) { $0.memory($1, score: 0) }]
         if start.standards.count == 1 { body = body.adding("standard", .object(start.standards[0].jsonObject)) }
         if start.standards.count > 1 { lists["standards"] = ListMember(.loaded(start.standards)) }
-        return try await call.answer(body.adding("agent_id", agent.map { .string($0) }), lists: lists, at: result.stamp)
+        return try await call.response(
+            body.adding("agent_id", agent.map { .string($0) }), lists: lists, at: result.stamp)
     }
 
     private static func subscribe(_ call: RouteCall) async throws -> APIResponse {
@@ -94,20 +95,20 @@ enum MessageRoutes {
             "created_by": .string(made.createdBy), "events": events, "id": .string(made.id),
             "namespace_filter": .nullable(made.namespaceFilter), "url": .string(made.url),
         ]
-        return result.answer(201, body.adding("namespace", made.namespaceFilter.map { .string($0) }))
+        return result.response(201, body.adding("namespace", made.namespaceFilter.map { .string($0) }))
     }
 
     private static func unsubscribe(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.understood(query: ["id", "namespace", "agent_id"])
+        _ = try call.strictFields(query: ["id", "namespace", "agent_id"])
         let id = call.parameter.isEmpty ? try call.query.text("id") : call.parameter
         let result = try await call.operations.unsubscribe(
             id: id, namespace: call.query.text("namespace"), call.caller.claiming(call.query.text("agent_id")))
-        return result.answer(200, ["id": .string(result.value ?? id ?? ""), "removed": .bool(result.value != nil)])
+        return result.response(200, ["id": .string(result.value ?? id ?? ""), "removed": .bool(result.value != nil)])
     }
 
     private static func subscriptions(_ call: RouteCall) async throws -> APIResponse {
         let found = try await call.operations.subscriptions(owner: call.query.text("agent_id"), call.caller)
-        return try await call.answer(
+        return try await call.response(
             ["count": .count(found.value.count)], lists: ["subscriptions": ListMember(found.value) { $0.json }],
             at: found.stamp)
     }

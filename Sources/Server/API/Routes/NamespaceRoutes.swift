@@ -19,7 +19,8 @@ enum NamespaceRoutes {
         let (namespace, inherits) = try (call.query.text("namespace"), call.query.bool("inherit"))
         if let namespace { return try await standard(of: namespace, inherits: inherits, call) }
         let counts = try await call.operations.namespaces(call.caller)
-        return try await call.answer([:], lists: ["namespaces": ListMember(counts.value) { $0.json }], at: counts.stamp)
+        return try await call.response(
+            [:], lists: ["namespaces": ListMember(counts.value) { $0.json }], at: counts.stamp)
     }
 
     private static func showStandard(_ call: RouteCall) async throws -> APIResponse {
@@ -29,11 +30,11 @@ enum NamespaceRoutes {
     private static func standard(of namespace: String, inherits: Bool?, _ call: RouteCall) async throws -> APIResponse {
         guard inherits == true else {
             let found = try await call.operations.standard(of: namespace, call.caller)
-            return found.answer(200, found.value?.json ?? ["namespace": .string(namespace), "standard_id": .null])
+            return found.response(200, found.value?.json ?? ["namespace": .string(namespace), "standard_id": .null])
         }
         let found = try await call.operations.inheritedStandards(of: namespace, call.caller)
         let (chain, standards) = found.value
-        return found.answer(
+        return found.response(
             200,
             [
                 "chain": .strings(chain), "count": .count(standards.count), "namespace": .string(namespace),
@@ -45,23 +46,23 @@ enum NamespaceRoutes {
         let fields = try call.body()
         let input = try StandardInput(fields)
         guard let namespace = call.parameter.isEmpty ? input.namespace : WrittenText.trimmed(call.parameter) else {
-            throw APIFailure.bad("namespace is required")
+            throw APIFailure.badRequest("namespace is required")
         }
         let result = try await call.operations.setStandard(
             of: namespace, memoryID: input.id, parent: input.parent, governance: input.governance, call.claimant(fields)
         )
         let body: JSONValue = ["namespace": .string(namespace), "set": true, "standard_id": .string(result.value)]
-        return result.answer(
+        return result.response(
             201, body.adding("parent", input.parent.map { .string($0) }).adding("governance", input.governance))
     }
 
     private static func clearStandard(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.understood(query: ["namespace", "agent_id"])
+        let fields = try call.strictFields(query: ["namespace", "agent_id"])
         guard let namespace = call.parameter.isEmpty ? try call.query.text("namespace") : call.parameter else {
-            throw APIFailure.bad("namespace is required")
+            throw APIFailure.badRequest("namespace is required")
         }
         let result = try await call.operations.clearStandard(of: namespace, call.claimant(fields))
-        return result.answer(200, ["cleared": .bool(result.value), "namespace": .string(namespace)])
+        return result.response(200, ["cleared": .bool(result.value), "namespace": .string(namespace)])
     }
 
     private static func taxonomy(_ call: RouteCall) async throws -> APIResponse {
@@ -70,7 +71,7 @@ enum NamespaceRoutes {
             call.caller)
         let tree = found.value
         func nodes(_ node: NamespaceNode) -> Int { node.children.reduce(1) { $0 + nodes($1) } }
-        return try await call.answer(weightBytes: 128 * nodes(tree.root), at: found.stamp) {
+        return try await call.response(weightBytes: 128 * nodes(tree.root), at: found.stamp) {
             $0.value([
                 "total_count": .count(tree.totalCount), "tree": tree.root.json, "truncated": .bool(tree.isTruncated),
             ])
@@ -88,7 +89,7 @@ private struct StandardInput {
 
     init(_ outer: BodyFields) throws(APIFailure) {
         var inner: BodyFields?
-        if let nested = outer.value("standard"), !nested.isNull { inner = try BodyFields(nested, place: "standard") }
+        if let nested = outer.value("standard"), !nested.isNull { inner = try BodyFields(nested, location: "standard") }
         func text(_ key: String) throws(APIFailure) -> String? {
             if let found = try inner?.optionalText(key) { return found }
             return try outer.optionalText(key)

@@ -22,7 +22,7 @@ enum SearchRoutes {
         let page = try await call.operations.search(search, call.caller)
         let rows = ListMember(page.value.rows)
         // The rows are repeated under `memories`, because one v0.6.3 SDK reads them there.
-        return try await call.answer(
+        return try await call.response(
             ["count": .count(page.value.count), "query": .string(search.text)],
             lists: ["memories": rows, "results": rows], at: page.stamp)
     }
@@ -72,7 +72,7 @@ enum SearchRoutes {
     private static func ranking(_ text: String) throws -> RecallQuery.Ranking {
         guard let ranking = RecallQuery.Ranking(rawValue: text) else {
             let known = RecallQuery.Ranking.allCases.map(\.rawValue).joined(separator: ", ")
-            throw APIFailure.bad("ranking must be one of \(known)")
+            throw APIFailure.badRequest("ranking must be one of \(known)")
         }
         return ranking
     }
@@ -87,15 +87,15 @@ enum SearchRoutes {
             "count": .count(hits.count), "mode": found.value.mode,
             "tokens_used": .count(found.value.tokensUsed),
         ]
-        if explains == true { fields = fields.adding("reranked", found.value.readCount.map { .count($0) }) }
-        let rows = ListMember.loaded(weightBytes: hits.reduce(0) { $0 + $1.memory.weightBytes }) { writer in
+        if explains == true { fields = fields.adding("reranked", found.value.rerankedCount.map { .count($0) }) }
+        let rows = ListMember.loaded(weightBytes: hits.reduce(0) { $0 + $1.memory.estimatedBytes }) { writer in
             for hit in hits {
                 writer.memory(
                     hit.memory, score: hit.score, explain: explains == true ? found.value.explanation(of: hit) : nil,
                     snippet: recallQuery.wantsPassages ? hit.snippet : nil)
             }
         }
-        return try await call.answer(
+        return try await call.response(
             fields.adding("budget_tokens", recallQuery.budgetTokens.map { .count($0) }), lists: ["memories": rows],
             at: found.stamp)
     }
@@ -114,7 +114,7 @@ enum SearchRoutes {
                 "similarity": .double(Double(similarity)), "title": .string(found.memory.title),
             ]
         }
-        return result.answer(
+        return result.response(
             200,
             [
                 "candidates_scanned": .count(check.nearest?.compared ?? 0), "is_duplicate": .bool(check.isDuplicate),

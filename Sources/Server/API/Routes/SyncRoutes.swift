@@ -8,15 +8,15 @@ enum SyncRoutes {
     static let all = [
         // Ignore `Idempotency-Key`. A peer sends the memory's id in it, which may be non-ASCII and repeats for each
         // change.
-        Route("POST", "/api/v1/sync/push", .sync, push, terms: .ignored),
-        Route("GET", "/api/v1/sync/since", .sync, since, terms: .consistency),
+        Route("POST", "/api/v1/sync/push", .sync, push, optionHeaders: .ignored),
+        Route("GET", "/api/v1/sync/since", .sync, since, optionHeaders: .consistency),
     ]
 
     private static func push(_ call: RouteCall) async throws -> APIResponse {
         let push = try decode(call.body())
-        let result = try await call.operations.take(push, call.caller)
+        let result = try await call.operations.receive(push, call.caller)
         let report = result.value.report.json(receiver: result.value.receiver, isDryRun: push.isDryRun)
-        return result.answer(200, report.adding("store_id", push.storeID == nil ? nil : storeID(call)))
+        return result.response(200, report.adding("store_id", push.storeID == nil ? nil : storeID(call)))
     }
 
     /// Returns this store's id. It is sent only to other Mneme stores, so that responses to v0.6.3 keep their exact
@@ -29,9 +29,9 @@ enum SyncRoutes {
         let (sinceText, limit, _) = try (
             call.query.text("since"), call.query.unsigned("limit"), call.query.text("peer")
         )
-        let since = sinceText.flatMap { WrittenTime($0, hasFormBlanks: true)?.text }
+        let since = sinceText.flatMap { WrittenTime($0, spaceMayBePlus: true)?.text }
         if since == nil, sinceText?.isEmpty == false {
-            throw APIFailure.bad("invalid `since` parameter — expected RFC 3339 timestamp")
+            throw APIFailure.badRequest("invalid `since` parameter — expected RFC 3339 timestamp")
         }
         let afterID = try call.query.text("after_id")
         let found = try await call.operations.changedMemories(since: since, afterID: afterID, limit: limit, call.caller)
@@ -42,7 +42,7 @@ enum SyncRoutes {
             "updated_since": .nullable(sinceText),
         ]
         let revivals = found.value.revivals
-        return try await call.answer(
+        return try await call.response(
             fields.adding("after_id", afterID.map { .string(memories.last?.id ?? $0) })
                 .adding("revival_times", revivals.isEmpty ? nil : revivals.json)
                 .adding("store_id", afterID == nil ? nil : storeID(call)),
@@ -54,7 +54,7 @@ enum SyncRoutes {
     private static func decode(_ fields: BodyFields) throws -> PeerPush {
         func items(_ name: String, isRequired: Bool = false) throws -> [BodyFields] {
             try fields.elements(name, isRequired: isRequired).enumerated().map {
-                try BodyFields($1, place: "\(name)[\($0)]")
+                try BodyFields($1, location: "\(name)[\($0)]")
             }
         }
         var push = PeerPush(sender: try fields.requiredText("sender_agent_id"))
@@ -79,7 +79,7 @@ enum SyncRoutes {
             return try standard.standard(updatedAt: "")
         }
         push.unlinks = try items("link_removals").map { try $0.linkKey() }
-        push.ends = try items("link_ends").map {
+        push.invalidations = try items("link_ends").map {
             try InvalidateCommand(key: $0.linkKey(), validUntil: $0.requiredStoredTime("valid_until"))
         }
         push.aliases = try items("entity_aliases").map { try $0.alias() }

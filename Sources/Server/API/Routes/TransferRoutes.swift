@@ -11,7 +11,7 @@ enum TransferRoutes {
     ]
     /// The route to which `mneme import` sends the rows of a v0.6.3 database, including data that a v0.6.3 JSON export
     /// omits.
-    static let ofDatabases = [Route("POST", "/cluster/v1/import", .write, importDatabase)]
+    static let databaseImport = [Route("POST", "/cluster/v1/import", .write, importDatabase)]
 
     private static func export(_ call: RouteCall) async throws -> APIResponse {
         let found = try await call.operations.export(call.caller)
@@ -22,7 +22,7 @@ enum TransferRoutes {
             "count": .count(export.count), "exported_at": .string(export.at),
             "format_version": .count(Export.formatVersion),
         ]
-        return try await call.answer(fields, lists: lists, at: found.stamp)
+        return try await call.response(fields, lists: lists, at: found.stamp)
     }
 
     private static func importExported(_ call: RouteCall) async throws -> APIResponse {
@@ -30,22 +30,22 @@ enum TransferRoutes {
         let memories = try fields.elements("memories", isRequired: true)
         let links = try fields.elements("links", isRequired: false)
         if memories.count > ImportBatch.memoriesMax {
-            throw APIFailure.bad("import limited to \(ImportBatch.memoriesMax) memories")
+            throw APIFailure.badRequest("import limited to \(ImportBatch.memoriesMax) memories")
         }
         if links.count > ImportBatch.linksMax {
-            throw APIFailure.bad("import limited to \(ImportBatch.linksMax) links")
+            throw APIFailure.badRequest("import limited to \(ImportBatch.linksMax) links")
         }
         var batch = ImportBatch(allowsAnySource: fields.present("format_version") != nil)
         for (index, element) in memories.enumerated() {
-            let row = try BodyFields(ImportedFields.plain(element), place: "memories[\(index)]")
-            batch.add(try MemoryFields.memory(row, fillsIn: true))
+            let row = try BodyFields(ImportedFields.normalized(element), location: "memories[\(index)]")
+            batch.add(try MemoryFields.memory(row, usesDefaults: true))
         }
         for (index, element) in links.enumerated() {
-            let row = try BodyFields(element, place: "links[\(index)]")
+            let row = try BodyFields(element, location: "links[\(index)]")
             _ = try row.requiredStoredTime("created_at")
             batch.add(try row.link())
         }
-        return try await take(batch, fields, call)
+        return try await runImport(batch, fields, call)
     }
 
     private static func importDatabase(_ call: RouteCall) async throws -> APIResponse {
@@ -53,21 +53,21 @@ enum TransferRoutes {
         var batch = ImportBatch(allowsAnySource: true)
         for row in try rows(fields, "memories", max: ImportBatch.memoriesMax) {
             // A malformed row is reported without affecting the others.
-            do { batch.add(try MemoryFields.memory(row, fillsIn: true)) } catch {
+            do { batch.add(try MemoryFields.memory(row, usesDefaults: true)) } catch {
                 batch.errors.append(error.shapeReason)
             }
         }
         for row in try rows(fields, "links", max: ImportBatch.linksMax) { batch.add(try row.link()) }
-        return try await take(batch, fields, call)
+        return try await runImport(batch, fields, call)
     }
 
     /// Adds the lists that a v0.6.3 export does not contain.
-    private static func addRest(of fields: BodyFields, to batch: inout ImportBatch) throws {
+    private static func addExtendedLists(of fields: BodyFields, to batch: inout ImportBatch) throws {
         let few = ImportBatch.memoriesMax
         let many = ImportBatch.linksMax
         for row in try rows(fields, "archived", max: few) {
             try batch.add(
-                MemoryFields.memory(row, fillsIn: true), archivedAt: row.requiredStoredTime("archived_at"),
+                MemoryFields.memory(row, usesDefaults: true), archivedAt: row.requiredStoredTime("archived_at"),
                 reason: row.requiredText("archive_reason"))
         }
         for row in try rows(fields, "archived_links", max: many) { batch.add(try row.link(), to: .archived) }
@@ -78,7 +78,7 @@ enum TransferRoutes {
                 row.standard(updatedAt: row.requiredStoredTime("updated_at")), steward: row.optionalText("agent_id"))
         }
         for row in try rows(fields, "set_lives", max: few) {
-            try batch.addSetLife(of: row.requiredText("memory_id"), end: row.requiredStoredTime("expires_at"))
+            try batch.addExplicitExpiry(of: row.requiredText("memory_id"), expiry: row.requiredStoredTime("expires_at"))
         }
         for row in try rows(fields, "subscriptions", max: few) { batch.add(try row.subscription()) }
         for (row, value) in try zip(rows(fields, "pending", max: few), fields.elements("pending", isRequired: false)) {
@@ -88,11 +88,11 @@ enum TransferRoutes {
                     "pending action \(Validation.shortened(try row.requiredText("id"))): invalid fields")
                 continue
             }
-            var request = MovedRows.Request(pending)
+            var request = ExportExtras.Request(pending)
             if case .store(let store) = pending.request.action, try row.optionalBool("sets_life") == true {
-                request.terms.setLives = [store.id]
+                request.options.explicitExpiryIDs = [store.id]
             }
-            request.terms.replacesRank = try row.optionalBool("replaces_rank") ?? false
+            request.options.replacesRank = try row.optionalBool("replaces_rank") ?? false
             request.isVersionCurrent = try row.optionalBool("is_version_current")
             batch.add(request)
         }
@@ -101,13 +101,13 @@ enum TransferRoutes {
     private static func addSignatures(of fields: BodyFields, to batch: inout ImportBatch) throws {
         for row in try rows(fields, "signers", max: ImportBatch.memoriesMax) {
             guard let key = [UInt8](hexadecimal: try row.requiredText("public_key"), count: Ed25519.keyBytes) else {
-                throw APIFailure.bad("public_key of a signer must be 64 hexadecimal digits")
+                throw APIFailure.badRequest("public_key of a signer must be 64 hexadecimal digits")
             }
             try batch.addSigner(
                 row.requiredText("name"), publicKey: key, isRevoked: row.optionalBool("revoked") == true)
         }
         for row in try rows(fields, "link_signatures", max: ImportBatch.memoriesMax) {
-            guard let signature = try MemorySignature.sent(row.value("signature")) else {
+            guard let signature = try MemorySignature.parse(row.value("signature")) else {
                 throw row.missing("signature")
             }
             batch.add(signature, of: try row.linkKey())
@@ -117,32 +117,35 @@ enum TransferRoutes {
     private static func body(_ call: RouteCall) throws -> BodyFields {
         let fields = try BodyFields(JSONBody.json(call.request, hint: "`mneme import FILE` accepts files of any size"))
         if let version = try fields.optionalUnsigned("format_version"), version > Export.formatVersion {
-            throw APIFailure.bad(
+            throw APIFailure.badRequest(
                 "format_version \(version) is newer than this build supports (up to \(Export.formatVersion))")
         }
-        if try call.isDryRun(fields) { throw APIFailure.bad("import does not support dry_run; nothing was done") }
+        if try call.isDryRun(fields) {
+            throw APIFailure.badRequest("import does not support dry_run; nothing was done")
+        }
         return fields
     }
 
     private static func rows(_ fields: BodyFields, _ key: String, max: Int) throws -> [BodyFields] {
         let elements = try fields.elements(key, isRequired: false)
-        if elements.count > max { throw APIFailure.bad("import limited to \(max) \(key) per request") }
+        if elements.count > max { throw APIFailure.badRequest("import limited to \(max) \(key) per request") }
         return try elements.enumerated().map { index, element in
             // Identify rows by id in errors. A file is split across many requests, so an index would be meaningless.
             let name = element["id"]?.stringValue.map(Validation.shortened) ?? "\(key)[\(index)]"
-            return try BodyFields(ImportedFields.plain(element), place: name)
+            return try BodyFields(ImportedFields.normalized(element), location: name)
         }
     }
 
-    private static func take(_ batch: ImportBatch, _ fields: BodyFields, _ call: RouteCall) async throws -> APIResponse
-    {
+    private static func runImport(
+        _ batch: ImportBatch, _ fields: BodyFields, _ call: RouteCall
+    ) async throws -> APIResponse {
         let name = try fields.optionalText("on_conflict") ?? call.query.text("on_conflict") ?? ConflictRule.newer.name
         guard let rule = ConflictRule(name: name) else {
             let known = ConflictRule.allCases.map(\.name).joined(separator: ", ")
-            throw APIFailure.bad("on_conflict must be one of \(known) (got '\(Validation.shortened(name))')")
+            throw APIFailure.badRequest("on_conflict must be one of \(known) (got '\(Validation.shortened(name))')")
         }
         var batch = batch
-        try addRest(of: fields, to: &batch)
+        try addExtendedLists(of: fields, to: &batch)
         try addSignatures(of: fields, to: &batch)
         let result = try await call.operations.importRows(batch, rule: rule, call.caller(fields))
         let done = result.value
@@ -157,7 +160,7 @@ enum TransferRoutes {
             body["skipped"] = .count(report.skipped)
             body["unchanged"] = .count(report.unchanged)
         }
-        return result.answer(200, .object(body))
+        return result.response(200, .object(body))
     }
 }
 
@@ -172,7 +175,7 @@ extension BodyFields {
         let written = try text("secret_hash", default: "").utf8
         let digits = written.compactMap(ASCII.hexadecimalDigit)
         guard digits.count == written.count, digits.isEmpty || digits.count == 64 else {
-            throw APIFailure.bad("secret_hash must be 64 hexadecimal digits")
+            throw APIFailure.badRequest("secret_hash must be 64 hexadecimal digits")
         }
         var hash: [UInt8] = []
         for index in stride(from: 0, to: digits.count, by: 2) { hash.append(digits[index] << 4 | digits[index + 1]) }

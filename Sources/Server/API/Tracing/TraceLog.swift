@@ -28,7 +28,7 @@ public final class TraceLog: Sendable {
     func write(_ trace: TracedRequest, _ match: Router.Match, _ status: Int, at now: ContinuousClock.Instant = .now) {
         // An unsampled trace is logged at info level only if the request failed with a server error.
         let level: Logger.Level = trace.isSampled || status >= 500 ? .info : .debug
-        guard level >= logger.logLevel, let skipped = admit(at: now) else { return }
+        guard level >= logger.logLevel, let skipped = reserveLine(at: now) else { return }
         let (term, leaderID) = leadership()
         let microseconds = Int((now - trace.start) / .microseconds(1))
         var fields = [
@@ -39,7 +39,7 @@ public final class TraceLog: Sendable {
         fields["leader"] = leaderID.map { "\($0)" }
         // Quote the value, so that a client cannot inject its own fields into the line.
         fields["tracestate"] = trace.state?.debugDescription
-        let indexes = trace.entries.indexes
+        let indexes = trace.tracedIndexes.indexes
         fields["index"] = indexes.written.map { "\($0.upperBound)" }
         if let written = indexes.written, written.count > 1 { fields["first_index"] = "\(written.lowerBound)" }
         if indexes.written == nil { fields["read_index"] = indexes.read.map { "\($0)" } }
@@ -49,7 +49,7 @@ public final class TraceLog: Sendable {
 
     /// Applies the rate limit. Returns the number of lines skipped before this one, or nil if this one must be skipped
     /// too.
-    private func admit(at now: ContinuousClock.Instant) -> Int? {
+    private func reserveLine(at now: ContinuousClock.Instant) -> Int? {
         window.withLock { window in
             if now - window.start >= .seconds(1) {
                 window.start = now

@@ -14,7 +14,7 @@ struct TracedRequest: Sendable {
     let parentID: String
     let isSampled: Bool
     let state: String?
-    let entries = EntryNotes()
+    let tracedIndexes = TracedIndexes()
     let start = ContinuousClock.now
 }
 

@@ -19,9 +19,9 @@ public enum MCPHeaders {
     private static let encoding = (prefix: "=?base64?", suffix: "?=")
 
     /// Returns the headers that a client must send with this request.
-    public static func mirrors(of request: RPCMessage) -> [(name: String, value: String)] {
+    public static func requiredHeaders(for request: RPCMessage) -> [(name: String, value: String)] {
         guard request.isStateless else { return [] }
-        var headers = [("MCP-Protocol-Version", Revision.stateless), ("Mcp-Method", request.method)]
+        var headers = [("MCP-Protocol-Version", ProtocolVersion.stateless), ("Mcp-Method", request.method)]
         if let name = subject(of: request) {
             headers.append(("Mcp-Name", encoding.prefix + Data(name.utf8).base64EncodedString() + encoding.suffix))
         }
@@ -32,13 +32,15 @@ public enum MCPHeaders {
         let version = headers["mcp-protocol-version"]
         guard request.isStateless else {
             // After a handshake, some clients send a different version than the negotiated one, or none.
-            guard let version, request.method != "initialize", !Revision.withHandshake.contains(version) else { return }
-            throw version == Revision.stateless
-                ? RPCMessage.missingMeta("protocolVersion") : Revision.unsupported(version)
+            guard let version, request.method != "initialize", !ProtocolVersion.withHandshake.contains(version) else {
+                return
+            }
+            throw version == ProtocolVersion.stateless
+                ? RPCMessage.missingMeta("protocolVersion") : ProtocolVersion.unsupported(version)
         }
         guard let requested = request.meta("protocolVersion")?.stringValue else { return }
         // Some clients leave an older version in the header. Both versions are supported, so the body takes precedence.
-        let isMixed = Revision.withHandshake.contains(version ?? "")
+        let isMixed = ProtocolVersion.withHandshake.contains(version ?? "")
         var expected = [("Mcp-Method", request.method), ("Mcp-Name", subject(of: request))]
         if !isMixed { expected.append(("MCP-Protocol-Version", requested)) }
         for case (let name, let value?) in expected where !isMixed || headers[name] != nil {

@@ -14,7 +14,7 @@ enum Prompts {
         return ["prompts": [rules, sheet]]
     }
 
-    static func prompt(_ request: RPCMessage, _ profile: Offer.Profile) throws(RPCError) -> JSONValue {
+    static func prompt(_ request: RPCMessage, _ profile: ServerCapabilities.Profile) throws(RPCError) -> JSONValue {
         let arguments = try request.arguments()
         var text: String
         switch request.parameters["name"]?.stringValue ?? "" {

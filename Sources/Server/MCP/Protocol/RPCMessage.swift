@@ -53,7 +53,7 @@ public struct RPCMessage: Sendable {
             document = try JSONValue.parse(bytes.starts(with: [0xef, 0xbb, 0xbf]) ? Array(bytes[3...]) : bytes)
         } catch {
             var failure = RPCError(.parse, "parse error: \(error)")
-            failure.requestID = Self.id(despiteHalfCharactersIn: bytes)
+            failure.requestID = Self.id(despiteLoneSurrogatesIn: bytes)
             throw failure
         }
         if case .array = document { throw RPCError(.parse, "parse error: batches are not supported") }
@@ -80,7 +80,7 @@ public struct RPCMessage: Sendable {
 
     /// Recovers the id of a request that contains a lone surrogate, which JavaScript produces when it truncates a
     /// string. The client would otherwise wait forever for a reply with that id.
-    private static func id(despiteHalfCharactersIn bytes: [UInt8]) -> JSONValue? {
+    private static func id(despiteLoneSurrogatesIn bytes: [UInt8]) -> JSONValue? {
         var plain = bytes
         for index in bytes.indices.dropFirst() where bytes[index] == UInt8(ascii: "u") {
             if bytes[index - 1] == UInt8(ascii: "\\") { plain[index] = UInt8(ascii: "n") }

@@ -21,7 +21,7 @@ public struct CallFailure: Error, Sendable, CustomStringConvertible {
         case .invalid(let text), .unprocessable(let text), .tooLarge(let text), .notFound(let text), .denied(let text),
             .conflict(let text), .noEmbedder(let text), .failed(let text):
             self.init(text)
-        case .notAdmitted: self.init(OperationError.notAdmittedText)
+        case .notAdmitted: self.init(OperationError.unauthenticatedMessage)
         case .limited(let text, _): self.init(text)
         case .versionConflict(let current, let expected):
             self.init(

@@ -15,12 +15,12 @@ enum GraphTools {
         let key = try LinkKey(
             sourceID: call.requiredName("source_id"), targetID: call.requiredName("target_id"),
             relation: call.name("relation") ?? "related_to")
-        let signature = try MemorySignature.sent(call.arguments["signature"])
+        let signature = try MemorySignature.parse(call.arguments["signature"])
         do throws(OperationError) { _ = try await call.operations.link(key, signature: signature, call.caller) } catch {
             guard case .refused(.memoryMissing, let id) = error.cause else { throw error }
             throw CallFailure("\(id == key.sourceID ? "source" : "target") \(CallFailure(error))")
         }
-        return ends(key).adding("linked", true)
+        return linkJSON(key).adding("linked", true)
     }
 
     static let links = Tool("get_links", .reads, "List the links from and to a memory.", [.id]) { call in
@@ -47,8 +47,8 @@ enum GraphTools {
             sourceID: call.requiredName("source_id"), targetID: call.requiredName("target_id"),
             relation: call.requiredName("relation"))
         let ended = try await call.operations.invalidate(key, until: call.time("valid_until", isEnd: true), call.caller)
-        guard let (end, previous) = ended.value else { return ends(key).adding("found", false) }
-        return ends(key).adding("found", true).adding("valid_until", .string(end))
+        guard let (end, previous) = ended.value else { return linkJSON(key).adding("found", false) }
+        return linkJSON(key).adding("found", true).adding("valid_until", .string(end))
             .adding("previous_valid_until", .nullable(previous))
     }
 
@@ -105,12 +105,12 @@ enum GraphTools {
     }
 
     static func json(_ link: Link) -> JSONValue {
-        ends(LinkKey(sourceID: link.sourceID, targetID: link.targetID, relation: link.relation))
+        linkJSON(LinkKey(sourceID: link.sourceID, targetID: link.targetID, relation: link.relation))
             .adding("created_at", .string(link.createdAt)).adding("signature", link.signature?.json)
             .adding("attested", link.signature.map { .string($0.signer) })
     }
 
-    private static func ends(_ key: LinkKey) -> JSONValue {
+    private static func linkJSON(_ key: LinkKey) -> JSONValue {
         ["relation": .string(key.relation), "source_id": .string(key.sourceID), "target_id": .string(key.targetID)]
     }
 }

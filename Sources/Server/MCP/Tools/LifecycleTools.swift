@@ -4,7 +4,7 @@ import Operations
 /// The MCP tools for forget, consolidate, expiry collection and the archive.
 enum LifecycleTools {
     static let forget = Tool(
-        "forget", .sweeps, "Remove every memory that meets all given conditions. Try dry_run first.",
+        "forget", .removesMatching, "Remove every memory that meets all given conditions. Try dry_run first.",
         [
             .namespace, .text("pattern", "Words that a memory must contain."), .tier,
             .texts("tags", "All must match."), .dryRun,
@@ -43,7 +43,7 @@ enum LifecycleTools {
     }
 
     static let collect = Tool(
-        "gc", .sweeps, "Remove expired memories now. This also happens automatically.", [.dryRun]
+        "gc", .removesMatching, "Remove expired memories now. This also happens automatically.", [.dryRun]
     ) {
         call in
         let count = try await call.operations.collectExpired(isDryRun: call.flag("dry_run"), call.caller).value
@@ -73,7 +73,7 @@ enum LifecycleTools {
     }
 
     static let purge = Tool(
-        "archive_purge", .sweeps,
+        "archive_purge", .removesMatching,
         "Permanently delete archived memories: all, unless an age or a namespace is given.",
         [.integer("older_than_days"), .namespace, .dryRun]
     ) { call in

@@ -10,15 +10,16 @@ enum MemoryTools {
         [
             .text("title").required, .text("content").required, .tier.or("mid"),
             .text("namespace", "Project or topic, like acme/web."), .texts("tags").or([]), .priority.or(5),
-            .confidence.or(1.0), .choice("source", Validation.sources.filter { $0 != "notify" }).or("claude").rare,
-            .object("metadata").or([:]).rare, .text("agent_id", "The author, if not you.").rare,
-            .choice("scope", Validation.scopes, "Who sees it when reading with as_agent.").rare,
+            .confidence.or(1.0), .choice("source", Validation.sources.filter { $0 != "notify" }).or("claude").advanced,
+            .object("metadata").or([:]).advanced, .text("agent_id", "The author, if not you.").advanced,
+            .choice("scope", Validation.scopes, "Who sees it when reading with as_agent.").advanced,
         ]
     ) { call in
         let input = try createInput(call)
         let caller = call.caller.claiming(call.name("agent_id") ?? input.metadata["agent_id"]?.stringValue)
         switch try await call.operations.store(input, readsAuthor: true, caller).value {
-        case .waitsForApproval(let id, _): return waiting(.store, id, nil).adding("namespace", .string(input.namespace))
+        case .waitsForApproval(let id, _):
+            return pendingJSON(.store, id, nil).adding("namespace", .string(input.namespace))
         case .done(let stored):
             let result: JSONValue = [
                 "agent_id": .nullable(stored.authorID), "id": .string(stored.id), "namespace": .string(input.namespace),
@@ -45,7 +46,7 @@ enum MemoryTools {
         input.metadata = .object(call.object("metadata") ?? JSONObject())
         input.scope = call.text("scope") ?? input.metadata["scope"]?.stringValue
         input.replacesRank = true
-        input.signature = try MemorySignature.sent(call.arguments["signature"])
+        input.signature = try MemorySignature.parse(call.arguments["signature"])
         return input
     }
 
@@ -63,8 +64,8 @@ enum MemoryTools {
     static let update = Tool(
         "update", .replaces, "Change the given fields of a memory.",
         [
-            .id, .text("title"), .text("content"), .tier, .namespace.rare, .texts("tags"), .priority, .confidence,
-            .text("expires_at", "RFC 3339.").rare, .object("metadata", "Replaces old value.").rare, .version,
+            .id, .text("title"), .text("content"), .tier, .namespace.advanced, .texts("tags"), .priority, .confidence,
+            .text("expires_at", "RFC 3339.").advanced, .object("metadata", "Replaces old value.").advanced, .version,
         ]
     ) { call in
         let id = try call.requiredName("id")
@@ -79,17 +80,17 @@ enum MemoryTools {
         input.expiresAt = try call.time("expires_at") ?? call.text("expires_at")
         input.clearsExpiry = call.flag("clear_expiry")
         input.metadata = call.object("metadata").map { .object($0) }
-        input.signature = try MemorySignature.sent(call.arguments["signature"])
+        input.signature = try MemorySignature.parse(call.arguments["signature"])
         let updated = try await call.operations.update(
             id: id, input, expectedVersion: call.expectedVersion(), call.claimant)
         return ["memory": versioned(updated.value), "updated": true]
     }
 
-    static let delete = Tool("delete", .replaces, "Permanently erase a memory.", [.id, .version.rare]) { call in
+    static let delete = Tool("delete", .replaces, "Permanently erase a memory.", [.id, .version.advanced]) { call in
         let result = try await call.operations.delete(
             id: call.requiredName("id"), expectedVersion: call.expectedVersion(), call.claimant)
         guard case .waitsForApproval(let id, let memoryID) = result.value else { return ["deleted": true] }
-        return waiting(.delete, id, memoryID)
+        return pendingJSON(.delete, id, memoryID)
     }
 
     static let promote = Tool(
@@ -100,7 +101,7 @@ enum MemoryTools {
         var (id, target) = (try call.requiredName("id"), call.name("to_namespace"))
         if target != nil { id = try await call.operations.memory(id: id, call.caller).value.memory.id }
         switch try await call.operations.promote(id: id, toNamespace: target, call.claimant).value {
-        case .waitsForApproval(let id, let memoryID): return waiting(.promote, id, memoryID)
+        case .waitsForApproval(let id, let memoryID): return pendingJSON(.promote, id, memoryID)
         case .done(let promoted):
             guard let target else {
                 return ["id": .string(promoted), "mode": "tier", "promoted": true, "tier": "long"]
@@ -116,7 +117,7 @@ enum MemoryTools {
         JSONValue.object(memory.jsonObject).adding("version", .number(memory.version))
     }
 
-    private static func waiting(_ action: ActionKind, _ id: String, _ memoryID: String?) -> JSONValue {
+    private static func pendingJSON(_ action: ActionKind, _ id: String, _ memoryID: String?) -> JSONValue {
         let result: JSONValue = [
             "action": .string(action.name), "pending_id": .string(id), "reason": "governance requires approval",
             "status": "pending",

@@ -11,7 +11,7 @@ struct Property: Sendable {
     private(set) var schema: JSONValue
     private(set) var isRequired = false
     /// Whether the core profile omits the argument from the schema. The argument is still accepted.
-    private(set) var isRare = false
+    private(set) var isAdvanced = false
 
     private init(_ name: String, type: String, _ summary: String?) {
         self.name = name
@@ -50,16 +50,16 @@ struct Property: Sendable {
     static let namespace = text("namespace")
     static let tier = choice("tier", Tier.allCases.map(\.name))
     static let priority = integer("priority").within(1, 10)
-    static let confidence = number("confidence").within(0.0, 1.0).rare
+    static let confidence = number("confidence").within(0.0, 1.0).advanced
     static let format = choice("format", ["json", "toon", "toon_compact"]).or("toon_compact")
-    static let author = text("agent_id", "Filter by author.").rare
-    static let viewpoint = text("as_agent", "Only memories visible to this namespace.").rare
+    static let author = text("agent_id", "Filter by author.").advanced
+    static let viewingNamespace = text("as_agent", "Only memories visible to this namespace.").advanced
     static let version = integer("expected_version", "From memory_get; fails if changed since.")
     static let dryRun = flag("dry_run", "Only count.")
-    static let idempotencyKey = text("idempotency_key", "A retry with the same key takes effect once.").rare
+    static let idempotencyKey = text("idempotency_key", "A retry with the same key takes effect once.").advanced
 
     var required: Property { changed { $0.isRequired = true } }
-    var rare: Property { changed { $0.isRare = true } }
+    var advanced: Property { changed { $0.isAdvanced = true } }
     func or(_ fallback: JSONValue) -> Property { with("default", fallback) }
     func within(_ low: JSONValue, _ high: JSONValue) -> Property { with("minimum", low).with("maximum", high) }
     func with(_ key: String, _ value: JSONValue) -> Property { changed { $0.schema = $0.schema.adding(key, value) } }

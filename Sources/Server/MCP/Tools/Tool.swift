@@ -17,7 +17,7 @@ struct Tool: Sendable {
         case replaces
         /// The tool removes everything that matches. Unknown arguments are rejected, because ignoring one could remove
         /// too much.
-        case sweeps
+        case removesMatching
     }
 
     let name: String
@@ -39,20 +39,20 @@ struct Tool: Sendable {
 
     /// All tools, in the order in which v0.6.3 lists them.
     static let all: [Tool] = [
-        MemoryTools.store, FindingTools.recall, FindingTools.search, FindingTools.list, NamespaceTools.taxonomy,
-        FindingTools.checkDuplicate, GraphTools.registerEntity, GraphTools.entity, GraphTools.timeline,
+        MemoryTools.store, SearchTools.recall, SearchTools.search, SearchTools.list, NamespaceTools.taxonomy,
+        SearchTools.checkDuplicate, GraphTools.registerEntity, GraphTools.entity, GraphTools.timeline,
         GraphTools.invalidate, GraphTools.walk, MemoryTools.delete, MemoryTools.promote, LifecycleTools.forget,
         InfoTools.stats, MemoryTools.update, MemoryTools.get, GraphTools.link, GraphTools.links,
         LifecycleTools.consolidate, InfoTools.capabilities, InfoTools.expandQuery, InfoTools.autoTag,
         InfoTools.detectContradiction, LifecycleTools.archived, LifecycleTools.restore, LifecycleTools.purge,
-        LifecycleTools.archiveStats, LifecycleTools.collect, FindingTools.startSession, NamespaceTools.setStandard,
+        LifecycleTools.archiveStats, LifecycleTools.collect, SearchTools.startSession, NamespaceTools.setStandard,
         NamespaceTools.standard, NamespaceTools.clearStandard, NamespaceTools.pending, NamespaceTools.approve,
         NamespaceTools.reject, AgentTools.register, AgentTools.agents, AgentTools.notify, AgentTools.inbox,
         AgentTools.subscribe, AgentTools.unsubscribe, AgentTools.subscriptions,
     ]
     static let named = Dictionary(uniqueKeysWithValues: all.map { ($0.name, $0) })
     private static let core: [Tool] = [
-        MemoryTools.store, FindingTools.recall, FindingTools.search, FindingTools.list, MemoryTools.get,
+        MemoryTools.store, SearchTools.recall, SearchTools.search, SearchTools.list, MemoryTools.get,
         MemoryTools.update, MemoryTools.delete,
     ]
 
@@ -60,16 +60,18 @@ struct Tool: Sendable {
     /// The arguments that restrict the scope of a write. Ignoring an invalid one would widen the write.
     private static let filters = ["as_agent", "namespace_filter", "agent_filter"]
 
-    func isIn(_ profile: Offer.Profile) -> Bool { profile == .full || Self.core.contains { $0.name == name } }
+    func isIn(_ profile: ServerCapabilities.Profile) -> Bool {
+        profile == .full || Self.core.contains { $0.name == name }
+    }
 
-    func json(_ profile: Offer.Profile) -> JSONValue {
-        let shown = properties.filter { profile == .full || !$0.isRare }
+    func json(_ profile: ServerCapabilities.Profile) -> JSONValue {
+        let shown = properties.filter { profile == .full || !$0.isAdvanced }
         let required = shown.filter(\.isRequired).map(\.name)
         let schema: JSONValue = [
             "properties": .object(JSONObject(shown.map { ($0.name, $0.schema) })), "type": "object",
         ]
         let annotations: JSONValue = [
-            "destructiveHint": .bool(effect == .replaces || effect == .sweeps),
+            "destructiveHint": .bool(effect == .replaces || effect == .removesMatching),
             "idempotentHint": .bool(effect != .adds),
             "openWorldHint": false, "readOnlyHint": .bool(effect == .reads),
         ]
@@ -91,7 +93,7 @@ struct Tool: Sendable {
         let containers = [request.parameters, request.parameters["_meta"] ?? .null]
         let isMisplacedDryRun = effect != .reads && containers.contains(where: \.asksForDryRun)
         if isMisplacedDryRun { throw RPCError(.invalidParameters, "dry_run belongs in arguments; nothing was done") }
-        for member in request.parameters.objectValue?.members ?? [] where effect == .sweeps {
+        for member in request.parameters.objectValue?.members ?? [] where effect == .removesMatching {
             if member.key == "arguments", member.value.isNull {
                 throw RPCError(.invalidParameters, "arguments must be an object, or be omitted; nothing was done")
             }
@@ -106,8 +108,8 @@ struct Tool: Sendable {
     /// Validates and runs the call, and returns its result as text.
     func run(_ original: ToolCall) async throws -> String {
         var call = original
-        if effect == .sweeps {
-            try refuseWhatIsNotUnderstood(call.arguments)
+        if effect == .removesMatching {
+            try rejectUnknownArguments(call.arguments)
         } else if effect != .reads, JSONValue.object(call.arguments).asksForDryRun {
             throw CallFailure("\(name) does not support dry_run; nothing was done")
         }
@@ -115,7 +117,7 @@ struct Tool: Sendable {
             if call.text(key) == nil { throw CallFailure("\(key) must be of type string; nothing was done") }
         }
         call.caller.idempotency = effect == .reads ? nil : try idempotency(call)
-        call.caller = call.caller.looking(from: call.name("as_agent"))
+        call.caller = call.caller.viewing(from: call.name("as_agent"))
         let result = try await handler(call)
         guard properties.contains(where: { $0.name == "format" }), let table = call.table else { return result.pretty }
         return table.text(of: result)
@@ -136,9 +138,9 @@ struct Tool: Sendable {
         return Idempotency(key: key, requestDigest: SHA256Digest.of(Array((name + arguments.text).utf8)))
     }
 
-    private func refuseWhatIsNotUnderstood(_ arguments: JSONObject) throws(CallFailure) {
+    private func rejectUnknownArguments(_ arguments: JSONObject) throws(CallFailure) {
         for member in arguments.members where member.key != Property.idempotencyKey.name {
-            guard let property = (properties + [.viewpoint]).first(where: { $0.name == member.key }) else {
+            guard let property = (properties + [.viewingNamespace]).first(where: { $0.name == member.key }) else {
                 let known = properties.map(\.name).joined(separator: ", ")
                 throw CallFailure("unknown argument '\(Validation.shortened(member.key))'; \(name) takes \(known)")
             }

@@ -11,7 +11,7 @@ struct ToolCall: Sendable {
     let arguments: JSONObject
     var caller: Caller
     let operations: MemoryOperations
-    var featureTier: Offer.FeatureTier?
+    var featureTier: ServerCapabilities.FeatureTier?
 
     /// The caller, claiming the agent id in the `agent_id` argument.
     var claimant: Caller { caller.claiming(name("agent_id")) }
@@ -92,7 +92,7 @@ struct ToolCall: Sendable {
         case .pinned(let rows): rest = rows
         }
         while let rows = rest, bytes < Self.listBytesMax {
-            let chunk = try await operations.piece(of: rows, caller, encode: encode)
+            let chunk = try await operations.chunk(of: rows, caller, encode: encode)
             chunks.append(chunk.bytes)
             bytes = bytes + chunk.bytes.count
             rest = chunk.rest

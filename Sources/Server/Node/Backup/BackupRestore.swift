@@ -27,14 +27,14 @@ public struct BackupRestore: Sendable {
     private typealias Problem = DirectoryRestore.Problem
     /// The source path that selects standard input.
     public static let standardInput = "-"
-    private static let pieceBytes = 1 << 20
+    private static let chunkBytes = 1 << 20
 
     public var segmentBytes = 64 << 20
     private let source: String
     private let target: String
     private let name: String?
     private let nodeID: UInt64
-    private let founders: [Founding.Member]
+    private let initialMembers: [BootstrapRecord.Member]
 
     /// - Parameter flags: The data directory, node ID, cluster name, initial members and address, as for `mneme serve`.
     /// - Throws: `ServeConfiguration.Problem` if the flags contradict each other.
@@ -49,11 +49,11 @@ public struct BackupRestore: Sendable {
             throw .init("--advertise cannot be combined with --peer, which already gives this node's address")
         }
         self.source = source
-        target = RestorePlace.trimmed(flags.dataDirectory)
+        target = RestoreStaging.trimmed(flags.dataDirectory)
         name = flags.clusterName
         nodeID = flags.nodeID ?? 1
         let address = try flags.advertisedAddress()
-        founders = try flags.members() ?? [Founding.Member(id: flags.nodeID ?? 1, address: address)]
+        initialMembers = try flags.members() ?? [BootstrapRecord.Member(id: flags.nodeID ?? 1, address: address)]
     }
 
     private var sourceName: String { source == Self.standardInput ? "standard input" : source }
@@ -68,7 +68,7 @@ public struct BackupRestore: Sendable {
         let input = source == Self.standardInput ? dup(STDIN_FILENO) : open(source, O_RDONLY | O_CLOEXEC)
         guard input >= 0 else { throw ContentCopy.failure("read", sourceName) }
         defer { close(input) }
-        return try RestorePlace(target: target).fill(
+        return try RestoreStaging(target: target).fill(
             { work in try build(from: input, in: work, progress) },
             explaining: { error, work in
                 if let error = error as? BackupError { return "\(sourceName) \(error)" }
@@ -88,8 +88,9 @@ public struct BackupRestore: Sendable {
         progress(.examining)
         if let problem = try store.problems().first { throw BackupError.damaged(problem) }
         let summary = try DirectoryRestore.summary(of: store)
-        let clusterName = DirectoryRestore.uniqueName(from: name ?? manifest.clusterName, random: mark(of: manifest))
-        try found(clusterName, on: MemoryMachine(store: store), in: work)
+        let clusterName = DirectoryRestore.uniqueName(
+            from: name ?? manifest.clusterName, random: nameSuffix(of: manifest))
+        try bootstrapCluster(clusterName, on: MemoryMachine(store: store), in: work)
         let node = DirectoryRestore.Outcome(
             clusterName: clusterName, nodeID: nodeID, lastIndex: manifest.index, memories: summary.all,
             expired: summary.expired, peers: summary.peers)
@@ -101,7 +102,7 @@ public struct BackupRestore: Sendable {
         guard output >= 0 else { throw ContentCopy.failure("create", path) }
         defer { close(output) }
         var decoder = BackupDecoder()
-        var chunk = [UInt8](repeating: 0, count: Self.pieceBytes)
+        var chunk = [UInt8](repeating: 0, count: Self.chunkBytes)
         while true {
             let count = read(input, &chunk, chunk.count)
             if count == 0 { return try decoder.finish() }
@@ -111,16 +112,16 @@ public struct BackupRestore: Sendable {
                 continue
             }
             let isFirst = decoder.manifest == nil
-            let state = try decoder.take(chunk[..<count])
-            guard let manifest = decoder.manifest, let wholeBytes = decoder.wholeBytes else { continue }
-            if isFirst { try requireFitting(manifest, near: path) }
+            let state = try decoder.consume(chunk[..<count])
+            guard let manifest = decoder.manifest, let wholeBytes = decoder.totalBytes else { continue }
+            if isFirst { try checkCompatibilityAndSpace(manifest, near: path) }
             if let code = Descriptor.write(Array(state), to: output) { throw ContentCopy.failure("write", path, code) }
-            progress(.reading(bytes: decoder.takenBytes, wholeBytes: wholeBytes))
+            progress(.reading(bytes: decoder.consumedBytes, wholeBytes: wholeBytes))
         }
     }
 
     /// Checks the backup's format and the free disk space up front, instead of failing after gigabytes were copied.
-    private func requireFitting(_ manifest: BackupManifest, near path: String) throws {
+    private func checkCompatibilityAndSpace(_ manifest: BackupManifest, near path: String) throws {
         guard manifest.featureLevel <= FeatureLevel.max,
             manifest.schemaVersion <= MemoryStore.snapshotFormatsRead.upperBound
         else {
@@ -159,17 +160,17 @@ public struct BackupRestore: Sendable {
     /// Returns the suffix that makes the new cluster's name unique. Several initial members must compute the same
     /// suffix, so they hash the backup's checksum and the member list. A node that restored a different backup or
     /// listed different members gets a different cluster name and is rejected.
-    private func mark(of manifest: BackupManifest) -> UInt64 {
-        guard founders.count > 1 else { return UInt64.random(in: .min ... .max) }
-        let common = [manifest.stateSHA256] + founders.map { "\($0.id)=\($0.address?.description ?? "")" }
+    private func nameSuffix(of manifest: BackupManifest) -> UInt64 {
+        guard initialMembers.count > 1 else { return UInt64.random(in: .min ... .max) }
+        let common = [manifest.stateSHA256] + initialMembers.map { "\($0.id)=\($0.address?.description ?? "")" }
         return SHA256Digest.of(Array(common.joined(separator: " ").utf8)).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 
     /// Applies one more entry, the new cluster's configuration, to the state machine, and starts a new log after it.
-    private func found(_ clusterName: String, on machine: MemoryMachine, in work: String) throws {
-        let address = founders.first { $0.id == nodeID }?.address
-        let bootstrap = Founding(
-            isJoining: false, nodeID: nodeID, clusterName: clusterName, address: address, members: founders)
+    private func bootstrapCluster(_ clusterName: String, on machine: MemoryMachine, in work: String) throws {
+        let address = initialMembers.first { $0.id == nodeID }?.address
+        let bootstrap = BootstrapRecord(
+            isJoining: false, nodeID: nodeID, clusterName: clusterName, address: address, members: initialMembers)
         let incarnation = UInt64.random(in: 1 ... .max)
         var members = bootstrap.configuration.members
         // With several initial members, the incarnations come from the first leader, whose election must be unanimous.
@@ -181,9 +182,9 @@ public struct BackupRestore: Sendable {
         _ = try machine.apply([CommittedCommand(position: position, kind: .configuration, command: entry.encode())])
         _ = try machine.checkpoint()
 
-        let forcedCluster = ClusterRefounding(of: bootstrap, in: work, segmentBytes: segmentBytes)
+        let forcedCluster = ForcedNewCluster(of: bootstrap, in: work, segmentBytes: segmentBytes)
         let disk = try PosixDisk(path: "\(work)/log")
-        try forcedCluster.found(disk: disk, after: position, incarnation: incarnation)
+        try forcedCluster.createLog(disk: disk, after: position, incarnation: incarnation)
         try DataDirectory.write(bootstrap, disk: disk)
     }
 }

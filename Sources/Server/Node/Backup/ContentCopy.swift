@@ -9,19 +9,19 @@ enum ContentCopy {
         var device: UInt64
         var number: UInt64
     }
-    private static let pieceBytes = 1 << 20
+    private static let chunkBytes = 1 << 20
     private static let databaseName = "state.db"
 
     /// - Parameters:
     ///   - target: The destination, which must not exist.
     ///   - excluding: Returns true for names to skip. It is called only for the direct children of `source`.
     /// - Throws: `DirectoryRestore.Problem`, naming the file that could not be read or written.
-    static func run(_ source: String, to target: String, leavesOut: (String) -> Bool = { _ in false }) throws {
-        try copy(source, to: target, above: [], leavesOut: leavesOut)
+    static func run(_ source: String, to target: String, excluding: (String) -> Bool = { _ in false }) throws {
+        try copy(source, to: target, ancestors: [], excluding: excluding)
     }
 
     private static func copy(
-        _ source: String, to target: String, above: Set<Identity>, leavesOut: (String) -> Bool
+        _ source: String, to target: String, ancestors: Set<Identity>, excluding: (String) -> Bool
     ) throws {
         var information = stat()
         guard stat(source, &information) == 0 else { throw failure("read", source) }
@@ -30,7 +30,7 @@ enum ContentCopy {
             try copyFile(source, to: target)
         case S_IFDIR:
             let identity = Identity(device: UInt64(information.st_dev), number: UInt64(information.st_ino))
-            guard !above.contains(identity) else {
+            guard !ancestors.contains(identity) else {
                 throw DirectoryRestore.Problem(
                     description: "\(source) is a symbolic link to one of its own parent directories")
             }
@@ -39,10 +39,10 @@ enum ContentCopy {
                 throw DirectoryRestore.Problem(description: "\(error)")
             }
             guard mkdir(target, 0o700) == 0 else { throw failure("create", target) }
-            for name in names where !leavesOut(name) {
+            for name in names where !excluding(name) {
                 try copy(
-                    "\(source)/\(name)", to: "\(target)/\(name)", above: above.union([identity]),
-                    leavesOut: { _ in false })
+                    "\(source)/\(name)", to: "\(target)/\(name)", ancestors: ancestors.union([identity]),
+                    excluding: { _ in false })
             }
             if names.contains(databaseName) { try copyPageSums(in: source, to: target) }
         default:
@@ -53,7 +53,7 @@ enum ContentCopy {
     /// Copies the page checksums too. Otherwise a corrupt page would get a valid checksum when the copy is opened.
     private static func copyPageSums(in source: String, to target: String) throws {
         do {
-            try PosixStoreFiles().copyPageSums(from: "\(source)/\(databaseName)", to: "\(target)/\(databaseName)")
+            try PosixStoreFiles().copyPageChecksums(from: "\(source)/\(databaseName)", to: "\(target)/\(databaseName)")
         } catch {
             throw DirectoryRestore.Problem(description: "cannot \(error)")
         }
@@ -66,7 +66,7 @@ enum ContentCopy {
         let output = open(target, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard output >= 0 else { throw failure("create", target) }
         defer { close(output) }
-        var chunk = [UInt8](repeating: 0, count: pieceBytes)
+        var chunk = [UInt8](repeating: 0, count: chunkBytes)
         while true {
             let count = read(input, &chunk, chunk.count)
             if count < 0, errno == EINTR { continue }

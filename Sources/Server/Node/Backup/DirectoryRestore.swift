@@ -18,8 +18,8 @@ public struct DirectoryRestore {
     public var segmentBytes = 64 << 20
 
     public init(source: String, target: String, name: String? = nil, address: PeerAddress? = nil) {
-        self.source = RestorePlace.trimmed(source)
-        self.target = RestorePlace.trimmed(target)
+        self.source = RestoreStaging.trimmed(source)
+        self.target = RestoreStaging.trimmed(target)
         self.name = name
         self.address = address
     }
@@ -50,17 +50,17 @@ public struct DirectoryRestore {
     public func run() throws -> Outcome {
         try check()
         // Lock the source, so that no node can start on it and modify it during the copy.
-        let hold = try DirectoryHold(path: "\(source)/log")
+        let hold = try SharedDirectoryLock(path: "\(source)/log")
         defer { withExtendedLifetime(hold) {} }
-        return try RestorePlace(target: target).fill(build) { error, work in
+        return try RestoreStaging(target: target).fill(build) { error, work in
             "cannot restore from \(source) into \(target): \(reason(error, work: work))"
         }
     }
 
     /// Describes `error`, replacing the temporary directory's path with the source or target path that the user gave.
     private func reason(_ error: any Error, work: String) -> String {
-        let text = UnusableCopy.text(error) ?? "\(error)"
-        let isOfTarget = error is Problem || UnusableCopy.isWantOfRoom(text)
+        let text = RestoreDiagnosis.text(error) ?? "\(error)"
+        let isOfTarget = error is Problem || RestoreDiagnosis.isDiskFull(text)
         return text.replacingOccurrences(of: work, with: isOfTarget ? target : source)
     }
 
@@ -78,10 +78,10 @@ public struct DirectoryRestore {
             }
         }
         guard !target.isEmpty else { throw Problem(description: "the path of the new data directory is empty") }
-        try RestorePlace.requireFree(target)
+        try RestoreStaging.requireFree(target)
         // The target may not exist yet, so resolve its nearest existing ancestor.
         var ancestor = target
-        while ancestor != ".", !files.fileExists(atPath: ancestor) { ancestor = RestorePlace.parent(of: ancestor) }
+        while ancestor != ".", !files.fileExists(atPath: ancestor) { ancestor = RestoreStaging.parent(of: ancestor) }
         let location = Self.resolved(ancestor)
         for part in ["", "/log", "/store"] {
             let read = Self.resolved(source + part)
@@ -102,31 +102,31 @@ public struct DirectoryRestore {
         let clusterName = Self.uniqueName(
             from: name ?? old?.clusterName ?? ServeFlags.clusterNameDefault, random: UInt64.random(in: .min ... .max))
         let address = address ?? old?.address
-        let bootstrap = Founding(
+        let bootstrap = BootstrapRecord(
             isJoining: false, nodeID: Self.nodeID, clusterName: clusterName, address: address,
-            members: [Founding.Member(id: Self.nodeID, address: address)])
-        let forcedCluster = ClusterRefounding(of: bootstrap, in: work, segmentBytes: segmentBytes)
+            members: [BootstrapRecord.Member(id: Self.nodeID, address: address)])
+        let forcedCluster = ForcedNewCluster(of: bootstrap, in: work, segmentBytes: segmentBytes)
         let incarnation = UInt64.random(in: 1 ... .max)
-        let (position, summary) = try settle(forcedCluster, incarnation, in: work)
+        let (position, summary) = try prepareStore(forcedCluster, incarnation, in: work)
         try files.removeItem(atPath: "\(work)/log")
         let disk = try PosixDisk(path: "\(work)/log")
-        try forcedCluster.found(disk: disk, after: position, incarnation: incarnation)
+        try forcedCluster.createLog(disk: disk, after: position, incarnation: incarnation)
         try DataDirectory.write(bootstrap, disk: disk)
         return Outcome(
             clusterName: clusterName, nodeID: Self.nodeID, lastIndex: position.index.previous.rawValue,
             memories: summary.all, expired: summary.expired, peers: summary.peers)
     }
 
-    private func settle(
-        _ forcedCluster: ClusterRefounding, _ incarnation: UInt64, in work: String
+    private func prepareStore(
+        _ forcedCluster: ForcedNewCluster, _ incarnation: UInt64, in work: String
     ) throws -> (LogPosition, Summary) {
         let store = try MemoryStore.open(directory: "\(work)/store", options: StoreOptions())
         defer { store.close() }
         let disk = try PosixDisk(path: "\(work)/log")
-        let position = try forcedCluster.settle(
+        let position = try forcedCluster.applyOldLog(
             disk: disk, machine: MemoryMachine(store: store), incarnation: incarnation)
         if let problem = try store.problems().first {
-            throw Problem(description: "the database is damaged: \(problem). \(UnusableCopy.wayOut)")
+            throw Problem(description: "the database is damaged: \(problem). \(RestoreDiagnosis.advice)")
         }
         return (position, try Self.summary(of: store))
     }
@@ -143,42 +143,42 @@ public struct DirectoryRestore {
     }
 
     /// - Returns: The source's bootstrap record, or nil if it has none.
-    private func copy(to work: String) throws -> Founding? {
+    private func copy(to work: String) throws -> BootstrapRecord? {
         try ContentCopy.run("\(source)/store", to: "\(work)/store")
         // Skip the lock file and temporary files.
         try ContentCopy.run("\(source)/log", to: "\(work)/log") { name in
             name == PosixDisk.lockName || name.hasSuffix(".tmp") || name.hasSuffix(".new")
         }
-        return try DataDirectory.founding(at: work, nodeID: Self.nodeID)
+        return try DataDirectory.readBootstrap(at: work, nodeID: Self.nodeID)
     }
 
     /// Appends a random suffix to `name`. Clusters are identified by name, so nodes of the old and the new cluster
     /// reject each other's connections in both directions.
     static func uniqueName(from name: String, random: UInt64) -> String {
         let digits = String(random, radix: 16)
-        let suffix = String(repeating: "0", count: markCharacters - digits.count) + digits
+        let suffix = String(repeating: "0", count: suffixLength - digits.count) + digits
         var base = baseName(of: name)
-        while base.utf8.count > ServeFlags.clusterNameBytesMax - markCharacters - 1 { base.removeLast() }
+        while base.utf8.count > ServeFlags.clusterNameBytesMax - suffixLength - 1 { base.removeLast() }
         return "\(base).\(suffix)"
     }
 
     /// Returns `name` without the suffix that an earlier restore added.
     static func baseName(of name: String) -> String {
-        guard let dot = name.lastIndex(of: "."), name[dot...].count == markCharacters + 1,
+        guard let dot = name.lastIndex(of: "."), name[dot...].count == suffixLength + 1,
             name[dot...].dropFirst().allSatisfy({ $0.isHexDigit && !$0.isUppercase })
         else { return name }
         return String(name[..<dot])
     }
-    private static let markCharacters = 16
+    private static let suffixLength = 16
 }
 
-extension ClusterRefounding {
+extension ForcedNewCluster {
     /// Configures a forced new cluster for the node of `bootstrap`, whose data directory is being built in `work`.
-    init(of bootstrap: Founding, in work: String, segmentBytes: Int) {
+    init(of bootstrap: BootstrapRecord, in work: String, segmentBytes: Int) {
         self.init(
             clusterID: ServeConfiguration.clusterIDBytes(of: bootstrap.clusterName),
             member: RaftCoreMember(id: NodeID(bootstrap.nodeID), address: bootstrap.address.map { "\($0)" } ?? ""),
-            logOptions: NodeStorage.foundingOptions(in: work, segmentBytesMax: segmentBytes),
+            logOptions: NodeStorage.newLogOptions(in: work, segmentBytesMax: segmentBytes),
             commandBytesMax: NodeOptions().commandBytesMax, featureLevelMax: FeatureLevel.max)
     }
 }

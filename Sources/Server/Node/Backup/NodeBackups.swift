@@ -12,40 +12,40 @@ import Version
 /// write-ahead log grows only during that local write, however slowly the client downloads.
 final class NodeBackups: BackupSource {
     /// Two read handles on the same state: one writes the snapshot, the other digests the live tables.
-    private struct Moment: Sendable {
+    private struct BackupHandles: Sendable {
         var applied: AppliedState
         var reader: PinnedRead?
         var copy: @Sendable () -> Result<StoreSnapshot, StoreError>
     }
 
     private let store: MemoryStore
-    private let applyLane: any Lane
-    private let facts: NodeFacts
+    private let applyQueue: any SerialQueue
+    private let context: NodeContext
     private let logger: Logger
     private let isBusy = Atomic(false)
     /// Set when the current snapshot fails, usually at once on a full disk, so that the digest computation can stop.
     private let hasFailed = Atomic(false)
 
-    init(store: MemoryStore, applyLane: any Lane, facts: NodeFacts, logger: Logger) {
+    init(store: MemoryStore, applyQueue: any SerialQueue, context: NodeContext, logger: Logger) {
         self.store = store
-        self.applyLane = applyLane
-        self.facts = facts
+        self.applyQueue = applyQueue
+        self.context = context
         self.logger = logger
     }
 
     func copy(for client: (any WaitingClient)?) async throws(ServiceError) -> any StateCopy {
         guard !isBusy.exchange(true, ordering: .acquiring) else {
-            throw .overloaded(reason: "node \(facts.nodeID) is busy with another backup")
+            throw .overloaded(reason: "node \(context.nodeID) is busy with another backup")
         }
         let made: Copy?
         do throws(StoreError) { made = try await makeCopy(for: client) } catch {
             isBusy.store(false, ordering: .releasing)
             if client?.hasLeft != true { logger.warning("a backup failed: \(error)") }
-            if error.isDamage {
-                facts.ending.stopAtOnce(
+            if error.isCorruption {
+                context.stopSignal.exitImmediately(
                     "the database is damaged: \(error). mneme recover --from-peers rebuilds this node")
             }
-            throw .unavailable(reason: "node \(facts.nodeID) cannot make a backup: \(error)")
+            throw .unavailable(reason: "node \(context.nodeID) cannot make a backup: \(error)")
         }
         guard let made else {
             isBusy.store(false, ordering: .releasing)
@@ -58,21 +58,21 @@ final class NodeBackups: BackupSource {
     /// - Returns: Nil if the store cannot pin another read at the moment.
     private func makeCopy(for client: (any WaitingClient)?) async throws(StoreError) -> Copy? {
         var manifest = BackupManifest()
-        manifest.createdSeconds = facts.clock.wallNanoseconds() / Timestamp.nanosecondsPerSecond
+        manifest.createdSeconds = context.clock.wallNanoseconds() / Timestamp.nanosecondsPerSecond
         guard
-            var moment = try await Self.perform(on: applyLane.submit, { [self] () throws(StoreError) in try pin() })
+            var moment = try await Self.perform(on: applyQueue.submit, { [self] () throws(StoreError) in try pin() })
                 .get()
         else { return nil }
         manifest.featureLevel = Int(try Self.featureLevel(of: moment.applied))
         // Snapshot and digests run concurrently, because the write-ahead log grows until both have finished.
         let copy = moment.copy
         hasFailed.store(false, ordering: .relaxed)
-        async let copied = Self.aside { [self] () throws(StoreError) -> StoreSnapshot in
+        async let copied = Self.offload { [self] () throws(StoreError) -> StoreSnapshot in
             let result = copy()
             if case .failure = result { hasFailed.store(true, ordering: .relaxed) }
             return try result.get()
         }
-        let digested = await Self.aside {
+        let digested = await Self.offload {
             [self, pinned = moment.reader.take()] () throws(StoreError) -> [TableDigest] in
             let interruption = ReadInterruption { self.hasFailed.load(ordering: .relaxed) || client?.hasLeft == true }
             return try pinned?.read(until: interruption) { reader throws(StoreError) in try reader.tableDigests() }
@@ -80,11 +80,11 @@ final class NodeBackups: BackupSource {
         }
         let snapshot = try await copied.get()
         do throws(StoreError) { manifest.tables = try digested.get().map(BackupManifest.Table.init) } catch {
-            _ = await Self.aside { [store] in store.discardSnapshot(path: snapshot.path) }
+            _ = await Self.offload { [store] in store.discardSnapshot(path: snapshot.path) }
             throw error
         }
-        manifest.clusterName = facts.clusterName
-        manifest.nodeID = facts.nodeID
+        manifest.clusterName = context.clusterName
+        manifest.nodeID = context.nodeID
         manifest.index = snapshot.index
         manifest.term = snapshot.term
         manifest.digest = hexadecimal(moment.applied.digest)
@@ -104,19 +104,19 @@ final class NodeBackups: BackupSource {
     }
 
     /// Pins the current state. Must run on the apply queue, so that no entry is applied between these steps.
-    private func pin() throws(StoreError) -> Moment? {
+    private func pin() throws(StoreError) -> BackupHandles? {
         // `readIfIdle` fails while a write transaction is open, which is nearly always the case under steady writes.
         if store.hasOpenTransaction { try store.endTransaction() }
         guard case let reader?? = try store.readIfIdle({ reader throws(StoreError) in try reader.pin() }) else {
             return nil
         }
-        return Moment(
+        return BackupHandles(
             applied: store.applied(), reader: reader,
             copy: try store.prepareSnapshot())
     }
 
     /// Runs blocking disk work on a global dispatch queue, to keep it off the event loops.
-    private static func aside<Value: Sendable>(
+    private static func offload<Value: Sendable>(
         _ work: @escaping @Sendable () throws(StoreError) -> Value
     ) async -> Result<Value, StoreError> {
         await perform(on: { DispatchQueue.global().async(execute: $0) }, work)
@@ -149,7 +149,7 @@ final class NodeBackups: BackupSource {
         }
 
         func read(atBytes offset: Int, count: Int) async throws(ServiceError) -> [UInt8] {
-            let chunk = await NodeBackups.aside { [self] () throws(StoreError) in
+            let chunk = await NodeBackups.offload { [self] () throws(StoreError) in
                 try owner.store.readSnapshot(path: path, atBytes: UInt64(offset), count: count)
             }
             return try chunk.mapError { ServiceError.storage("\($0)") }.get()

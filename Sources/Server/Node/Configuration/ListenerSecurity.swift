@@ -44,18 +44,18 @@ public struct ListenerSecurity: Sendable, Equatable {
         }
     }
 
-    func openForNodes(as node: UInt64, of cluster: String) throws(TLSError) -> WatchedContext? {
+    func openForNodes(as node: UInt64, of cluster: String) throws(TLSError) -> ReloadingContext? {
         guard let files = nodeFiles else { return nil }
-        return try WatchedContext(files: [files.certificate, files.key, files.authority]) { () throws(TLSError) in
+        return try ReloadingContext(files: [files.certificate, files.key, files.authority]) { () throws(TLSError) in
             try TLSContext.node(files, number: node, cluster: cluster)
         }
     }
 
-    func openForClients(as node: UInt64, of cluster: String) throws(TLSError) -> WatchedContext {
+    func openForClients(as node: UInt64, of cluster: String) throws(TLSError) -> ReloadingContext {
         var files = [certificateFile, keyFile]
         files += (nodeFiles?.all ?? []).filter { $0 != certificateFile && $0 != keyFile }
         if let allowlistFile { files.append(allowlistFile) }
-        return try WatchedContext(files: files) { () throws(TLSError) in
+        return try ReloadingContext(files: files) { () throws(TLSError) in
             // The client port must not accept files that the Raft port rejects.
             if let nodeFiles { _ = try TLSContext.node(nodeFiles, number: node, cluster: cluster) }
             var allowlist: CertificateAllowlist?

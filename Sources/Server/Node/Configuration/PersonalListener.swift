@@ -54,7 +54,7 @@ public final class PersonalListener: Sendable {
     /// Stops the node when it is idle, is asked to stop, or loses its socket. A client that connects at that moment is
     /// disconnected without a response and starts a new node.
     /// - Parameter vectorCount: The node keeps running while this changes, so that the latest memories get embedded.
-    func watch(_ http: HTTPServer, _ ending: EndSignal, vectorCount: @Sendable () -> Int) async {
+    func monitor(_ http: HTTPServer, _ ending: StopSignal, vectorCount: @Sendable () -> Int) async {
         let paths = [directory, directory + "/data", directory + "/data/log/lock"]
         let inodes = [Self.inode(".")] + paths.dropFirst().map(Self.inode)
         var lastCount = vectorCount()
@@ -68,7 +68,7 @@ public final class PersonalListener: Sendable {
             }
             // A graceful shutdown writes files by path, and the path may now be another node's directory.
             if paths.map(Self.inode) != inodes {
-                ending.stopAtOnce("the data in \(directory) was removed or replaced")
+                ending.exitImmediately("the data in \(directory) was removed or replaced")
             }
             let count = vectorCount()
             let isEmbedding = count != lastCount

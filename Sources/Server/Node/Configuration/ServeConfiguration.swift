@@ -14,16 +14,16 @@ public struct ServeConfiguration: Sendable {
     public var host: String
     public var port: Int
     /// This node's identity and the members that it starts with.
-    public var founding: Founding
+    public var bootstrap: BootstrapRecord
     /// Whether `--peer` was given, in which case its members are compared with the cluster's configuration.
     public var peersWereNamed: Bool
     /// The address of the Raft listener, or nil for a single-node cluster that cannot be joined.
     public var listen: PeerAddress?
     /// The host to listen on if the advertised host is not an address of this machine, as behind NAT.
-    var translatedHost: String?
+    var fallbackListenHost: String?
     /// The TLS settings, or nil if the HTTP listener uses plain HTTP.
     public var security: ListenerSecurity?
-    var browserRule: BrowserRule
+    var browserRule: BrowserPolicy
     var transportOptions = TCPOptions()
     /// If set, the node listens on a Unix socket. It also listens on `host` and `port` unless `isOnlyListener` is true.
     public var personal: PersonalListener?
@@ -42,16 +42,16 @@ public struct ServeConfiguration: Sendable {
     /// Archived memories older than this many days are purged; nil keeps them.
     public var archiveDaysMax: Int64?
     /// The embedding model for semantic recall.
-    public var model = ModelChoice.usual
+    public var model = ModelChoice.automatic
     public var reranker = RerankerChoice()
     /// The options for federation with v0.6.3 peers, or nil if there are none.
     public var federation: FederationOptions?
     /// The client certificate presented to `https` peers, and the CA that verifies them.
     public var peerCertificates = PeerCertificates()
-    public var door = DoorOptions()
+    public var auth = AuthOptions()
 
-    public var nodeID: UInt64 { founding.nodeID }
-    public var clusterName: String { founding.clusterName }
+    public var nodeID: UInt64 { bootstrap.nodeID }
+    public var clusterName: String { bootstrap.clusterName }
 
     /// A configuration error that prevents the node from starting.
     public struct Problem: Error, Sendable, CustomStringConvertible {
@@ -68,41 +68,43 @@ public struct ServeConfiguration: Sendable {
     ///   - flags: The command-line flags.
     ///   - bootstrap: The record from the data directory or from the cluster that this node just joined. Nil bootstraps
     ///     a new cluster.
-    public init(flags: ServeFlags, founding found: Founding?) throws(Problem) {
+    public init(flags: ServeFlags, bootstrap found: BootstrapRecord?) throws(Problem) {
         try flags.check()
         dataDirectory = flags.dataDirectory
         host = flags.host
         port = flags.port
         security = try ListenerSecurity(flags)
         browserRule = try flags.browserRule()
-        transportOptions.detours = try flags.parsedDetours()
+        transportOptions.addressOverrides = try flags.parsedDetours()
         peersWereNamed = !flags.peers.isEmpty
-        var founding = try Self.founding(flags, found)
+        var founding = try Self.resolveBootstrap(flags, found)
         let own = founding.ownAddress
         if let own {
             listen = PeerAddress(host: Self.listenHost(flags, dialled: own), port: flags.raftPort ?? own.port)
-            if flags.advertise != nil, flags.raftHost == nil { translatedHost = flags.host }
+            if flags.advertise != nil, flags.raftHost == nil { fallbackListenHost = flags.host }
         } else if let port = flags.raftPort, port > 0 {
-            listen = PeerAddress(host: ServeFlags.bare(flags.raftHost ?? flags.host), port: port)
+            listen = PeerAddress(host: ServeFlags.unbracketed(flags.raftHost ?? flags.host), port: port)
         } else if flags.raftHost != nil {
             throw Problem("--raft-host needs --raft-port or --peer")
         }
         founding.address = own ?? listen
         // A sole initial member advertises its listen address, so that other nodes can join it.
         if !founding.isJoining, founding.members.count == 1 { founding.members[0].address = founding.address }
-        self.founding = founding
+        self.bootstrap = founding
     }
 
     /// Chooses the host for the Raft listener. Different advertised and listen ports imply NAT, so the node listens on
     /// `--host`. It keeps the advertised host if `--host` is a wildcard or loopback address, which would expose or hide
     /// the port and break command lines that rely on the advertised host.
     private static func listenHost(_ flags: ServeFlags, dialled: PeerAddress) -> String {
-        if let host = flags.raftHost { return ServeFlags.bare(host) }
+        if let host = flags.raftHost { return ServeFlags.unbracketed(host) }
         guard flags.advertise != nil, let port = flags.raftPort, port != dialled.port else { return dialled.host }
         return PeerAddress(host: flags.host, port: port).mayReplace(dialled) ? flags.host : dialled.host
     }
 
-    private static func founding(_ flags: ServeFlags, _ found: Founding?) throws(Problem) -> Founding {
+    private static func resolveBootstrap(
+        _ flags: ServeFlags, _ found: BootstrapRecord?
+    ) throws(Problem) -> BootstrapRecord {
         let members = try flags.members()
         if let found {
             try check(flags, found)
@@ -121,13 +123,13 @@ public struct ServeConfiguration: Sendable {
             )
         }
         let nodeID = flags.nodeID ?? 1
-        return Founding(
+        return BootstrapRecord(
             isJoining: false, nodeID: nodeID, clusterName: flags.clusterName ?? ServeFlags.clusterNameDefault,
-            address: nil, members: members ?? [Founding.Member(id: nodeID, address: nil)])
+            address: nil, members: members ?? [BootstrapRecord.Member(id: nodeID, address: nil)])
     }
 
     /// Rejects flags that contradict the node ID or cluster name recorded in the data directory.
-    private static func check(_ flags: ServeFlags, _ found: Founding) throws(Problem) {
+    private static func check(_ flags: ServeFlags, _ found: BootstrapRecord) throws(Problem) {
         let name = flags.clusterName ?? found.clusterName
         let id = flags.nodeID ?? found.nodeID
         guard found.clusterName.isEmpty || name == found.clusterName, id == found.nodeID else {
@@ -143,9 +145,9 @@ public struct ServeConfiguration: Sendable {
 
     /// Reads the data directory's bootstrap record. Returns nil if there is none yet.
     /// - Throws: `Problem` if the record is unreadable or corrupt, or if a restore into the directory is unfinished.
-    public static func founding(of flags: ServeFlags) throws(Problem) -> Founding? {
+    public static func readBootstrap(of flags: ServeFlags) throws(Problem) -> BootstrapRecord? {
         do {
-            return try DataDirectory.founding(at: flags.dataDirectory, nodeID: flags.nodeID ?? 1)
+            return try DataDirectory.readBootstrap(at: flags.dataDirectory, nodeID: flags.nodeID ?? 1)
         } catch {
             throw Problem("\(error)", isUsage: false)
         }
@@ -161,8 +163,8 @@ public struct ServeConfiguration: Sendable {
         CoreOptions(
             heartbeatTicks: Int(max(1, heartbeatMilliseconds / tickMilliseconds)),
             electionTimeoutTicks: Int(max(4, electionTimeoutMilliseconds / tickMilliseconds)),
-            leaseReads: leaseReads, tickNanoseconds: tickMilliseconds * 1_000_000,
-            featureLevelMax: FeatureLevel.max, foundsUnanimously: true)
+            leaderLeaseReads: leaseReads, tickNanoseconds: tickMilliseconds * 1_000_000,
+            featureLevelMax: FeatureLevel.max, bootstrapsUnanimously: true)
     }
     var nodeOptions: NodeOptions {
         var options = NodeOptions()

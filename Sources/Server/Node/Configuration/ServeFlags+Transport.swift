@@ -6,10 +6,10 @@ import TLS
 extension ServeFlags {
     /// Sets `nodeID` from the node's certificate, if `--node-id` was not given and the certificate names exactly one
     /// node.
-    public mutating func takeNumberOfCertificate() throws(ServeConfiguration.Problem) {
+    public mutating func inferNodeIDFromCertificate() throws(ServeConfiguration.Problem) {
         guard nodeID == nil, let files = try ListenerSecurity(self)?.nodeFiles else { return }
         do throws(TLSError) {
-            let numbers = Set(try CertificateFacts(file: files.certificate).nodes(in: nil))
+            let numbers = Set(try CertificateInfo(file: files.certificate).nodes(in: nil))
             if numbers.count == 1 { nodeID = numbers.first }
         } catch {
             throw Problem(error.description, isUsage: false)
@@ -20,12 +20,12 @@ extension ServeFlags {
     /// joining would waste one.
     public func checkCertificates(joining cluster: String) throws {
         guard let security = try ListenerSecurity(self), let files = security.nodeFiles else { return }
-        let number = try nodeID ?? CertificateFacts(file: files.certificate).nodes(in: cluster).first ?? 1
+        let number = try nodeID ?? CertificateInfo(file: files.certificate).nodes(in: cluster).first ?? 1
         _ = try security.openForNodes(as: number, of: cluster)
     }
 
-    func browserRule() throws(Problem) -> BrowserRule {
-        var rule = BrowserRule()
+    func browserRule() throws(Problem) -> BrowserPolicy {
+        var rule = BrowserPolicy()
         // A host name that the node listens on is trusted as its own.
         if host.contains(where: \.isLetter) { rule.allow(host) }
         for name in allowedHosts where !rule.allow(name) {

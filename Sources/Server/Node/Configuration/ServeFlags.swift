@@ -8,7 +8,7 @@ public struct ServeFlags: Sendable {
     public static let clusterNameDefault = "mneme"
     static let clusterNameBytesMax = 64
     /// The maximum number of initial members. More members can be added later.
-    static let foundersMax = 9
+    static let initialMembersMax = 9
 
     public var dataDirectory: String
     public var host: String
@@ -41,7 +41,7 @@ public struct ServeFlags: Sendable {
         peers: [String] = [], raftPort: Int? = nil, advertise: String? = nil
     ) {
         self.dataDirectory = dataDirectory
-        self.host = Self.bare(host)
+        self.host = Self.unbracketed(host)
         self.port = port
         self.nodeID = nodeID
         self.clusterName = clusterName
@@ -53,7 +53,7 @@ public struct ServeFlags: Sendable {
     typealias Problem = ServeConfiguration.Problem
 
     /// Removes the brackets around an IPv6 address.
-    static func bare(_ host: String) -> String {
+    static func unbracketed(_ host: String) -> String {
         host.hasPrefix("[") && host.hasSuffix("]") ? String(host.dropFirst().dropLast()) : host
     }
 
@@ -78,9 +78,9 @@ public struct ServeFlags: Sendable {
     }
 
     /// The initial members from `--peer`, sorted by ID, or nil if the flag was not given.
-    func members() throws(Problem) -> [Founding.Member]? {
+    func members() throws(Problem) -> [BootstrapRecord.Member]? {
         guard !peers.isEmpty else { return nil }
-        var members: [Founding.Member] = []
+        var members: [BootstrapRecord.Member] = []
         for peer in peers { members.append(try Self.member(peer)) }
         members.sort { $0.id < $1.id }
         for (left, right) in zip(members, members.dropFirst()) where left.id == right.id {
@@ -90,19 +90,20 @@ public struct ServeFlags: Sendable {
         guard members.contains(where: { $0.id == own }) else {
             throw Problem("--peer must also list this node: add --peer \(own)=HOST:PORT")
         }
-        guard members.count <= ServeFlags.foundersMax else {
-            throw Problem("a cluster can have at most \(ServeFlags.foundersMax) initial members (got \(members.count))")
+        guard members.count <= ServeFlags.initialMembersMax else {
+            throw Problem(
+                "a cluster can have at most \(ServeFlags.initialMembersMax) initial members (got \(members.count))")
         }
         return members
     }
 
-    private static func member(_ text: String) throws(Problem) -> Founding.Member {
+    private static func member(_ text: String) throws(Problem) -> BootstrapRecord.Member {
         guard let separator = text.firstIndex(of: "="), let id = UInt64(text[..<separator]), id > 0 else {
             throw Problem("--peer '\(text)' is not ID=HOST:PORT with an ID of at least 1")
         }
         let address = String(text[text.index(after: separator)...])
         do throws(PeerAddressError) {
-            return Founding.Member(id: id, address: try PeerAddress(parsing: address))
+            return BootstrapRecord.Member(id: id, address: try PeerAddress(parsing: address))
         } catch {
             throw Problem("--peer '\(text)': \(error)")
         }
@@ -131,7 +132,7 @@ public struct ServeFlags: Sendable {
                 """
             )
         }
-        return "\(PeerAddress(host: Self.bare(raftHost ?? host), port: raftPort))"
+        return "\(PeerAddress(host: Self.unbracketed(raftHost ?? host), port: raftPort))"
     }
 
     /// Returns the bootstrap record for a node that has just been added to a cluster.
@@ -139,16 +140,16 @@ public struct ServeFlags: Sendable {
     public func joined(
         nodeID: UInt64, clusterName name: String, identity: UInt64 = 0, address: String,
         seeds: [(id: UInt64, address: String)]
-    ) throws(ServeConfiguration.Problem) -> Founding {
+    ) throws(ServeConfiguration.Problem) -> BootstrapRecord {
         guard clusterName == nil || clusterName == name else {
             throw Problem("--join points to cluster '\(name)', but --cluster-id is '\(clusterName ?? "")'")
         }
         do throws(PeerAddressError) {
-            var members: [Founding.Member] = []
+            var members: [BootstrapRecord.Member] = []
             for seed in seeds where !seed.address.isEmpty && seed.id != nodeID {
-                members.append(Founding.Member(id: seed.id, address: try PeerAddress(parsing: seed.address)))
+                members.append(BootstrapRecord.Member(id: seed.id, address: try PeerAddress(parsing: seed.address)))
             }
-            var bootstrap = Founding(
+            var bootstrap = BootstrapRecord(
                 isJoining: true, nodeID: nodeID, clusterName: name, address: try PeerAddress(parsing: address),
                 members: members)
             bootstrap.identity = identity

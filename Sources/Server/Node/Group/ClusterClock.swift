@@ -68,7 +68,7 @@ final class ClusterClock: Clock, TimeSource {
     // MARK: Reading the time
 
     func monotonicNanoseconds() -> UInt64 { base.monotonicNanoseconds() }
-    func after(nanoseconds: UInt64, on lane: any Lane, _ work: @escaping @Sendable () -> Void) {
+    func after(nanoseconds: UInt64, on lane: any SerialQueue, _ work: @escaping @Sendable () -> Void) {
         base.after(nanoseconds: nanoseconds, on: lane, work)
     }
 
@@ -107,7 +107,7 @@ final class ClusterClock: Clock, TimeSource {
     // MARK: Comparisons
 
     /// Returns the local time to report in a clock comparison, or nil during probation.
-    func answer() -> Int64? {
+    func timeToReport() -> Int64? {
         let (own, now) = checkForJump()
         return state.withLock { now < $0.probationEnd ? nil : own }
     }
@@ -138,14 +138,14 @@ final class ClusterClock: Clock, TimeSource {
     }
 
     /// - Parameter round: the index at which the request was committed.
-    func noteRequest(round: UInt64, began: UInt64) { state.withLock { $0.request = (round, began) } }
+    func recordRequest(round: UInt64, began: UInt64) { state.withLock { $0.request = (round, began) } }
 
     func endComparison() {
         let now = base.monotonicNanoseconds()
         state.withLock { $0.comparedAt = now }
     }
 
-    func noteAgreement(_ time: AgreedTime) {
+    func recordAgreement(_ time: AgreedTime) {
         let current = wallNanoseconds()
         let now = base.monotonicNanoseconds()
         state.withLock { state in

@@ -9,21 +9,21 @@ import Synchronization
 /// never delays a response. It does not retry: a lost touch costs only one access count, but a duplicate would make the
 /// count wrong.
 final class TouchQueue: Sendable {
-    private typealias Round = [(recaller: Recaller, ids: [String])]
+    private typealias Round = [(recaller: RecallCaller, ids: [String])]
 
     private struct State {
-        var waiting: [Recaller: [String]] = [:]
+        var waiting: [RecallCaller: [String]] = [:]
         /// The keys of `waiting`, in round-robin order.
-        var order: [Recaller] = []
+        var order: [RecallCaller] = []
         var idCount = 0
-        var commandsUnderWay = 0
+        var commandsInFlight = 0
 
         /// - Returns: An empty round while the previous round is in flight.
         mutating func takeRound() -> Round {
-            guard commandsUnderWay == 0 else { return [] }
+            guard commandsInFlight == 0 else { return [] }
             let turns = Array(order.prefix(TouchQueue.commandsPerRoundMax))
             order.removeFirst(turns.count)
-            commandsUnderWay = turns.count
+            commandsInFlight = turns.count
             return turns.map { recaller in
                 let all = waiting.removeValue(forKey: recaller) ?? []
                 let ids = Array(all.prefix(TouchQueue.idsPerCommandMax))
@@ -51,7 +51,7 @@ final class TouchQueue: Sendable {
         self.propose = propose
     }
 
-    func add(_ ids: [String], by recaller: Recaller) {
+    func add(_ ids: [String], by recaller: RecallCaller) {
         let round = state.withLock { state -> Round in
             let held = state.waiting[recaller]?.count ?? 0
             let taken = ids.prefix(Self.idLimit.available(held: held, total: state.idCount))
@@ -73,7 +73,7 @@ final class TouchQueue: Sendable {
 
     private func commandEnded() {
         let round = state.withLock { state in
-            state.commandsUnderWay -= 1
+            state.commandsInFlight -= 1
             return state.takeRound()
         }
         start(round)

@@ -23,7 +23,7 @@ struct Housekeeping: Sendable {
     private static let agreementNanosecondsMax: UInt64 = 900 * 1_000_000_000
     private static let nanosecondsPerDay: Int64 = 86_400_000_000_000
 
-    let service: MemoryCluster
+    let service: ReplicatedMemoryService
     let options: Options
     let isLeader: @Sendable () -> Bool
     let clock: ClusterClock
@@ -61,7 +61,7 @@ struct Housekeeping: Sendable {
     }
 
     private var isTimeAgreed: Bool {
-        guard service.featureLevel() >= FeatureLevel.changes else { return true }
+        guard service.featureLevel() >= FeatureLevel.changeStream else { return true }
         return clock.agreementAgeNanoseconds.map { $0 < Self.agreementNanosecondsMax } ?? false
     }
 
@@ -84,8 +84,8 @@ struct Housekeeping: Sendable {
         while try await service.read({ reader throws(StoreError) in try reader.hasExpired(at: at) }) {
             let command = CollectCommand(at: at, archives: options.archivesOnCollect, countMax: Self.batch)
             var envelope = CommandEnvelope(timeNanoseconds: now, command: .collect(command))
-            if service.featureLevel() >= FeatureLevel.rules { envelope.terms = CommandTerms() }
-            envelope.terms?.step = options.step
+            if service.featureLevel() >= FeatureLevel.policyEnforcement { envelope.options = CommandOptions() }
+            envelope.options?.step = options.step
             let committed = try await service.submit(envelope, timeoutMilliseconds: 10_000)
             if case .unfinished(let count, _) = committed.outcome {
                 total += count

@@ -10,7 +10,7 @@ import StateMachine
 struct RowMigrator: Sendable {
     private static let rowsPerStep = 256
 
-    let service: MemoryCluster
+    let service: ReplicatedMemoryService
     let store: MemoryStore
     let clock: ClusterClock
     let isLeader: @Sendable () -> Bool

@@ -6,7 +6,7 @@ import Service
 /// A change has four steps: catch up with the committed log, validate the request, propose it, and wait until it is
 /// committed. A proposal is retried only if it was refused before any append; otherwise it could take effect twice.
 struct MembershipService: ClusterService {
-    let door: any MembershipDoor
+    let backend: any MembershipBackend
     let clusterName: String
     let nodeID: UInt64
 
@@ -18,7 +18,7 @@ struct MembershipService: ClusterService {
     private static let transferRepeatMilliseconds: UInt64 = 1_500
 
     func membership() async -> MembershipView {
-        await door.facts().view(clusterName: clusterName, nodeID: nodeID)
+        await backend.membershipState().view(clusterName: clusterName, nodeID: nodeID)
     }
 
     // MARK: Membership changes
@@ -26,31 +26,31 @@ struct MembershipService: ClusterService {
     func change(
         _ plan: MembershipPlan, waitMilliseconds: Int
     ) async throws(ClusterRefusal) -> MembershipOutcome {
-        let begun = door.nowMilliseconds()
-        let (resolved, index) = try await decide(plan, begun: begun)
+        let begun = backend.nowMilliseconds()
+        let (resolved, index) = try await commit(plan, begun: begun)
         let deadline = begun + UInt64(max(0, waitMilliseconds))
         while true {
-            let facts = await door.facts()
+            let facts = await backend.membershipState()
             let pending = try Self.pending(resolved, in: facts.configuration)
-            let isOver = door.nowMilliseconds() >= deadline || Task.isCancelled
+            let isOver = backend.nowMilliseconds() >= deadline || Task.isCancelled
             if pending == nil || isOver {
                 return MembershipOutcome(
                     isFinished: pending == nil, pending: pending ?? "", index: index, addedIDs: resolved.addedIDs,
                     view: facts.view(clusterName: clusterName, nodeID: nodeID))
             }
-            await door.pause()
+            await backend.pause()
         }
     }
 
     /// Proposes the change until it is committed, and returns it with the index of its entry.
-    private func decide(
+    private func commit(
         _ plan: MembershipPlan, begun: UInt64
     ) async throws(ClusterRefusal) -> (ResolvedPlan, index: UInt64?) {
         let deadline = begun + Self.decisionMilliseconds
         let retryUntil = begun + Self.retryMilliseconds
         while true {
-            try await seeEverythingCommitted(deadline: deadline, retryUntil: retryUntil)
-            let configuration = await door.facts().configuration
+            try await catchUp(deadline: deadline, retryUntil: retryUntil)
+            let configuration = await backend.membershipState().configuration
             let resolved = try plan.resolved(in: configuration)
             if resolved.isRepetition { return (resolved, nil) }
             let refusal: RefusalReason
@@ -58,7 +58,7 @@ struct MembershipService: ClusterService {
                 guard problem == .changeUnderWay else { throw .conflict(problem.description) }
                 refusal = .changeUnderWay
             } else {
-                switch await door.change(resolved.change, timeoutMilliseconds: remaining(deadline)) {
+                switch await backend.change(resolved.change, timeoutMilliseconds: remaining(deadline)) {
                 case .applied(let index, _): return (resolved, index.rawValue)
                 case .refused(let reason): refusal = reason
                 case .unknown:
@@ -70,24 +70,24 @@ struct MembershipService: ClusterService {
                     )
                 }
             }
-            guard Self.isOfTheMoment(refusal), door.nowMilliseconds() < retryUntil, !Task.isCancelled else {
-                throw Self.words(refusal)
+            guard Self.isTransient(refusal), backend.nowMilliseconds() < retryUntil, !Task.isCancelled else {
+                throw Self.clusterRefusal(refusal)
             }
-            await door.pause()
+            await backend.pause()
         }
     }
 
-    private func seeEverythingCommitted(deadline: UInt64, retryUntil: UInt64) async throws(ClusterRefusal) {
+    private func catchUp(deadline: UInt64, retryUntil: UInt64) async throws(ClusterRefusal) {
         while true {
-            switch await door.barrier(timeoutMilliseconds: remaining(deadline)) {
+            switch await backend.barrier(timeoutMilliseconds: remaining(deadline)) {
             case .ready: return
             case .timedOut:
                 throw .unavailable("cannot change membership without a majority: too few voters can reach each other")
             case .refused(let reason):
-                guard Self.isOfTheMoment(reason), door.nowMilliseconds() < retryUntil, !Task.isCancelled else {
-                    throw Self.words(reason)
+                guard Self.isTransient(reason), backend.nowMilliseconds() < retryUntil, !Task.isCancelled else {
+                    throw Self.clusterRefusal(reason)
                 }
-                await door.pause()
+                await backend.pause()
             }
         }
     }
@@ -104,7 +104,7 @@ struct MembershipService: ClusterService {
     }
 
     private func remaining(_ deadline: UInt64) -> Int {
-        let now = door.nowMilliseconds()
+        let now = backend.nowMilliseconds()
         return now < deadline ? Int(deadline - now) : 0
     }
 
@@ -137,20 +137,20 @@ struct MembershipService: ClusterService {
     func transfer(
         to target: UInt64?, waitMilliseconds: Int
     ) async throws(ClusterRefusal) -> TransferOutcome {
-        let begun = door.nowMilliseconds()
+        let begun = backend.nowMilliseconds()
         let deadline = begun + UInt64(max(0, waitMilliseconds))
-        var facts = await door.facts()
+        var facts = await backend.membershipState()
         try Self.check(target, facts.configuration)
-        while facts.leaderID == nil, door.nowMilliseconds() < deadline, !Task.isCancelled {
-            await door.pause()
-            facts = await door.facts()
+        while facts.leaderID == nil, backend.nowMilliseconds() < deadline, !Task.isCancelled {
+            await backend.pause()
+            facts = await backend.membershipState()
         }
         guard let old = facts.leaderID else { throw .unavailable("cannot transfer leadership: no leader is known") }
         let term = facts.term
         guard target != old else { return TransferOutcome(leaderID: old, term: term, milliseconds: 0) }
         var askedAt: UInt64?
         while true {
-            let now = door.nowMilliseconds()
+            let now = backend.nowMilliseconds()
             if let leader = facts.leaderID, facts.term > term, target.map({ $0 == leader }) ?? (leader != old) {
                 return TransferOutcome(leaderID: leader, term: facts.term, milliseconds: now - begun)
             }
@@ -165,10 +165,10 @@ struct MembershipService: ClusterService {
             }
             if askedAt.map({ now - $0 >= Self.transferRepeatMilliseconds }) ?? true, facts.leaderID != nil {
                 askedAt = now
-                door.transfer(to: target.map { NodeID($0) })
+                backend.transfer(to: target.map { NodeID($0) })
             }
-            await door.pause()
-            facts = await door.facts()
+            await backend.pause()
+            facts = await backend.membershipState()
         }
     }
 
@@ -188,14 +188,14 @@ struct MembershipService: ClusterService {
     // MARK: Refusals
 
     /// Whether the refusal is temporary and happened before anything was appended, so that a retry is safe.
-    private static func isOfTheMoment(_ reason: RefusalReason) -> Bool {
+    private static func isTransient(_ reason: RefusalReason) -> Bool {
         switch reason {
         case .noLeader, .notLeader, .transferring, .changeUnderWay, .overloaded, .invalidChange: true
         case .stopping, .tooLarge, .diskFull, .notCaughtUp, .quorumUnreachable, .leasesOff: false
         }
     }
 
-    static func words(_ reason: RefusalReason) -> ClusterRefusal {
+    static func clusterRefusal(_ reason: RefusalReason) -> ClusterRefusal {
         switch reason {
         case .noLeader, .notLeader: .unavailable("no leader is known, so the change cannot be made")
         case .transferring: .unavailable("a leadership transfer is in progress; retry shortly")

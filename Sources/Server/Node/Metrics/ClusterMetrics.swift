@@ -69,7 +69,7 @@ enum ClusterMetrics {
             byKind)
         gauge(
             "room_bytes", "Disk capacity for this node: its data plus free space, measured at start-up.",
-            [("", storage.roomBytes)])
+            [("", storage.capacityBytes)])
         return text
     }
 }

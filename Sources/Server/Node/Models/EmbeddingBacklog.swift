@@ -16,18 +16,18 @@ struct EmbeddingBacklog: Sendable {
     private typealias Texts = (id: String, texts: [String])
 
     /// The number of texts that one thread embeds per command, which takes a fraction of a second.
-    private static let portion = 16
+    private static let batchSize = 16
     private static let threadCount = min(4, System.coreCount)
     private static let pause = Duration.milliseconds(100)
     /// This pause is longer because a full disk or a lost majority lasts a while, and scanning all rows is costly.
     private static let pauseAfterFailure = Duration.seconds(5)
     /// Writes keep arriving, so a model's vectors count as complete when at most this many rows lack one. A recall can
     /// embed that many rows itself.
-    private static let lackingMax = 32
+    private static let missingVectorsMax = 32
     /// The number of row IDs that one step of the scan for long memories covers.
-    private static let lookRows: Int64 = 2_048
+    private static let scanStepRows: Int64 = 2_048
     /// How long a model switch waits for members that have the model's files to load it. They may be down.
-    private static let loadPatience = Duration.seconds(15)
+    private static let loadTimeout = Duration.seconds(15)
 
     /// The current leader's progress. It is not replicated, so a new leader starts over.
     private struct Progress {
@@ -40,7 +40,7 @@ struct EmbeddingBacklog: Sendable {
         var keptTags: Set<String>?
     }
 
-    let service: MemoryCluster
+    let service: ReplicatedMemoryService
     let store: MemoryStore
     let models: NodeModels
     let isLeader: @Sendable () -> Bool
@@ -52,16 +52,16 @@ struct EmbeddingBacklog: Sendable {
     func run() async {
         let threads = NIOThreadPool(numberOfThreads: Self.threadCount)
         threads.start()
-        let pace = BacklogPace(appliedIndex: { [store] in store.applied().index })
+        let pace = BacklogThrottle(appliedIndex: { [store] in store.applied().index })
         var progress = Progress()
         var pause = Self.pause
         while !Task.isCancelled {
             do { try await Task.sleep(for: pause) } catch { break }
             pause = Self.pause
-            if let note = store.takeVectorNote() { logger.warning("vectors: \(note)") }
+            if let note = store.takeVectorWarning() { logger.warning("vectors: \(note)") }
             do {
                 while isLeader(), service.hasBaseline(), !Task.isCancelled,
-                    try await pace.paced({ try await round(&progress, threads) })
+                    try await pace.throttled({ try await round(&progress, threads) })
                 {}
                 if !isLeader() { progress = Progress() }
             } catch {
@@ -78,15 +78,15 @@ struct EmbeddingBacklog: Sendable {
     /// Embeds one batch for each model, so that new memories get vectors even during a model change.
     /// - Returns: whether there may be more to do.
     private func round(_ progress: inout Progress, _ threads: NIOThreadPool) async throws -> Bool {
-        let status = store.modelStanding()
-        let hasPassages = service.featureLevel() >= FeatureLevel.models
+        let status = store.modelState()
+        let hasPassages = service.featureLevel() >= FeatureLevel.embeddingModels
         var isBusy = false
         var completeTags = [String]()
         for embedding in models.wantedTags(status).compactMap({ models.ready($0, in: store) }) {
             let tag = embedding.model.tag
-            if progress.longRows[tag] == nil { try await lookAtAll(tag, &progress) }
+            if progress.longRows[tag] == nil { try await scanAllRows(tag, &progress) }
             // Reserve a quarter of the batch for the newest rows, so that new memories do not wait behind an import.
-            let limit = Self.portion * Self.threadCount
+            let limit = Self.batchSize * Self.threadCount
             let rows = store.takeRowsWithoutVector(of: tag, limit: limit, newest: limit / 4)
             try await embed(rows, by: embedding, threads)
             if !rows.isEmpty { isBusy = true }
@@ -94,10 +94,10 @@ struct EmbeddingBacklog: Sendable {
             let report = store.vectorReport(of: tag)
             if store.takeRowsWithoutVectorOverflow(of: tag) {
                 progress.longRows.removeValue(forKey: tag)
-            } else if report.rows - report.vectors - report.refused <= Self.lackingMax {
+            } else if report.rows - report.vectors - report.refused <= Self.missingVectorsMax {
                 completeTags.append(tag)
             }
-            if hasPassages, try await lookForLong(tag, &progress) { isBusy = true }
+            if hasPassages, try await scanLongRows(tag, &progress) { isBusy = true }
         }
         if let next = status.next, completeTags.contains(next) { try await finish(next, status, &progress) }
         // If the cluster has not chosen a model, drop other models' vectors only once the leader's own are complete.
@@ -107,21 +107,21 @@ struct EmbeddingBacklog: Sendable {
 
     /// Queues every row that has no vector of this model. Reads must not run on the low-priority embedding threads: a
     /// read may have to commit the apply queue's transaction, which would then wait for those threads.
-    private func lookAtAll(_ tag: String, _ progress: inout Progress) async throws {
+    private func scanAllRows(_ tag: String, _ progress: inout Progress) async throws {
         _ = store.takeRowsWithoutVectorOverflow(of: tag)
         let rows = try await service.read { (reader) throws(StoreError) in try reader.allRows() }
-        store.noticeWithoutVector(rows, of: tag)
+        store.enqueueRowsWithoutVector(rows, of: tag)
         progress.longRows[tag] = 0
     }
 
     /// Scans one range of rows for long memories. Those embedded below feature level 6 have one vector, not one per
     /// passage.
     /// - Returns: Whether a range was scanned.
-    private func lookForLong(_ tag: String, _ progress: inout Progress) async throws -> Bool {
+    private func scanLongRows(_ tag: String, _ progress: inout Progress) async throws -> Bool {
         guard let first = progress.longRows[tag] ?? nil else { return false }
-        let range = first..<first + Self.lookRows
+        let range = first..<first + Self.scanStepRows
         let rows = try await service.read { (reader) throws(StoreError) in try reader.longRows(in: range) }
-        store.noticeWithoutPassages(rows ?? [], of: tag)
+        store.enqueueRowsWithoutPassages(rows ?? [], of: tag)
         progress.longRows.updateValue(rows == nil ? nil : range.upperBound, forKey: tag)
         return true
     }
@@ -131,10 +131,10 @@ struct EmbeddingBacklog: Sendable {
     private func embed(_ rows: [Int64], by embedding: EmbeddingService, _ threads: NIOThreadPool) async throws {
         guard !rows.isEmpty else { return }
         var found = try await service.read { (reader) throws(StoreError) in try reader.embeddedTexts(rows: rows) }
-        let hasPassages = service.featureLevel() >= FeatureLevel.models
+        let hasPassages = service.featureLevel() >= FeatureLevel.embeddingModels
         if !hasPassages { found = found.map { ($0.id, Array($0.texts.prefix(1))) } }
         let tag = embedding.model.tag
-        let portions = Self.portions(of: found)
+        let portions = Self.batches(of: found)
         for start in stride(from: 0, to: portions.count, by: Self.threadCount) {
             try Task.checkCancellation()
             let computed = try await withThrowingTaskGroup(of: [Computed].self) { group in
@@ -158,11 +158,11 @@ struct EmbeddingBacklog: Sendable {
     }
 
     /// Splits memories into batches, keeping all passages of one memory in the same batch.
-    private static func portions(of memories: [Texts]) -> [[Texts]] {
+    private static func batches(of memories: [Texts]) -> [[Texts]] {
         var portions = [[Texts]]()
-        var count = portion
+        var count = batchSize
         for memory in memories {
-            if count + memory.texts.count > portion {
+            if count + memory.texts.count > batchSize {
                 portions.append([])
                 count = 0
             }
@@ -191,13 +191,13 @@ struct EmbeddingBacklog: Sendable {
 
     // MARK: Model changes
 
-    private func finish(_ tag: String, _ status: ModelStanding, _ progress: inout Progress) async throws {
+    private func finish(_ tag: String, _ status: ModelState, _ progress: inout Progress) async throws {
         let since = progress.complete.flatMap { $0.tag == tag ? $0.since : nil } ?? .now
         progress.complete = (tag, since)
         let isLoading = members().compactMap { status.nodes[$0] }.contains {
             $0.files.contains(tag) && !$0.loaded.contains(tag)
         }
-        guard !isLoading || ContinuousClock.now >= since + Self.loadPatience else { return }
+        guard !isLoading || ContinuousClock.now >= since + Self.loadTimeout else { return }
         try await submit(.modelStep(.finish(model: tag)))
         progress.complete = nil
     }
@@ -206,7 +206,7 @@ struct EmbeddingBacklog: Sendable {
     /// writes.
     /// - Returns: whether there was something to drop.
     private func dropUnused(_ progress: inout Progress) async throws -> Bool {
-        let status = store.modelStanding()
+        let status = store.modelState()
         let ofMembers = status.current == nil ? members().flatMap { status.nodes[$0]?.loaded ?? [] } : []
         let kept = Set(models.wantedTags(status) + ofMembers)
         guard kept != progress.keptTags else { return false }

@@ -11,7 +11,7 @@ struct ModelFiles: Sendable {
     var open: @Sendable (_ tag: String) throws -> any TextEmbedding = { throw ModelProblem("\($0) is not installed") }
     /// Default models of earlier releases. If the store has vectors of one of these and none of the node's own model,
     /// the node uses that earlier model instead.
-    var formerDefaultTags: [String] = []
+    var previousDefaultTags: [String] = []
     /// Whether embeddings are turned off on this node.
     var isOff = false
 }
@@ -48,8 +48,8 @@ final class NodeModels: Sendable {
 
     /// Loads the required models while the store is being opened.
     /// - Parameter stored: The tags of the models for which the store has vectors.
-    func begin(_ status: ModelStanding, stored: [String]) -> [VectorModel] {
-        let previous = files.formerDefaultTags.first { stored.contains($0) && files.tags().contains($0) }
+    func begin(_ status: ModelState, stored: [String]) -> [VectorModel] {
+        let previous = files.previousDefaultTags.first { stored.contains($0) && files.tags().contains($0) }
         state.withLock { state in
             guard let previous, !stored.contains(state.ownTag ?? "") else { return }
             state.ownTag = previous
@@ -63,7 +63,7 @@ final class NodeModels: Sendable {
 
     /// Loads any required models that are not loaded yet. This can take seconds, and must not be called concurrently.
     /// - Returns: The required models that are now loaded.
-    func load(for status: ModelStanding) -> [EmbeddingService] {
+    func load(for status: ModelState) -> [EmbeddingService] {
         wantedTags(status).compactMap { tag in
             if let loaded = service(tag) { return loaded }
             guard let embedder = open(tag) else { return nil }
@@ -106,13 +106,13 @@ final class NodeModels: Sendable {
     }
 
     /// The tags of the models that this node should have loaded, with the active model first.
-    func wantedTags(_ status: ModelStanding) -> [String] {
+    func wantedTags(_ status: ModelState) -> [String] {
         guard !isOff else { return [] }
-        let first = answeringTag(status)
+        let first = activeTag(status)
         return [first, status.next == first ? nil : status.next].compactMap { $0 }
     }
 
-    private func answeringTag(_ status: ModelStanding) -> String? { status.current ?? state.withLock { $0.ownTag } }
+    private func activeTag(_ status: ModelState) -> String? { status.current ?? state.withLock { $0.ownTag } }
 
     private func service(_ tag: String) -> EmbeddingService? {
         state.withLock { $0.loaded.first { $0.model.tag == tag } }
@@ -124,15 +124,15 @@ final class NodeModels: Sendable {
     }
 
     /// Returns the model that currently embeds queries, or nil if recall uses keyword search only.
-    func answering(in store: MemoryStore) -> EmbeddingService? {
-        answeringTag(store.modelStanding()).flatMap { ready($0, in: store) }
+    func activeModel(in store: MemoryStore) -> EmbeddingService? {
+        activeTag(store.modelState()).flatMap { ready($0, in: store) }
     }
 
     /// The installed and loaded models that this node reports to the cluster. Models that failed to load are excluded.
-    func account(in store: MemoryStore) -> ModelStanding.Node {
-        let wanted = wantedTags(store.modelStanding())
+    func report(in store: MemoryStore) -> ModelState.Node {
+        let wanted = wantedTags(store.modelState())
         let (own, failed) = state.withLock { ($0.own?.model.tag, Set($0.failures.keys)) }
         let present = Set(files.tags() + [own].compactMap { $0 }).subtracting(failed.intersection(wanted))
-        return ModelStanding.Node(files: present.sorted(), loaded: wanted.filter { ready($0, in: store) != nil })
+        return ModelState.Node(files: present.sorted(), loaded: wanted.filter { ready($0, in: store) != nil })
     }
 }

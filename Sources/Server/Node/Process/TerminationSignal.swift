@@ -14,7 +14,7 @@ public enum TerminationSignal {
 
     /// Makes either signal exit the process with code 0. This is safe during start-up: the node has no requests in
     /// flight, and its data directory survives an exit at any point.
-    public static func endAtOnce() { install { _ in _exit(0) } }
+    public static func exitOnSignal() { install { _ in _exit(0) } }
 
     /// Makes either signal finish the returned stream, so that the node can shut down gracefully. Call it only once.
     static func stream() -> AsyncStream<Void> {

@@ -12,7 +12,7 @@ struct DataDirectory {
     var identity: LogIdentity
     var storage: NodeStorage
     /// The contents of the `members` file. In a new directory it is nil until `reconcile` is called.
-    private var recorded: Founding?
+    private var recorded: BootstrapRecord?
 
     struct Problem: Error, CustomStringConvertible {
         var description: String
@@ -21,7 +21,7 @@ struct DataDirectory {
     static func open(_ configuration: ServeConfiguration) throws -> DataDirectory {
         let root = configuration.dataDirectory
         let disk = try PosixDisk(path: "\(root)/log")
-        let identity = try LogIdentity.readOrFound(
+        let identity = try LogIdentity.readOrCreate(
             disk: disk, clusterID: configuration.clusterIDBytes, nodeID: NodeID(configuration.nodeID),
             random: { UInt64.random(in: .min ... .max) })
         // On a full disk, removing the spare log segments frees the space that the store needs to open.
@@ -34,23 +34,23 @@ struct DataDirectory {
 
     /// Reads the bootstrap record of the directory at `root`, without opening anything for writing.
     /// - Returns: Nil if the directory has no record yet.
-    static func founding(at root: String, nodeID: UInt64) throws -> Founding? {
-        if let problem = RestorePlace.unfinished(root) { throw Problem(description: problem) }
-        let path = "\(root)/log/\(Founding.fileName)"
+    static func readBootstrap(at root: String, nodeID: UInt64) throws -> BootstrapRecord? {
+        if let problem = RestoreStaging.interruptedRestoreMessage(root) { throw Problem(description: problem) }
+        let path = "\(root)/log/\(BootstrapRecord.fileName)"
         guard FileManager.default.fileExists(atPath: path) else { return nil }
         guard let bytes = FileManager.default.contents(atPath: path) else {
             throw Problem(description: "cannot read \(path)")
         }
-        return try Founding.decode([UInt8](bytes), path: path, nodeID: nodeID)
+        return try BootstrapRecord.decode([UInt8](bytes), path: path, nodeID: nodeID)
     }
 
-    static func read(disk: PosixDisk, nodeID: UInt64) throws -> Founding? {
-        guard try disk.exists(Founding.fileName) else { return nil }
-        let file = try disk.open(Founding.fileName, mode: .readOnly)
+    static func read(disk: PosixDisk, nodeID: UInt64) throws -> BootstrapRecord? {
+        guard try disk.exists(BootstrapRecord.fileName) else { return nil }
+        let file = try disk.open(BootstrapRecord.fileName, mode: .readOnly)
         defer { file.close() }
         // 64 members of 320 bytes each take a third of this size.
         let bytes = try file.read(atBytes: 0, count: 65_536)
-        return try Founding.decode(bytes, path: "\(disk.path)/\(Founding.fileName)", nodeID: nodeID)
+        return try BootstrapRecord.decode(bytes, path: "\(disk.path)/\(BootstrapRecord.fileName)", nodeID: nodeID)
     }
 
     /// Reconciles the command line, the directory's bootstrap record and the replicated configuration.
@@ -58,8 +58,8 @@ struct DataDirectory {
     /// - Parameter replicated: The configuration in the state machine, or nil if none has been applied yet.
     /// - Returns: Warnings to log.
     /// - Throws: `Problem` if they definitely contradict each other.
-    mutating func settle(_ configuration: ServeConfiguration, replicated: Configuration?) throws -> [String] {
-        let wanted = configuration.founding
+    mutating func reconcile(_ configuration: ServeConfiguration, replicated: Configuration?) throws -> [String] {
+        let wanted = configuration.bootstrap
         if replicated == nil, !wanted.isJoining, wanted.members.count > 1,
             let unreachable = wanted.members.first(where: { $0.address == nil })
         {
@@ -78,8 +78,10 @@ struct DataDirectory {
             moved.move(to: own)
             try write(moved)
         }
-        guard configuration.peersWereNamed || recorded.clusterName.isEmpty else { return otherPort(configuration) }
-        let names = { (members: [Founding.Member]) in members.map { "\($0.id)" }.joined(separator: " ") }
+        guard configuration.peersWereNamed || recorded.clusterName.isEmpty else {
+            return portMismatchWarnings(configuration)
+        }
+        let names = { (members: [BootstrapRecord.Member]) in members.map { "\($0.id)" }.joined(separator: " ") }
         if let replicated {
             return try compare(wanted, replicated)
         }
@@ -100,8 +102,8 @@ struct DataDirectory {
 
     /// Warns if the listen port differs from the advertised one. That is correct behind NAT, but otherwise makes the
     /// node unreachable.
-    private func otherPort(_ configuration: ServeConfiguration) -> [String] {
-        guard let listen = configuration.listen, let own = configuration.founding.ownAddress, listen.port != own.port
+    private func portMismatchWarnings(_ configuration: ServeConfiguration) -> [String] {
+        guard let listen = configuration.listen, let own = configuration.bootstrap.ownAddress, listen.port != own.port
         else { return [] }
         return [
             """
@@ -112,7 +114,7 @@ struct DataDirectory {
     }
 
     /// Compares `--peer` with the replicated configuration, which alone determines membership, and returns warnings.
-    private func compare(_ wanted: Founding, _ replicated: Configuration) throws -> [String] {
+    private func compare(_ wanted: BootstrapRecord, _ replicated: Configuration) throws -> [String] {
         let nonMembers = wanted.members.filter { !replicated.isMember(NodeID($0.id)) }
         let isAlone = replicated.hasQuorum { $0 == identity.nodeID }
         // A node that is a quorum on its own takes part in every change, so it cannot have missed an added member.
@@ -140,14 +142,14 @@ struct DataDirectory {
         return notes
     }
 
-    private mutating func write(_ bootstrap: Founding) throws {
+    private mutating func write(_ bootstrap: BootstrapRecord) throws {
         try Self.write(bootstrap, disk: logDisk)
         recorded = bootstrap
     }
 
     /// Writes the record atomically, through a temporary file and a rename.
-    static func write(_ bootstrap: Founding, disk: PosixDisk) throws {
-        let name = Founding.fileName
+    static func write(_ bootstrap: BootstrapRecord, disk: PosixDisk) throws {
+        let name = BootstrapRecord.fileName
         let file = try disk.open("\(name).new", mode: .createIfMissing)
         try file.truncate(toBytes: 0)
         try file.write(bootstrap.encoded(), atBytes: 0)

@@ -7,17 +7,17 @@ public struct ExistingDirectory: Sendable {
     public private(set) var incarnations: Set<UInt64>
     /// Whether the node started as an initial member but never voted or received an entry. This happens when a node
     /// that lost its disk is started with its old flags.
-    public private(set) var isUnusedFounder = false
+    public private(set) var isUnusedInitialMember = false
 
     /// Inspects the directory at `path` without modifying it. A corrupt log is not an error here.
-    public init(path: String, founding: Founding) {
+    public init(path: String, bootstrap: BootstrapRecord) {
         self.path = path
         incarnations = NodeRebuild.knownIncarnations(in: path)
         do {
             let disk = try PosixDisk(path: "\(path)/log", access: .inspect)
             guard let identity = try LogIdentity.read(disk: disk) else { return }
             incarnations.insert(identity.incarnation)
-            isUnusedFounder = try !founding.isJoining && RunCounter.isUnused(disk)
+            isUnusedInitialMember = try !bootstrap.isJoining && RunCounter.isUnused(disk)
         } catch {
             // The node's start-up reports the corruption, with the file and the offset.
             return
@@ -29,7 +29,7 @@ public struct ExistingDirectory: Sendable {
     public func setAside() throws -> String? {
         let directory = try SetAsideCheck.run(path)
         try WriteAheadLog.removeSpares(disk: PosixDisk(path: "\(directory)/log"))
-        return try DirectorySetAside.run(directory)
+        return try DirectoryQuarantine.run(directory)
     }
 
     /// Whether the name ends in the suffix that `mneme restore` adds.

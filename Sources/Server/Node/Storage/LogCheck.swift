@@ -11,7 +11,7 @@ public enum LogCheck {
             "runs": { _ = try RunCounter.last(disk: disk) },
             "run-marks": { _ = try RunHistory.recorded(disk: disk) },
             "peer-marks": { _ = try PeerMarks.read(disk: disk) },
-            Founding.fileName: {
+            BootstrapRecord.fileName: {
                 _ = try DataDirectory.read(disk: disk, nodeID: try LogIdentity.read(disk: disk)?.nodeID.rawValue ?? 1)
             },
         ]

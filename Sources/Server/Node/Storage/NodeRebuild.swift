@@ -38,13 +38,13 @@ public enum NodeRebuild {
         let root = configuration.dataDirectory
         // Spare log segments contain only zeros, and the new directory may need their space.
         if NodeStorage.spareBytes(in: root) > 0 { try WriteAheadLog.removeSpares(disk: PosixDisk(path: "\(root)/log")) }
-        let logOptions = NodeStorage.foundingOptions(in: root, segmentBytesMax: configuration.segmentBytes)
+        let logOptions = NodeStorage.newLogOptions(in: root, segmentBytesMax: configuration.segmentBytes)
         let outcome = try DirectoryRebuild.run(
             dataDirectory: configuration.dataDirectory, clusterID: configuration.clusterIDBytes,
             nodeID: NodeID(configuration.nodeID), logOptions: logOptions,
             random: { UInt64.random(in: .min ... .max) })
         let disk = try PosixDisk(path: "\(configuration.dataDirectory)/log")
-        try DataDirectory.write(configuration.founding, disk: disk)
-        return Outcome(setAside: outcome.setAside, nodeID: configuration.nodeID)
+        try DataDirectory.write(configuration.bootstrap, disk: disk)
+        return Outcome(setAside: outcome.quarantinedPath, nodeID: configuration.nodeID)
     }
 }

@@ -18,26 +18,26 @@ struct NodeStorage: Sendable {
 
     init(_ configuration: ServeConfiguration) {
         root = configuration.dataDirectory
-        budget = StorageBudget(roomBytes: Self.roomBytes(root), segmentBytesMax: configuration.segmentBytes)
+        budget = StorageBudget(capacityBytes: Self.capacityBytes(root), segmentBytesMax: configuration.segmentBytes)
         checkpointBytes = budget.fit(configuration.nodeOptions).checkpointBytes
     }
 
     /// Returns the options for a new log in `root`, sized to the free space only, because the existing files stay.
-    static func foundingOptions(in root: String, segmentBytesMax: Int) -> LogOptions {
-        StorageBudget(roomBytes: freeBytes(near: "\(root)/log"), segmentBytesMax: segmentBytesMax).fit(LogOptions())
+    static func newLogOptions(in root: String, segmentBytesMax: Int) -> LogOptions {
+        StorageBudget(capacityBytes: freeBytes(near: "\(root)/log"), segmentBytesMax: segmentBytesMax).fit(LogOptions())
     }
 
     /// Returns the free space at `path` or its nearest existing ancestor. If that is unknown, it returns a very large
     /// value.
     static func freeBytes(near path: String) -> UInt64 {
         var path = path
-        while path != ".", path != "/", access(path, F_OK) != 0 { path = RestorePlace.parent(of: path) }
+        while path != ".", path != "/", access(path, F_OK) != 0 { path = RestoreStaging.parent(of: path) }
         return PosixStoreFiles().freeBytes(path) ?? 1 << 50
     }
 
     /// Returns the disk space available to this node: its files plus the free space. If log and store are on different
     /// volumes, the smaller one counts.
-    private static func roomBytes(_ root: String) -> UInt64 {
+    private static func capacityBytes(_ root: String) -> UInt64 {
         var capacities: [dev_t: UInt64] = [:]
         for path in ["\(root)/log", "\(root)/store"] {
             var status = stat()
@@ -91,9 +91,9 @@ struct NodeStorage: Sendable {
             sizes[part, default: 0] + free - min(free, marginBytes)
         }
         var report = StorageReport()
-        report.roomBytes = budget.roomBytes
+        report.capacityBytes = budget.capacityBytes
         report.freeBytes = room?.freeBytes
-        report.wantedBytes = room?.wantedBytes ?? log.lowMarkBytes
+        report.minimumFreeBytes = room?.wantedBytes ?? log.lowMarkBytes
         report.isLow = room?.isLow ?? false
         report.bytes = sizes
         // The oldest and the newest segment are only partly in use.
@@ -104,7 +104,7 @@ struct NodeStorage: Sendable {
         report.budgetBytes[.snapshots] = growthLimit(.snapshots, marginBytes: store.snapshotMarginBytes)
         report.budgetBytes[.vectors] = growthLimit(.vectors, marginBytes: UInt64(store.vectorMarginBytes))
         if let room, room.isLow {
-            report.problems = ["the disk is nearly full, so new writes are refused: \(room.words)"]
+            report.problems = ["the disk is nearly full, so new writes are refused: \(room.summary)"]
         }
         report.problems += gauges.problems.current.map(\.text)
         return report
@@ -121,7 +121,8 @@ struct NodeStorage: Sendable {
             let budget = report.budgetBytes[part, default: 0]
             return "\(part.rawValue) \(bytes >> 20) of \(budget >> 20) MiB (\(report.percent(budget))%)"
         }
-        logger.info("storage budget for \(report.roomBytes >> 20) MiB of disk space: \(parts.joined(separator: ", "))")
+        logger.info(
+            "storage budget for \(report.capacityBytes >> 20) MiB of disk space: \(parts.joined(separator: ", "))")
         if !isAlone, report.budgetBytes[.snapshots, default: 0] < report.bytes[.database, default: 0] {
             logger.warning(
                 "\(root) has too little free space for a second copy of its database, so snapshots will be delayed")

@@ -22,7 +22,7 @@ public enum SetAsideCheck {
         defer { free(resolved) }
         let directory = String(cString: resolved)
         // The lock is released at once. Taking it only checks that no node is running there.
-        _ = try DirectoryHold(path: "\(directory)/log")
+        _ = try SharedDirectoryLock(path: "\(directory)/log")
         for part in [directory, "\(directory)/log", "\(directory)/store"] where access(part, W_OK | X_OK) != 0 {
             let code = errno
             guard code != ENOENT else { continue }
@@ -30,7 +30,7 @@ public enum SetAsideCheck {
                 description: "\(part) cannot be written: \(String(cString: strerror(code))). Nothing was changed")
         }
         let roomBytes = NodeStorage.freeBytes(near: "\(directory)/log") + NodeStorage.spareBytes(in: directory)
-        let neededBytes = UInt64(StorageBudget(roomBytes: roomBytes).segmentBytes) + (1 << 20)
+        let neededBytes = UInt64(StorageBudget(capacityBytes: roomBytes).segmentBytes) + (1 << 20)
         guard roomBytes >= neededBytes else {
             throw Problem(
                 description:

@@ -3,8 +3,8 @@
 public struct KeyInput: Sendable {
     /// The hash of the key's secret or certificate. If nil, the node generates a secret. A client that generates its
     /// own secret can retry the request, and never has to send the secret.
-    public var proof: (kind: AccessKey.Proof, hash: [UInt8])?
-    public var lifeSeconds: Int64?
+    public var proof: (kind: AccessKey.Kind, hash: [UInt8])?
+    public var ttlSeconds: Int64?
 
     public init() {}
 }
@@ -27,8 +27,8 @@ extension MemoryOperations {
         for agent: String, grants: [Grant], limits: AccessKey.Limits, _ input: KeyInput, isGradual: Bool,
         isRelayed: Bool, _ caller: Caller
     ) async throws(OperationError) -> Stamped<NewKey> {
-        try await requireKeeper(caller)
-        if caller.isKeyless, isRelayed || caller.address.map(options.door.isOwnAddress) == false {
+        try await authorizeAdmin(caller)
+        if caller.isKeyless, isRelayed || caller.address.map(options.auth.isOwnAddress) == false {
             throw OperationError(
                 .denied("the first key can only be created on the node's machine, and not through a proxy"))
         }
@@ -42,7 +42,7 @@ extension MemoryOperations {
         for grant in grants {
             try check(Self.problem(of: grant), of: "grant in '\(Validation.shortened(grant.pattern))'")
         }
-        var template = AccessKey(proof: .secret, hash: [], agentID: agent, grants: grants)
+        var template = AccessKey(kind: .secret, hash: [], agentID: agent, grants: grants)
         template.limits = limits
         let made = try newKey(like: template, input, caller)
         return try await submit(.create(made.key, isGradual: isGradual), making: made, caller)
@@ -58,38 +58,39 @@ extension MemoryOperations {
             throw .invalid("grace_secs must be 0 to \(Self.keySecondsMax)")
         }
         var input = requested
-        if input.lifeSeconds == nil, old.endNanoseconds < .max {
-            input.lifeSeconds = max(1, Timestamp.difference(old.endNanoseconds, old.createdNanoseconds) / 1_000_000_000)
+        if input.ttlSeconds == nil, old.expiryNanoseconds < .max {
+            input.ttlSeconds = max(
+                1, Timestamp.difference(old.expiryNanoseconds, old.createdNanoseconds) / 1_000_000_000)
         }
         let made = try newKey(like: old, input, caller)
         let end = graceSeconds == 0 ? nil : Timestamp.adding(seconds: graceSeconds, to: ttlStart(of: made.key))
-        return try await submit(.rotate(old.id, to: made.key, oldEndNanoseconds: end), making: made, caller)
+        return try await submit(.rotate(old.id, to: made.key, oldExpiryNanoseconds: end), making: made, caller)
     }
 
     public func revokeKey(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
         let old = try await key(id, caller)
-        return try await count(.key(.revoke(old.id)), caller, needs: .admin, at: now())
+        return try await submitCounting(.key(.revoke(old.id)), caller, needs: .admin, at: now())
     }
 
     public func requireKeys(_ isRequired: Bool, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
-        try await requireKeeper(caller)
-        return try await count(.key(.require(isRequired)), caller, needs: .admin, at: now())
+        try await authorizeAdmin(caller)
+        return try await submitCounting(.key(.require(isRequired)), caller, needs: .admin, at: now())
     }
 
     public func keys(_ caller: Caller) async throws(OperationError) -> [AccessKey] {
-        try await requireKeeper(caller)
+        try await authorizeAdmin(caller)
         return service.keyRing().keys
     }
 
     /// Returns the caller's own key, or nil if the caller did not authenticate with a cluster key.
     public func ownKey(_ caller: Caller) async throws(OperationError) -> AccessKey? {
         try await barrier(caller.consistency, caller)
-        try readmit(caller)
+        try reauthenticate(caller)
         return caller.permit.flatMap { service.keyRing().permits[$0.id]?.key }
     }
 
     public func state(of key: AccessKey) -> String {
-        key.isRevoked ? "revoked" : key.isLive(at: now().nanoseconds) ? "valid" : "expired"
+        key.isRevoked ? "revoked" : key.isActive(at: now().nanoseconds) ? "valid" : "expired"
     }
 
     /// Returns one page of the audit log, limited to the namespaces that the caller may audit.
@@ -99,9 +100,9 @@ extension MemoryOperations {
         var audit = requested
         audit.limit = min(max(1, requested.limit), PageLimits.rowsMax)
         let page = try await query("audit", caller, needs: .audit) { [audit] (reader, _) throws(StoreError) in
-            try reader.confined(to: namespaces).audit(audit)
+            try reader.restricted(to: namespaces).audit(audit)
         }
-        guard isTrusted(caller) else { throw notAdmitted() }
+        guard isTrusted(caller) else { throw authenticationFailure() }
         return page
     }
 
@@ -110,14 +111,14 @@ extension MemoryOperations {
     func isTrusted(_ caller: Caller) -> Bool { !caller.isKeyless || service.keyRing().mode == .open }
 
     /// Throws unless the caller is a trusted administrator according to the cluster's latest state.
-    func requireKeeper(_ caller: Caller) async throws(OperationError) {
-        try caller.require(.admin)
-        try await confirm(caller)
-        guard isTrusted(caller) else { throw notAdmitted() }
+    func authorizeAdmin(_ caller: Caller) async throws(OperationError) {
+        try caller.authorize(.admin)
+        try await reauthenticateAfterBarrier(caller)
+        guard isTrusted(caller) else { throw authenticationFailure() }
     }
 
     private func key(_ id: String, _ caller: Caller) async throws(OperationError) -> AccessKey {
-        try await requireKeeper(caller)
+        try await authorizeAdmin(caller)
         // The error does not echo the id, because the caller may have passed a secret by mistake.
         guard let bytes = [UInt8](hexadecimal: id, count: 8), let permit = service.keyRing().permits[KeyID(hash: bytes)]
         else {
@@ -130,26 +131,26 @@ extension MemoryOperations {
     {
         var made = NewKey(key: template)
         if let proof = input.proof {
-            made.key.proof = proof.kind
+            made.key.kind = proof.kind
             made.key.hash = proof.hash
         } else {
             guard caller.idempotency == nil else {
                 throw .invalid(
                     "secret_sha256 is required with an Idempotency-Key, because a generated secret is never stored")
             }
-            let secret = Proofs.freshSecret()
+            let secret = Credentials.generateSecret()
             made.secret = secret
-            made.key.proof = .secret
+            made.key.kind = .secret
             made.key.hash = SHA256Digest.of(Array(secret.utf8))
         }
         made.key.createdNanoseconds = now().nanoseconds
-        made.key.endNanoseconds = .max
+        made.key.expiryNanoseconds = .max
         made.key.isRevoked = false
-        if let seconds = input.lifeSeconds {
+        if let seconds = input.ttlSeconds {
             guard (1...Self.keySecondsMax).contains(seconds) else {
                 throw .invalid("ttl_secs must be 1 to \(Self.keySecondsMax)")
             }
-            made.key.endNanoseconds = Timestamp.adding(seconds: seconds, to: ttlStart(of: made.key))
+            made.key.expiryNanoseconds = Timestamp.adding(seconds: seconds, to: ttlStart(of: made.key))
         }
         return made
     }
@@ -166,7 +167,7 @@ extension MemoryOperations {
     private func submit(
         _ command: KeyCommand, making made: NewKey, _ caller: Caller
     ) async throws(OperationError) -> Stamped<NewKey> {
-        let done = try await count(.key(command), caller, needs: .admin, at: now())
+        let done = try await submitCounting(.key(command), caller, needs: .admin, at: now())
         // Return the stored key, so that a retry gets the timestamps of the first attempt.
         return done.with(NewKey(key: service.keyRing().permits[made.key.id]?.key ?? made.key, secret: made.secret))
     }

@@ -8,19 +8,20 @@ extension MemoryOperations {
     public func registerSigner(
         agent: String?, label: String?, publicKey: [UInt8], _ caller: Caller
     ) async throws(OperationError) -> Stamped<String> {
-        guard let agent = agent ?? caller.saidName else { throw .invalid("agent_id is required") }
+        guard let agent = agent ?? caller.effectiveAgentID else { throw .invalid("agent_id is required") }
         try check(Validation.agentID(agent))
         try check(label.flatMap(Validation.agentID), of: "label")
-        guard Ed25519.isSound(publicKey: publicKey) else {
+        guard Ed25519.isAcceptable(publicKey: publicKey) else {
             throw .invalid("public_key is not a valid Ed25519 public key")
         }
         let name = label.map { "\(agent)~\($0)" } ?? agent
-        return try await count(.signer(SignerCommand(name: name, publicKey: publicKey)), caller, at: now()).with(name)
+        return try await submitCounting(.signer(SignerCommand(name: name, publicKey: publicKey)), caller, at: now())
+            .with(name)
     }
 
     /// Revokes a signer, so that new signatures from it are rejected. Existing attestations remain valid.
     public func revokeSigner(_ name: String, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
-        try await count(.signer(SignerCommand(name: name, publicKey: nil)), caller, at: now())
+        try await submitCounting(.signer(SignerCommand(name: name, publicKey: nil)), caller, at: now())
     }
 
     /// Looks up a signer by name. Any reader may do this, in order to verify a signature found on a memory.
@@ -34,24 +35,26 @@ extension MemoryOperations {
 
     public func signers(_ caller: Caller) async throws(OperationError) -> Stamped<[Signer]> {
         let found = try await query("signers", caller) { (reader, _) throws(StoreError) in try reader.signers() }
-        return found.with(found.value.filter { caller.knows(agent: MemorySignature.agent(ofSigner: $0.name)) })
+        return found.with(found.value.filter { caller.canSee(agent: MemorySignature.agent(ofSigner: $0.name)) })
     }
 
     /// Throws unless all members support signatures. An older build would store a signature without verifying it.
     func requireSignatures(_ caller: Caller) async throws(OperationError) {
-        guard try await !hasLevel(FeatureLevel.keys, caller) else { return }
+        guard try await !hasLevel(FeatureLevel.accessKeys, caller) else { return }
         let reason =
-            "signatures need feature level \(FeatureLevel.keys), which not all members have yet; nothing was written"
+            "signatures need feature level \(FeatureLevel.accessKeys), which not all members have yet; nothing was written"
         throw OperationError(.service(.unavailable(reason: reason)))
     }
 }
 
 extension Caller {
-    func knows(agent: String) -> Bool { permit.map { $0.key.agentID == agent || $0.may(.read, in: "_agents") } ?? true }
+    func canSee(agent: String) -> Bool {
+        permit.map { $0.key.agentID == agent || $0.may(.read, in: "_agents") } ?? true
+    }
 
     /// Removes the authorship fields that only the store may set. They are dropped rather than rejected, because
     /// clients send metadata back as they read it.
-    func vouched(_ metadata: JSONValue) -> JSONValue {
+    func sanitized(_ metadata: JSONValue) -> JSONValue {
         guard var object = metadata.objectValue, !object.isEmpty else { return metadata }
         object[MemorySignature.metadataKey] = nil
         if permit != nil { for key in ["agent_id", "updated_by"] { object[key] = nil } }
@@ -62,7 +65,7 @@ extension Caller {
 extension MemorySignature {
     /// Parses the `signature` field of a request. Values other than objects are ignored, because v0.6.3 ignored this
     /// field.
-    public static func sent(_ value: JSONValue?) throws(OperationError) -> MemorySignature? {
+    public static func parse(_ value: JSONValue?) throws(OperationError) -> MemorySignature? {
         guard value?.objectValue != nil else { return nil }
         guard let signature = MemorySignature(value), signature.signer.utf8.count <= 2 * Validation.agentIDBytesMax + 1
         else {

@@ -21,7 +21,7 @@ extension MemoryOperations {
     /// level.
     public func backup(_ caller: Caller) async throws(OperationError) -> any StateCopy {
         // A backup contains all key hashes and webhook secrets.
-        try await requireKeeper(caller)
+        try await authorizeAdmin(caller)
         guard let backups else {
             throw OperationError(.conflict("backups are not available on this node"))
         }
@@ -29,11 +29,11 @@ extension MemoryOperations {
     }
 
     /// Reads one response chunk of the database copy, starting at `offset`.
-    public func piece(
+    public func chunk(
         of copy: any StateCopy, atBytes offset: Int, _ caller: Caller
     ) async throws(OperationError) -> [UInt8] {
-        try readmit(caller)
-        let count = min(copy.manifest.stateBytes - offset, 4 * PageLimits.pieceBytes)
+        try reauthenticate(caller)
+        let count = min(copy.manifest.stateBytes - offset, 4 * PageLimits.chunkBytes)
         caller.ticket?.spend(bytes: count)
         do { return try await copy.read(atBytes: offset, count: count) } catch {
             throw failure(error, during: "backup")

@@ -16,12 +16,12 @@ extension MemoryOperations {
         _ plan: MembershipPlan, waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> MembershipOutcome {
         // A membership change is not a store command, so apply does not check its key.
-        do { try await confirm(caller) } catch {
+        do { try await reauthenticateAfterBarrier(caller) } catch {
             guard case .service(.unavailable(let cause)) = error.reason else { throw error }
             throw OperationError(
                 .cluster(.unavailable("no majority responded, so the membership cannot be changed: \(cause)")))
         }
-        let cluster = try administered(by: caller)
+        let cluster = try authorizedCluster(for: caller)
         let wait = caller.milliseconds(atMost: waitMilliseconds)
         do { return try await cluster.change(plan, waitMilliseconds: wait) } catch {
             throw OperationError(.cluster(error))
@@ -35,16 +35,16 @@ extension MemoryOperations {
     ) async throws(OperationError) -> TransferOutcome {
         // Skip the barrier for callers without a key. They cannot be revoked, and a node that cannot apply entries must
         // still be able to transfer leadership.
-        if caller.permit != nil { try await confirm(caller) }
-        let cluster = try administered(by: caller)
+        if caller.permit != nil { try await reauthenticateAfterBarrier(caller) }
+        let cluster = try authorizedCluster(for: caller)
         let wait = caller.milliseconds(atMost: waitMilliseconds)
         do { return try await cluster.transfer(to: target, waitMilliseconds: wait) } catch {
             throw OperationError(.cluster(error))
         }
     }
 
-    private func administered(by caller: Caller) throws(OperationError) -> any ClusterService {
-        try caller.require(.admin)
+    private func authorizedCluster(for caller: Caller) throws(OperationError) -> any ClusterService {
+        try caller.authorize(.admin)
         guard let cluster else {
             throw OperationError(.cluster(.unavailable("membership changes are not available on this node")))
         }
@@ -57,7 +57,7 @@ extension MemoryOperations {
         _ key: String, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(version: UInt64, value: [UInt8])> {
         try Self.checkRegister(key: key, valueBytes: 0)
-        if caller.readable != nil { try caller.require(.read, in: Permit.namespace(ofRegister: key)) }
+        if caller.readableNamespaces != nil { try caller.authorize(.read, in: Permit.namespace(ofRegister: key)) }
         let found = try await query("register", caller, isBrief: true) { (reader, _) throws(StoreError) in
             try reader.register(key)
         }

@@ -6,7 +6,7 @@ import Embedding
 public struct ModelChange: Sendable {
     public var tag: String
     /// False if the cluster already uses this model.
-    public var isUnderWay: Bool
+    public var isInProgress: Bool
     /// A warning that lists the members without the model's files, or nil if all have them.
     public var warning: String?
 }
@@ -14,7 +14,7 @@ public struct ModelChange: Sendable {
 extension MemoryOperations {
     /// How long to wait for members to report their model files. A request can arrive just after a download, before the
     /// node has reported it.
-    private static let accountPatienceMilliseconds = 1_000
+    private static let modelReportWaitMilliseconds = 1_000
 
     /// Switches the cluster to another embedding model.
     /// - Parameters:
@@ -24,25 +24,27 @@ extension MemoryOperations {
     public func useModel(
         _ name: String, isForced: Bool, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ModelChange> {
-        try caller.require(.admin)
-        guard try await hasLevel(FeatureLevel.models, caller) else {
-            let reason = "choosing a model needs feature level \(FeatureLevel.models), which not all members have yet"
+        try caller.authorize(.admin)
+        guard try await hasLevel(FeatureLevel.embeddingModels, caller) else {
+            let reason =
+                "choosing a model needs feature level \(FeatureLevel.embeddingModels), which not all members have yet"
             throw OperationError(.service(.unavailable(reason: reason + "; nothing was written")))
         }
         try await barrier(.linearizable, caller)
         var status = await service.status()
         let tag = try Self.tag(named: name, status)
         let deadline =
-            ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: Self.accountPatienceMilliseconds))
-        while !isForced, let problem = status.lack(ofModel: tag) {
+            ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: Self.modelReportWaitMilliseconds))
+        while !isForced, let problem = status.missingFilesWarning(forModel: tag) {
             guard ContinuousClock.now < deadline else {
                 throw OperationError(.conflict("\(problem). Nothing was changed; use --force to proceed anyway"))
             }
             do { try await Task.sleep(for: .milliseconds(100)) } catch { throw OperationError(.conflict(problem)) }
             status = await service.status()
         }
-        let found = try await count(.useModel(UseModelCommand(model: tag)), caller, needs: .admin, at: now())
-        return found.with(ModelChange(tag: tag, isUnderWay: found.value > 0, warning: status.lack(ofModel: tag)))
+        let found = try await submitCounting(.useModel(UseModelCommand(model: tag)), caller, needs: .admin, at: now())
+        return found.with(
+            ModelChange(tag: tag, isInProgress: found.value > 0, warning: status.missingFilesWarning(forModel: tag)))
     }
 
     private static func tag(named name: String, _ status: NodeStatus) throws(OperationError) -> String {
@@ -59,7 +61,7 @@ extension MemoryOperations {
 extension NodeStatus {
     /// Operator warnings about missing or mismatched embedding models, each with its remedy.
     public var modelWarnings: [String] {
-        let lacks = [models.current, models.next].compactMap { $0.flatMap(lack(ofModel:)) }
+        let lacks = [models.current, models.next].compactMap { $0.flatMap(missingFilesWarning(forModel:)) }
         guard models.current == nil, models.next == nil else { return lacks }
         let own = Set(members.flatMap { models.nodes[$0.id]?.loaded ?? [] })
         guard own.count > 1 else { return [] }
@@ -72,8 +74,8 @@ extension NodeStatus {
     }
 
     /// Describes which members lack the model's files and how to fix that. Returns nil if all members have them.
-    fileprivate func lack(ofModel tag: String) -> String? {
-        let ids = models.lacking(tag, among: members.map(\.id))
+    fileprivate func missingFilesWarning(forModel tag: String) -> String? {
+        let ids = models.nodesMissing(tag, among: members.map(\.id))
         guard !ids.isEmpty else { return nil }
         let list = ids.map { "\($0)" }.joined(separator: ", ")
         let remedy =

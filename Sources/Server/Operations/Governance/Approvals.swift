@@ -31,7 +31,7 @@ extension MemoryOperations {
 
     public func agents(_ caller: Caller) async throws(OperationError) -> Stamped<[AgentRegistration]> {
         try await query("agents", caller) { (reader, now) throws(StoreError) in
-            try reader.confined(to: nil).agents(now: now.text).filter { caller.knows(agent: $0.agentID) }
+            try reader.restricted(to: nil).agents(now: now.text).filter { caller.canSee(agent: $0.agentID) }
         }
     }
 

@@ -59,7 +59,7 @@ extension MemoryOperations {
         try check(memoryID.flatMap(Validation.id))
         try check(parent.flatMap(Validation.namespace))
         let (policy, now) = (try governance.map(Self.policy), now())
-        if policy?.demandsSignature == true { try await requireSignatures(caller) }
+        if policy?.requiresSignature == true { try await requireSignatures(caller) }
         let command = StandardCommand(
             namespace: namespace, memoryID: memoryID, placeholderID: freshID(), parent: parent,
             policy: policy?.json.text, at: now.text)
@@ -71,14 +71,15 @@ extension MemoryOperations {
     /// Clears the standard of a namespace and returns whether one was set.
     public func clearStandard(of namespace: String, _ caller: Caller) async throws(OperationError) -> Stamped<Bool> {
         try check(Validation.namespace(namespace))
-        let cleared = try await count(.clearStandard(ClearStandardCommand(namespace: namespace)), caller, at: now())
+        let cleared = try await submitCounting(
+            .clearStandard(ClearStandardCommand(namespace: namespace)), caller, at: now())
         return cleared.with(cleared.value > 0)
     }
 
     private static func policy(_ value: JSONValue) throws(OperationError) -> GovernancePolicy {
         let policy: GovernancePolicy
         do { policy = try GovernancePolicy(value) } catch { throw .invalid("invalid governance: \(error.reason)") }
-        try check(policy.invalidity, of: "governance")
+        try check(policy.validationError, of: "governance")
         if let attested = value["attested"], attested.boolValue == nil {
             throw .invalid("invalid governance: attested must be true or false")
         }

@@ -1,15 +1,15 @@
 // Finds memories on the same topic that may contradict each other.
 
 /// Two memories that are linked as contradicting, or that are assumed to contradict each other.
-public struct ContradictingPair: WeighedRow {
+public struct ContradictingPair: SizedRow {
     public var key: LinkKey
     /// True if no stored link exists and the pair was inferred from differing content alone.
     public var isSynthesized: Bool
-    public var weightBytes: Int { 160 }
+    public var estimatedBytes: Int { 160 }
 }
 
 /// The fields of a memory that are compared. Contents are long and often similar, so each is hashed once.
-private struct Compared {
+private struct ComparedMemory {
     var id: String
     var title: [UInt8]
     var contentDigest: [UInt8]
@@ -32,10 +32,10 @@ extension MemoryOperations {
         var query = ListQuery(namespace: namespace, limit: min(limit ?? defaultLimit, PageLimits.rowsMax))
         query.topic = topic
         return try await pagedQuery("contradictions", caller) { [query] (reader, now) throws(StoreError) in
-            var compared: [Compared] = []
+            var compared: [ComparedMemory] = []
             let selection = try reader.select(query, now: now.text).filter(reader) { memory in
                 let digest = SHA256Digest.of(Array(memory.content.utf8))
-                compared.append(Compared(id: memory.id, title: Array(memory.title.utf8), contentDigest: digest))
+                compared.append(ComparedMemory(id: memory.id, title: Array(memory.title.utf8), contentDigest: digest))
                 return true
             }
             let pairs = try Self.storedPairs(compared, reader) + Self.synthesizedPairs(compared, hasTopic: topic != nil)
@@ -44,7 +44,7 @@ extension MemoryOperations {
     }
 
     private static func storedPairs(
-        _ compared: [Compared], _ reader: StoreReader
+        _ compared: [ComparedMemory], _ reader: StoreReader
     ) throws(StoreError) -> [ContradictingPair] {
         let ids = Set(compared.map(\.id))
         var keys = Set<LinkKey>()
@@ -58,7 +58,7 @@ extension MemoryOperations {
             .map { ContradictingPair(key: $0, isSynthesized: false) }
     }
 
-    private static func synthesizedPairs(_ compared: [Compared], hasTopic: Bool) -> [ContradictingPair] {
+    private static func synthesizedPairs(_ compared: [ComparedMemory], hasTopic: Bool) -> [ContradictingPair] {
         var found: [ContradictingPair] = []
         for (index, first) in compared.enumerated() {
             for second in compared.dropFirst(index + 1)

@@ -3,7 +3,7 @@ import JSON
 /// Operations on links, graph traversal and entities. They require full ids and do not resolve prefixes.
 extension MemoryOperations {
     public static let graphLimitDefault = 200
-    private static let namesakesMax = 20
+    private static let entitiesPerAliasMax = 20
 
     public func link(
         _ key: LinkKey, signature: MemorySignature? = nil, _ caller: Caller
@@ -24,10 +24,10 @@ extension MemoryOperations {
         _ key: LinkKey, takesEveryRelation: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Int> {
         try check(Validation.link(key))
-        var commandOptions = CommandTerms()
+        var commandOptions = CommandOptions()
         commandOptions.relation = takesEveryRelation ? nil : key.relation
         let command = UnlinkCommand(sourceID: key.sourceID, targetID: key.targetID)
-        return try await count(.unlink(command), caller, at: now(), terms: commandOptions)
+        return try await submitCounting(.unlink(command), caller, at: now(), commandOptions: commandOptions)
     }
 
     /// Sets the end of a link's validity to `until`, or to the current time.
@@ -89,7 +89,7 @@ extension MemoryOperations {
         try check(Validation.namespace(namespace), of: "namespace")
         let aliases = given.compactMap { WrittenText.trimmed($0).nonEmpty }
         try check(Validation.aliases(aliases))
-        var metadata = caller.vouched(.object(metadata)).objectValue ?? metadata
+        var metadata = caller.sanitized(.object(metadata)).objectValue ?? metadata
         metadata["kind"] = "entity"
         // Unlike a memory, an entity gets no anonymous author.
         if let agent = WrittenText.trimmed(caller.permit?.key.agentID ?? caller.claim ?? caller.name ?? "").nonEmpty {
@@ -112,8 +112,9 @@ extension MemoryOperations {
         guard let alias = WrittenText.trimmed(alias).nonEmpty else { throw .invalid("alias is required") }
         let namespace = namespace?.nonBlank
         try check(namespace.flatMap(Validation.namespace), of: "namespace")
-        return try await query("entity", caller, isBrief: caller.readable == nil) { (reader, _) throws(StoreError) in
-            try reader.entities(alias: alias, namespace: namespace, limit: Self.namesakesMax)
+        return try await query("entity", caller, isBrief: caller.readableNamespaces == nil) {
+            (reader, _) throws(StoreError) in
+            try reader.entities(alias: alias, namespace: namespace, limit: Self.entitiesPerAliasMax)
         }
     }
 }

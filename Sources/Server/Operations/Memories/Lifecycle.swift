@@ -26,10 +26,10 @@ extension MemoryOperations {
         let now = now()
         let command = ForgetCommand(
             namespace: namespace, tier: tier, pattern: pattern, archives: options.archivesOnCollect, at: now.text)
-        var commandOptions = CommandTerms()
+        var commandOptions = CommandOptions()
         commandOptions.tags = tags
         commandOptions.isDryRun = isDryRun
-        return try await remove(.forget(command), caller, at: now, terms: commandOptions)
+        return try await remove(.forget(command), caller, at: now, commandOptions: commandOptions)
     }
 
     /// Replaces several memories with one summary, and returns the id of the summary.
@@ -49,7 +49,7 @@ extension MemoryOperations {
 
     /// Removes all expired memories, in as many commands as needed, and returns how many were removed.
     public func collectExpired(isDryRun: Bool = false, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
-        try caller.require(isDryRun ? .read : .write, in: Grant.everywhere)
+        try caller.authorize(isDryRun ? .read : .write, in: Grant.everywhere)
         if isDryRun {
             return try await query("expired", caller) { (reader, now) throws(StoreError) in
                 try reader.expiredCount(at: now.text)
@@ -92,10 +92,10 @@ extension MemoryOperations {
         for id in ids { try check(Validation.id(id), of: "id \(Validation.shortened(id))") }
         try check(Validation.archiveReason(reason))
         let now = now()
-        var commandOptions = CommandTerms()
+        var commandOptions = CommandOptions()
         commandOptions.isDryRun = isDryRun
         let command = ArchiveCommand(ids: ids, reason: reason, at: now.text)
-        return try await archiveInSteps(command, caller, at: now, terms: commandOptions)
+        return try await archiveInSteps(command, caller, at: now, commandOptions: commandOptions)
     }
 
     /// Permanently deletes archived memories, and returns how many were deleted.
@@ -104,7 +104,7 @@ extension MemoryOperations {
         olderThanDays days: Int?, namespace: String? = nil, isDryRun: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Int> {
         try check(namespace.flatMap(Validation.namespace))
-        var commandOptions = CommandTerms()
+        var commandOptions = CommandOptions()
         commandOptions.namespace = namespace
         commandOptions.isDryRun = isDryRun
         if let days, days < 0 { throw .invalid("older_than_days must be >= 0 (got \(days))") }
@@ -113,7 +113,8 @@ extension MemoryOperations {
             let (age, overflow) = Int64(days).multipliedReportingOverflow(by: Self.nanosecondsPerDay)
             return Timestamp.text(nanoseconds: overflow ? .min : Timestamp.difference(now.nanoseconds, age))
         }
-        return try await remove(.purge(PurgeCommand(archivedBefore: before)), caller, at: now, terms: commandOptions)
+        return try await remove(
+            .purge(PurgeCommand(archivedBefore: before)), caller, at: now, commandOptions: commandOptions)
     }
 
     public func restore(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<String> {

@@ -46,10 +46,10 @@ public struct CreateInput: Sendable {
 
     public init() {}
 
-    var setsLife: Bool { expiresAt != nil || ttlSeconds != nil }
+    var hasExplicitExpiry: Bool { expiresAt != nil || ttlSeconds != nil }
 
     /// Returns the first validation error in the order that v0.6.3 checks fields, or nil if the input is valid.
-    func invalidity(at now: MemoryOperations.Moment) -> String? {
+    func validationError(at now: MemoryOperations.Moment) -> String? {
         if let reason = Validation.title(title) { return reason }
         if let reason = Validation.content(content) { return reason }
         if let reason = Validation.namespace(namespace) { return reason }
@@ -74,7 +74,7 @@ public struct CreateInput: Sendable {
         id: String, at now: MemoryOperations.Moment, timeToLive: TimeToLive, agentID: String?, scope: String?,
         _ caller: Caller
     ) -> StoreCommand {
-        var object = caller.vouched(metadata).objectValue ?? JSONObject()
+        var object = caller.sanitized(metadata).objectValue ?? JSONObject()
         if let signature { object[MemorySignature.metadataKey] = signature.json }
         if let agentID { object["agent_id"] = .string(agentID) }
         if let scope { object["scope"] = .string(scope) }
@@ -108,7 +108,7 @@ public struct UpdateInput: Sendable {
 
     public init() {}
 
-    var invalidity: String? {
+    var validationError: String? {
         if let title, let reason = Validation.title(title) { return reason }
         if let content, let reason = Validation.content(content) { return reason }
         if let namespace, let reason = Validation.namespace(namespace) { return reason }
@@ -124,7 +124,7 @@ public struct UpdateInput: Sendable {
         var command = UpdateCommand(
             id: id, title: title, content: content, tier: tier, namespace: namespace, tags: tags, priority: priority,
             confidence: confidence, expiresAt: clearsExpiry ? "" : expiresAt,
-            metadata: metadata.map(caller.vouched)?.objectValue?.text,
+            metadata: metadata.map(caller.sanitized)?.objectValue?.text,
             at: at, expectedVersion: expectedVersion)
         if let signature { command.add(signature) }
         return command

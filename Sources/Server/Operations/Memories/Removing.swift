@@ -4,17 +4,17 @@
 /// the completed steps, resumes after them, and reports the same total.
 extension MemoryOperations {
     func remove(
-        _ command: Command, _ caller: Caller, at now: Moment, terms: CommandTerms = CommandTerms()
+        _ command: Command, _ caller: Caller, at now: Moment, commandOptions: CommandOptions = CommandOptions()
     ) async throws(OperationError) -> Stamped<Int> {
-        var terms = bounded(terms)
+        var commandOptions = bounded(commandOptions)
         var total = 0
         var number = 0
         while true {
             do throws(OperationError) {
-                let step = try await submit(command, caller.forStep(number), at: now, terms: terms)
+                let step = try await submit(command, caller.forStep(number), at: now, commandOptions: commandOptions)
                 if case .counted(let count) = step.outcome { return step.with(total + count) }
                 guard case .unfinished(let count, let cursor) = step.outcome else { throw refusal(step) }
-                terms.step?.place = cursor
+                commandOptions.step?.cursor = cursor
                 total = total + count
                 number = number + 1
             } catch {
@@ -24,23 +24,23 @@ extension MemoryOperations {
     }
 
     func archiveInSteps(
-        _ whole: ArchiveCommand, _ caller: Caller, at now: Moment, terms: CommandTerms
+        _ whole: ArchiveCommand, _ caller: Caller, at now: Moment, commandOptions: CommandOptions
     ) async throws(OperationError) -> Stamped<(archived: [String], missing: [String])> {
         var command = whole
         var all: (archived: [String], missing: [String]) = ([], [])
-        var quorum: QuorumStanding?
+        var quorum: QuorumStatus?
         while true {
             do throws(OperationError) {
                 let step = try await submit(
                     .archive(command), caller.forStep(whole.ids.count - command.ids.count), at: now,
-                    mayMissQuorum: true, terms: bounded(terms))
+                    mayMissQuorum: true, commandOptions: bounded(commandOptions))
                 guard case .archived(let archived, let missing) = step.outcome else { throw refusal(step) }
                 all = (all.archived + archived, all.missing + missing)
                 command.ids = Array(command.ids.dropFirst(archived.count + missing.count))
                 // Changes are pushed to peers in order, so a peer that has the last step has all of them.
                 quorum = step.quorum ?? quorum
                 guard command.ids.isEmpty else { continue }
-                guard !terms.isDryRun, let quorum, let reason = quorum.missReason else {
+                guard !commandOptions.isDryRun, let quorum, let reason = quorum.missReason else {
                     return step.with(all)
                 }
                 throw OperationError(.quorumNotMet(quorum, reason: reason), at: step.stamp)
@@ -50,7 +50,7 @@ extension MemoryOperations {
         }
     }
 
-    private func bounded(_ commandOptions: CommandTerms) -> CommandTerms {
+    private func bounded(_ commandOptions: CommandOptions) -> CommandOptions {
         var commandOptions = commandOptions
         if !commandOptions.isDryRun { commandOptions.step = RemovalStep(bytesMax: options.removalStepBytes) }
         return commandOptions
@@ -79,7 +79,7 @@ extension OperationError {
         case .service(.unavailable(let cause)), .service(.overloaded(let cause)), .service(.outcomeUnknown(let cause)):
             return OperationError(.service(.outcomeUnknown(reason: "\(done); retry to remove the rest (\(cause))")))
         case .denied(let cause): return OperationError(.denied("\(cause); \(done)"), at: stamp)
-        case .notAdmitted: return OperationError(.denied("\(Self.notAdmittedText); \(done)"), at: stamp)
+        case .notAdmitted: return OperationError(.denied("\(Self.unauthenticatedMessage); \(done)"), at: stamp)
         default: return self
         }
     }

@@ -5,15 +5,15 @@
 import Embedding
 
 /// The hits of a recall, after optional reranking.
-public struct RecallAnswer: Sendable {
+public struct RecallResponse: Sendable {
     /// The effect of reranking on one hit.
     public struct Reranked: Hashable, Sendable {
         /// The model's output, or nil if the model did not score this memory.
         public var logit: Double?
         /// The amount added to the score for the logit, the speaker and the preceding conversation turn.
-        public var share: Double
+        public var boost: Double
         /// The 1-based rank among the candidates before reranking.
-        public var placeBefore: Int
+        public var originalRank: Int
     }
 
     public var hits: [RecallHit] = []
@@ -21,7 +21,7 @@ public struct RecallAnswer: Sendable {
     /// Whether vector search contributed to the result.
     public var isHybrid: Bool
     /// The number of candidates that the reranker scored, or nil if it was not used.
-    public var readCount: Int?
+    public var rerankedCount: Int?
     /// Reranking details by memory id. Empty if the reranker was not used.
     public var reranked: [String: Reranked] = [:]
 
@@ -39,10 +39,10 @@ public struct RecallAnswer: Sendable {
     ///   - query: Supplies the limit and the token budget.
     init(_ candidates: RecallResult, logits: [Int: Float], byNamed: [Bool], for query: RecallQuery) {
         isHybrid = candidates.isHybrid
-        readCount = logits.count
+        rerankedCount = logits.count
         // A corrupt model may return NaN or infinity, which would break sorting.
         let read = candidates.hits.indices.map { logits[$0].flatMap { $0.isFinite ? Double($0) : nil } }
-        let shares = Self.shares(of: candidates.hits, logits: read, byNamed: byNamed)
+        let shares = Self.boosts(of: candidates.hits, logits: read, byNamed: byNamed)
         let sums = zip(candidates.hits, shares).map { $0.parts.sum + $1 }
         func score(_ index: Int) -> Double { sums[index] * candidates.hits[index].parts.nearness }
         // As without a reranker, nearness only reorders the selected hits. It does not affect which are selected.
@@ -54,39 +54,39 @@ public struct RecallAnswer: Sendable {
             tokensUsed += cost
             hit.score = (score(index) * 1_000).rounded() / 1_000
             hits.append(hit)
-            reranked[hit.memory.id] = Reranked(logit: read[index], share: shares[index], placeBefore: index + 1)
+            reranked[hit.memory.id] = Reranked(logit: read[index], boost: shares[index], originalRank: index + 1)
         }
     }
 
     /// Returns the score boost of each hit. A boost is never negative, so scored candidates are not penalized when the
     /// reranker runs out of time before the rest. The model sees neither a memory's neighbours nor its date, so those
     /// parts of the score are added a second time.
-    private static func shares(of hits: [RecallHit], logits: [Double?], byNamed: [Bool]) -> [Double] {
+    private static func boosts(of hits: [RecallHit], logits: [Double?], byNamed: [Bool]) -> [Double] {
         let own = zip(hits, logits).map { hit, logit -> Double in
             guard let logit else { return 0 }
-            return sharePerLogit * max(0, logit - logitMin) + hit.parts.neighbours + (hit.parts.time ?? 0)
+            return boostPerLogit * max(0, logit - logitMin) + hit.parts.neighbours + (hit.parts.time ?? 0)
         }
         guard logits.contains(where: { $0 != nil }) else { return own }
         let sums = zip(hits, own).map { $0.parts.sum + $1 }
         let indexByID = Dictionary(hits.indices.map { (hits[$0].memory.id, $0) }) { first, _ in first }
         return hits.indices.map { index in
-            var share = own[index] + (byNamed[index] ? speakerShare : 0)
+            var share = own[index] + (byNamed[index] ? speakerBoost : 0)
             if let turn = hits[index].follows.flatMap({ indexByID[$0] }),
-                Turns.isReply(hits[index].memory, to: hits[turn].memory)
+                ConversationTurns.isReply(hits[index].memory, to: hits[turn].memory)
             {
-                share += replyShare * max(0, sums[turn] - sums[index])
+                share += replyGapFraction * max(0, sums[turn] - sums[index])
             }
             return share
         }
     }
 
     /// The boost for a conversation turn whose speaker is named in the query.
-    fileprivate static let speakerShare = 0.15
+    fileprivate static let speakerBoost = 0.15
     /// A reply that scores below the preceding turn gains this fraction of the difference.
-    private static let replyShare = 0.6
+    private static let replyGapFraction = 0.6
     /// The logit that earns no boost. The model gives slightly more than this to a text unrelated to the query.
     private static let logitMin = -12.0
-    private static let sharePerLogit = 0.05
+    private static let boostPerLogit = 0.05
 }
 
 extension RecallHit.Parts {
@@ -101,13 +101,15 @@ extension MemoryOperations {
 
     /// Returns the reranker to use for this query, or nil if the query is not reranked.
     /// - Parameter requested: The request's `rerank` option. Nil uses the node's default.
-    func reranker(for query: RecallQuery, asked: Bool?) throws(OperationError) -> RerankingService? {
-        if asked == true, query.ranking == .compat { throw .invalid("rerank cannot be combined with ranking=compat") }
+    func reranker(for query: RecallQuery, requested: Bool?) throws(OperationError) -> RerankingService? {
+        if requested == true, query.ranking == .compat {
+            throw .invalid("rerank cannot be combined with ranking=compat")
+        }
         guard let reranking, query.limit > 0 else { return nil }
         let isLanguageSupported =
             reranking.multilingualName != nil
             || (Self.mayBeEnglish(query.context) && !(hasMultilingualModel && reranking.options.yieldsToMultilingual))
-        return asked ?? (reranking.options.isDefault && query.ranking == .default && isLanguageSupported)
+        return requested ?? (reranking.options.isDefault && query.ranking == .default && isLanguageSupported)
             ? reranking : nil
     }
 
@@ -125,10 +127,10 @@ extension MemoryOperations {
     ///   budget.
     func rerank(
         _ candidates: RecallResult, for query: RecallQuery, by reranker: RerankingService, _ caller: Caller
-    ) async throws(OperationError) -> RecallAnswer {
+    ) async throws(OperationError) -> RecallResponse {
         let hits = candidates.hits
-        let byNamed = Turns.areByNamed(hits.map(\.memory), in: query.context)
-        let priorScores = zip(hits, byNamed).map { $0.parts.sum + ($1 ? RecallAnswer.speakerShare : 0) }
+        let byNamed = ConversationTurns.areByNamedSpeaker(hits.map(\.memory), in: query.context)
+        let priorScores = zip(hits, byNamed).map { $0.parts.sum + ($1 ? RecallResponse.speakerBoost : 0) }
         let best = hits.indices.sorted { (priorScores[$0], $1) > (priorScores[$1], $0) }
             .prefix(reranker.options.candidatesMax)
         let texts = best.map { hits[$0] }.map { hit in
@@ -143,8 +145,8 @@ extension MemoryOperations {
             ? []
             : await reranker.logits(of: texts, for: query.context, inOtherLanguage: inOtherLanguage, within: budget)
         // The key may have been revoked during reranking.
-        try readmit(caller)
-        return RecallAnswer(
+        try reauthenticate(caller)
+        return RecallResponse(
             candidates, logits: Dictionary(uniqueKeysWithValues: zip(best, logits)), byNamed: byNamed, for: query)
     }
 }

@@ -13,7 +13,7 @@ public struct StoredMemory: Sendable {
     /// The ids of memories with similar titles. Nil if that lookup failed, which does not affect the write.
     public var similarIDs: [String]?
     /// The federation quorum status, or nil if the write did not wait for peers.
-    public var quorum: QuorumStanding?
+    public var quorum: QuorumStatus?
 }
 
 extension MemoryOperations {
@@ -25,20 +25,21 @@ extension MemoryOperations {
         _ input: CreateInput, readsAuthor: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<StoredMemory>> {
         let now = try await synchronizedNow()
-        try check(input.invalidity(at: now))
+        try check(input.validationError(at: now))
         let agentID = try agentID(of: caller)
         try check(input.scope.flatMap(Validation.scope))
         let command = input.command(
             id: freshID(), at: now, timeToLive: options.timeToLive, agentID: agentID,
             scope: input.scope, caller)
         if input.signature != nil { try await requireSignatures(caller) }
-        var commandOptions = CommandTerms()
-        commandOptions.setLives = input.setsLife ? [command.id] : []
+        var commandOptions = CommandOptions()
+        commandOptions.explicitExpiryIDs = input.hasExplicitExpiry ? [command.id] : []
         commandOptions.replacesRank = input.replacesRank
         let committed = try await submit(
-            try await governed(.store(command), by: agentID, caller, at: now), caller, at: now, terms: commandOptions)
+            try await governed(.store(command), by: agentID, caller, at: now), caller, at: now,
+            commandOptions: commandOptions)
         guard case .stored(let id, let version, let isNew) = committed.outcome else {
-            return try waiting(committed, .store)
+            return try pendingResult(committed, .store)
         }
         // This node has applied the write and all earlier ones, so the lookup also sees recent writes made through
         // other nodes.
@@ -66,14 +67,14 @@ extension MemoryOperations {
         var created = 0
         var errors = [String]()
         var commands = [StoreCommand]()
-        var commandOptions = CommandTerms()
+        var commandOptions = CommandOptions()
         for input in inputs {
-            if let reason = input.invalidity(at: now) {
+            if let reason = input.validationError(at: now) {
                 errors.append("\(input.title): \(reason)")
                 continue
             }
             let id = freshID()
-            if input.setsLife { commandOptions.setLives.append(id) }
+            if input.hasExplicitExpiry { commandOptions.explicitExpiryIDs.append(id) }
             commands.append(
                 input.command(
                     id: id, at: now, timeToLive: options.timeToLive,
@@ -82,7 +83,7 @@ extension MemoryOperations {
         if inputs.contains(where: { $0.signature != nil }) { try await requireSignatures(caller) }
         guard !commands.isEmpty else { return Stamped(value: (0, errors)) }
         let committed = try await submit(
-            .storeBatch(commands), caller, at: now, mayMissQuorum: true, terms: commandOptions)
+            .storeBatch(commands), caller, at: now, mayMissQuorum: true, commandOptions: commandOptions)
         guard case .storedBatch(let outcomes) = committed.outcome else { throw refusal(committed) }
         for (position, outcome) in outcomes.enumerated() {
             if case .stored(let id, _, _) = outcome {
@@ -124,8 +125,9 @@ extension MemoryOperations {
     }
 
     /// Returns the pending result of a governed write that was queued for approval. Throws for any other outcome.
-    func waiting<Value>(_ committed: Committed, _ action: ActionKind) throws(OperationError) -> Stamped<Governed<Value>>
-    {
+    func pendingResult<Value>(
+        _ committed: Committed, _ action: ActionKind
+    ) throws(OperationError) -> Stamped<Governed<Value>> {
         switch committed.outcome {
         case .queued(let pendingID, let memoryID):
             committed.with(.waitsForApproval(pendingID: pendingID, memoryID: memoryID))

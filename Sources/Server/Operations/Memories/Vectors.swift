@@ -2,17 +2,17 @@
 // leader's background job has not stored yet.
 
 /// A query result that may list texts whose vectors are missing.
-protocol AnswerByMeaning: Sendable {
+protocol SemanticQueryResult: Sendable {
     var wantedTexts: [String] { get }
 }
-extension RecallResult: AnswerByMeaning {}
-extension NearestResult: AnswerByMeaning {}
+extension RecallResult: SemanticQueryResult {}
+extension NearestResult: SemanticQueryResult {}
 
 extension MemoryOperations {
     /// The maximum time that a query spends computing the vectors of recent writes.
-    private static let lateLimit = Duration.seconds(2)
+    private static let onDemandTimeLimit = Duration.seconds(2)
     /// The maximum number of embedding rounds. Under continuous writes, every round may find more missing vectors.
-    private static let lateRoundsMax = 4
+    private static let onDemandRoundsMax = 4
 
     /// Runs `body` with the active embedding model. If the cluster switched models in the meantime, the old vectors may
     /// have been partly deleted, so `body` runs again with the new model.
@@ -31,7 +31,7 @@ extension MemoryOperations {
 
     /// Runs a semantic query. If the store lacks vectors, computes them and runs the query again.
     /// - Parameter embedding: The service that produced the query vector.
-    func queryByMeaning<Value: AnswerByMeaning>(
+    func semanticQuery<Value: SemanticQueryResult>(
         _ name: String, by embedding: EmbeddingService?, _ caller: Caller,
         _ body: @escaping @Sendable (StoreReader, LateVectors, Moment) throws(StoreError) -> Value
     ) async throws(OperationError) -> Stamped<Value> {
@@ -41,14 +41,14 @@ extension MemoryOperations {
         }
         var late = LateVectors()
         guard let embedding else { return try await runQuery(late) }
-        let deadline = ContinuousClock.now + Self.lateLimit
+        let deadline = ContinuousClock.now + Self.onDemandTimeLimit
         late.model = embedding.model.tag
         late.areFinal = false
-        for _ in 0..<Self.lateRoundsMax {
+        for _ in 0..<Self.onDemandRoundsMax {
             let result = try await runQuery(late)
             let wanted = result.value.wantedTexts
             guard !wanted.isEmpty else { return result }
-            late.vectors.merge(await embedding.late(wanted, until: deadline)) { $1 }
+            late.vectors.merge(await embedding.embedOnDemand(wanted, until: deadline)) { $1 }
             // Stop if the deadline left a text unembedded. Comparing counts would not work, because memories can share
             // a text.
             if wanted.contains(where: { late.vectors[$0] == nil }) { break }

@@ -21,7 +21,9 @@ public struct SessionStart: Sendable {
 extension Caller {
     /// Returns the caller's inbox namespace. v0.6.3 clients send no name with a recall, so they are treated as the
     /// owner of the inbox that they request.
-    func ownInbox(naming namespace: String?) -> String? { saidName.map(MessageRow.inbox) ?? namespace ?? asAgent }
+    func ownInbox(naming namespace: String?) -> String? {
+        effectiveAgentID.map(MessageRow.inbox) ?? namespace ?? asAgent
+    }
 }
 
 extension MemoryOperations {
@@ -73,7 +75,7 @@ extension MemoryOperations {
         query.isUnreadOnly = isUnreadOnly
         return try await pagedQuery("inbox", caller) { [query] (reader, now) throws(StoreError) in
             // An inbox is selected by its owner's id, so the viewing namespace is ignored.
-            let selection = try reader.looking(from: nil).select(query, now: now.text).map(MessageRow.asSent)
+            let selection = try reader.viewed(from: nil).select(query, now: now.text).map(MessageRow.asSent)
             return try reader.page(selection, limit: query.limit).map { (owner, namespace, $0) }
         }
     }

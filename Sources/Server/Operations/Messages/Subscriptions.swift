@@ -25,11 +25,11 @@ public struct NewSubscription: Sendable {
 }
 
 /// The delivery progress of one webhook, including its dead-lettered deliveries.
-public struct WebhookStanding: Sendable {
+public struct WebhookStatus: Sendable {
     public var subscription: Subscription
-    public var toldIndex: UInt64
+    public var deliveredIndex: UInt64
     public var waitingCount: Int
-    public var refused: [ParkedItem]
+    public var refused: [DeadLetter]
 }
 
 extension MemoryOperations {
@@ -45,7 +45,7 @@ extension MemoryOperations {
             agentFilter: input.agentFilter?.nonEmpty, createdBy: agent)
         if input.url == nil {
             guard let namespace = input.namespace else { throw .invalid("url or namespace is required") }
-            made.url = "\(Subscription.unaddressed)\(agent)/\(namespace)"
+            made.url = "\(Subscription.placeholderURLPrefix)\(agent)/\(namespace)"
             made.namespaceFilter = namespace
             made.agentFilter = made.agentFilter ?? agent
         }
@@ -92,28 +92,29 @@ extension MemoryOperations {
         try await query("subscriptions", caller) { (reader, _) throws(StoreError) in
             try reader.subscriptions(owner: owner).filter { subscription in
                 // Non-admin keys see only their own subscriptions, because a webhook URL often contains a secret.
-                guard let permit = caller.permit, !permit.rights.contains(.admin) else { return true }
+                guard let permit = caller.permit, !permit.permissions.contains(.admin) else { return true }
                 return subscription.createdBy == permit.key.agentID
-                    && reader.reaches(subscription.namespaceFilter ?? Grant.everywhere)
+                    && reader.canRead(subscription.namespaceFilter ?? Grant.everywhere)
             }
         }
     }
 
-    public func webhooks(_ caller: Caller) async throws(OperationError) -> Stamped<[WebhookStanding]> {
+    public func webhooks(_ caller: Caller) async throws(OperationError) -> Stamped<[WebhookStatus]> {
         try await query("webhooks", caller, needs: .admin) { (reader, _) throws(StoreError) in
             let cursors = try reader.cursors()
-            var found: [WebhookStanding] = []
+            var found: [WebhookStatus] = []
             for subscription in try reader.subscriptions(owner: nil)
-            where !subscription.url.hasPrefix(Subscription.unaddressed) {
+            where !subscription.url.hasPrefix(Subscription.placeholderURLPrefix) {
                 let cursor = cursors[subscription.id] ?? 0
-                let waiting = try reader.announcements(after: cursor, limit: Self.deliveriesMax).changes.count {
+                let waiting = try reader.webhookEvents(after: cursor, limit: Self.deliveriesMax).changes.count {
                     change in
                     subscription.wants(Subscription.storeEvent, namespace: change.other ?? "", agent: change.agentID)
                 }
                 found.append(
-                    WebhookStanding(
-                        subscription: subscription, toldIndex: Change.index(ofNumber: cursor), waitingCount: waiting,
-                        refused: try reader.parked(of: subscription.id, limit: Self.deliveriesMax)))
+                    WebhookStatus(
+                        subscription: subscription, deliveredIndex: Change.index(ofNumber: cursor),
+                        waitingCount: waiting,
+                        refused: try reader.deadLetters(of: subscription.id, limit: Self.deliveriesMax)))
             }
             return found
         }
@@ -124,12 +125,13 @@ extension MemoryOperations {
     public func resend(to id: String, delivery: Int64?, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
         let refused = try await query("resend", caller, needs: .admin) { (reader, _) throws(StoreError) -> [Int64]? in
             guard try reader.subscriptions(owner: nil).contains(where: { $0.id == id }) else { return nil }
-            return try reader.parked(of: id, limit: Self.deliveriesMax).map(\.change)
+            return try reader.deadLetters(of: id, limit: Self.deliveriesMax).map(\.change)
         }
         guard let all = refused.value else { throw .notFound() }
         let (again, now) = (delivery.map { [$0] } ?? all, now())
-        let command = NotePeersCommand(subscribers: [SubscriberNote(id: id, again: again)], at: now.text)
-        let noted = try await count(.notePeers(command), caller.withoutIdempotency, needs: .admin, at: now)
+        let command = RecordProgressCommand(subscribers: [SubscriberUpdate(id: id, retries: again)], at: now.text)
+        let noted = try await submitCounting(
+            .recordProgress(command), caller.withoutIdempotency, needs: .admin, at: now)
         return noted.with(again.isEmpty ? 0 : noted.value)
     }
 }

@@ -21,7 +21,7 @@ public struct ImportBatch: Sendable {
     /// One message per rejected row. Interfaces append their own decoding errors.
     public var errors: [String] = []
     fileprivate var rows = ImportCommand(at: "")
-    fileprivate var rest = MovedRows()
+    fileprivate var rest = ExportExtras()
     fileprivate var signers: [SignerCommand] = []
     fileprivate var signedLinks: [SignedLinkCommand] = []
     private let allowsAnySource: Bool
@@ -31,7 +31,7 @@ public struct ImportBatch: Sendable {
     public init(allowsAnySource: Bool) { self.allowsAnySource = allowsAnySource }
 
     public mutating func add(_ memory: Memory) {
-        if passes(memory.id, Validation.whole(memory, allowsAnySource: allowsAnySource)) {
+        if passes(memory.id, Validation.importedMemory(memory, allowsAnySource: allowsAnySource)) {
             rows.memories.append(ImportedMemory(memory))
         }
     }
@@ -39,7 +39,7 @@ public struct ImportBatch: Sendable {
     public mutating func add(_ memory: Memory, archivedAt: String, reason: String) {
         guard
             passes(
-                memory.id, Validation.whole(memory, allowsAnySource: allowsAnySource),
+                memory.id, Validation.importedMemory(memory, allowsAnySource: allowsAnySource),
                 Validation.timestamp(archivedAt, "archived_at"), Validation.archiveReason(reason))
         else { return }
         rows.archived.append(ImportedArchive(memory: memory, archivedAt: archivedAt, reason: reason))
@@ -74,21 +74,21 @@ public struct ImportBatch: Sendable {
         let problem = Validation.timestamp(standard.updatedAt, "updated_at") ?? steward.flatMap(Validation.agentID)
         guard passes("standard of \(standard.namespace)", Validation.standard(standard), problem) else { return }
         rows.standards.append(standard)
-        if let steward { rest.stewards.append(MovedRows.Pair(standard.namespace, steward)) }
+        if let steward { rest.policySetters.append(ExportExtras.Pair(standard.namespace, steward)) }
     }
 
-    public mutating func addSetLife(of id: String, end: String) {
-        if passes("expiry of \(id)", Validation.id(id), Validation.timestamp(end, "expires_at")) {
-            rest.setLives.append(MovedRows.Pair(id, end))
+    public mutating func addExplicitExpiry(of id: String, expiry: String) {
+        if passes("expiry of \(id)", Validation.id(id), Validation.timestamp(expiry, "expires_at")) {
+            rest.explicitExpiries.append(ExportExtras.Pair(id, expiry))
         }
     }
 
-    public mutating func add(_ request: MovedRows.Request) { rest.requests.append(request) }
+    public mutating func add(_ request: ExportExtras.Request) { rest.requests.append(request) }
 
     /// Adds a subscription. Its URL is validated like a new one. Its event names are not, because older builds accepted
     /// any name.
     public mutating func add(_ subscription: SubscribeCommand) {
-        let isAddressed = !subscription.url.hasPrefix(Subscription.unaddressed)
+        let isAddressed = !subscription.url.hasPrefix(Subscription.placeholderURLPrefix)
         guard
             passes(
                 "subscription \(subscription.id)", Validation.id(subscription.id),
@@ -141,8 +141,8 @@ extension MemoryOperations {
         try await pagedQuery("export", caller) { (reader, now) throws(StoreError) in
             let selection = try reader.selectLive(now: now.text)
             let cursors = reader.exportLists(
-                now: now.text, withSubscriptions: caller.rights.contains(.admin) && self.isTrusted(caller),
-                agent: caller.saidName ?? "")
+                now: now.text, withSubscriptions: caller.permissions.contains(.admin) && self.isTrusted(caller),
+                agent: caller.effectiveAgentID ?? "")
             let memories = try selection.cursor.next(reader, PageLimits.loadedBytesMax)
             var export = Export(at: now.text, count: selection.count, memories: .loaded(memories.rows))
             var isLoaded = memories.rest == nil
@@ -151,7 +151,7 @@ extension MemoryOperations {
                 let (rows, rest) = try cursor.next(reader, bytesLeft)
                 export.lists[name] = .loaded(rows)
                 isLoaded = rest == nil
-                bytesLeft = bytesLeft - rows.weightBytes
+                bytesLeft = bytesLeft - rows.estimatedBytes
             }
             if isLoaded { return export }
             guard let state = try reader.pin() else { return nil }
@@ -168,15 +168,15 @@ extension MemoryOperations {
         let now = now()
         var rows = batch.rows
         rows.at = now.text
-        if !batch.rest.requests.isEmpty { try caller.require(.approve) }
+        if !batch.rest.requests.isEmpty { try caller.authorize(.approve) }
         let merge = MergeRowsCommand(rows: rows, rule: rule)
-        let move = MoveInCommand(merge, rest: batch.rest)
-        var command = Command.moveIn(move)
+        let move = FullImportCommand(merge, extras: batch.rest)
+        var command = Command.fullImport(move)
         if !batch.signers.isEmpty || !batch.signedLinks.isEmpty {
             try await requireSignatures(caller)
-            command = .moveSigned(MoveSignedCommand(signers: batch.signers, rows: move, links: batch.signedLinks))
-        } else if batch.rest == MovedRows() {
-            let keepsAll = try await hasLevel(FeatureLevel.changes, caller)
+            command = .signedImport(SignedImportCommand(signers: batch.signers, rows: move, links: batch.signedLinks))
+        } else if batch.rest == ExportExtras() {
+            let keepsAll = try await hasLevel(FeatureLevel.changeStream, caller)
             command = keepsAll || caller.asAgent != nil ? .mergeRows(merge) : .importRows(rows)
         }
         let committed = try await submit(command, caller, at: now)

@@ -17,7 +17,7 @@ public struct PeerPush: Sendable {
     public var clears: [String] = []
     // The remaining fields are Mneme extensions, which v0.6.3 ignores.
     public var unlinks: [LinkKey] = []
-    public var ends: [InvalidateCommand] = []
+    public var invalidations: [InvalidateCommand] = []
     public var aliases: [ImportedAlias] = []
     /// Identifies the sender if it is a Mneme store. `removalTimes` and `revivalTimes` are ignored without it.
     public var storeID: String?
@@ -33,7 +33,7 @@ public struct PeerPush: Sendable {
             ("memories", memories.count), ("deletions", deletions.count), ("archives", archives.count),
             ("restores", restores.count), ("pendings", pendings.count), ("pending_decisions", decisions.count),
             ("namespace_meta", standards.count), ("namespace_meta_clears", clears.count),
-            ("link_removals", unlinks.count), ("link_ends", ends.count), ("entity_aliases", aliases.count),
+            ("link_removals", unlinks.count), ("link_ends", invalidations.count), ("entity_aliases", aliases.count),
             ("removal_times", removalTimes.count), ("revival_times", revivalTimes.count),
         ]
         return counts.first { $0.1 > Self.itemsMax }?.0
@@ -56,7 +56,7 @@ extension PeerPush {
             return passed
         }
         var first = PushCommand(sender: sender, receiver: receiver, at: at)
-        let rows = valid(memories) { Validation.whole($0) }
+        let rows = valid(memories) { Validation.importedMemory($0) }
         first.memories = rows.map { ImportedMemory($0) }
         first.clock = rows.map(\.updatedAt).reduce(nil as String?) { latest, time in
             latest.map { Timestamp.isLater(time, than: $0) ? time : $0 } ?? time
@@ -92,7 +92,7 @@ extension PeerPush {
         commands[last].standards = valid(standards, Validation.standard)
         commands[last].clears = valid(clears, Validation.namespace)
         commands[last].unlinks = valid(unlinks, Validation.link)
-        commands[last].invalidations = valid(ends) {
+        commands[last].invalidations = valid(invalidations) {
             Validation.link($0.key) ?? Validation.timestamp($0.validUntil, "valid_until")
         }
         commands[last].aliases = valid(aliases, Validation.alias)

@@ -1,7 +1,7 @@
 // The server side of the v0.6.3 sync protocol, and the status of federation peers.
 
 /// This node's federation settings and peer health, which are not stored in the log.
-public struct PeerFacts: Sendable {
+public struct FederationInfo: Sendable {
     public var quorumWrites: Int
     var health: PeerHealth
     /// Identifies this cluster to other Mneme stores; nil until the cluster has an identity.
@@ -18,7 +18,7 @@ public struct PeerFacts: Sendable {
 public struct PeerView: Sendable {
     public var peer: Peer
     /// The number of changes not yet pushed to the peer.
-    public var owed: Int
+    public var backlogCount: Int
     /// The time since the peer last acknowledged a push. Zero if it has no backlog.
     public var lagSeconds: Int64?
     /// The peer's push and pull counters, which only the leader has.
@@ -29,11 +29,11 @@ extension MemoryOperations {
     private static let sinceDefault = 500
     /// Merges the changes that a peer pushed. The idempotency key is ignored, because peers send the memory's id as the
     /// key for every change to that memory.
-    public func take(
+    public func receive(
         _ push: PeerPush, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(report: PushReport, receiver: String)> {
-        try caller.require(.sync)
-        try Self.refusePosition(caller)
+        try caller.authorize(.sync)
+        try Self.rejectViewingNamespace(caller)
         try check(Validation.agentID(push.sender), of: "sender_agent_id")
         if let field = push.tooLongField {
             throw .invalid("sync_push limited to \(PeerPush.itemsMax) \(field) per request")
@@ -42,7 +42,7 @@ extension MemoryOperations {
         try check(claimed.flatMap(Validation.agentID), of: "x-agent-id")
         try check(push.storeID.flatMap(Validation.agentID), of: "sender_store_id")
         var push = push
-        if service.featureLevel() < FeatureLevel.integrity { push.storeID = nil }
+        if service.featureLevel() < FeatureLevel.mergeAndAuthFixes { push.storeID = nil }
         let (commands, skipped) = push.commands(receiver: claimed ?? "", at: now.text, freshID: freshID)
         var report = PushReport()
         var stamp = StateStamp?.none
@@ -59,7 +59,7 @@ extension MemoryOperations {
             report = report + part
             stamp = committed.stamp
         }
-        return Stamped(value: (report, claimed ?? FreshID.anonymous(options.random())), stamp: stamp)
+        return Stamped(value: (report, claimed ?? IDGenerator.anonymous(options.random())), stamp: stamp)
     }
 
     /// Returns the memories that changed after `since`, oldest first.
@@ -68,7 +68,7 @@ extension MemoryOperations {
     public func changedMemories(
         since: String?, afterID: String?, limit: Int?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(memories: [Memory], limit: Int, revivals: [PresenceTime])> {
-        try Self.refusePosition(caller)
+        try Self.rejectViewingNamespace(caller)
         let limit = min(limit ?? Self.sinceDefault, StoreReader.limitMax)
         return try await query("memories since", caller, needs: .sync) { (reader, _) throws(StoreError) in
             guard let afterID else { return (try reader.memories(updatedAfter: since, limit: limit), limit, []) }
@@ -79,7 +79,7 @@ extension MemoryOperations {
         }
     }
 
-    private static func refusePosition(_ caller: Caller) throws(OperationError) {
+    private static func rejectViewingNamespace(_ caller: Caller) throws(OperationError) {
         if caller.asAgent != nil { throw .invalid("as_agent cannot be used here: sync always covers the whole store") }
     }
 
@@ -94,7 +94,7 @@ extension MemoryOperations {
                     max(0, (now.nanoseconds - $0) / 1_000_000_000)
                 }
                 return PeerView(
-                    peer: peer, owed: backlog, lagSeconds: backlog > 0 ? lag : 0, record: records[peer.address])
+                    peer: peer, backlogCount: backlog, lagSeconds: backlog > 0 ? lag : 0, record: records[peer.address])
             }
         } ?? []
     }
@@ -102,12 +102,12 @@ extension MemoryOperations {
     /// Deletes a peer's replication offset. An address that is no longer configured disappears from the list. A
     /// configured peer is sent everything again, including deletions.
     public func forgetPeer(address: String, _ caller: Caller) async throws(OperationError) -> Stamped<Void> {
-        try caller.require(.admin)
+        try caller.authorize(.admin)
         let known = try await read("peers", caller) { (reader) throws(StoreError) in try reader.peers() }
         guard known.value.contains(where: { $0.address == address }) else { throw .notFound() }
         let now = now()
-        let command = NotePeersCommand(dropped: [address], at: now.text)
-        return try await submit(.notePeers(command), caller.withoutIdempotency, needs: .admin, at: now).with(())
+        let command = RecordProgressCommand(dropped: [address], at: now.text)
+        return try await submit(.recordProgress(command), caller.withoutIdempotency, needs: .admin, at: now).with(())
     }
 }
 

@@ -109,7 +109,7 @@ extension Validation {
     ///
     /// - Parameter allowsAnySource: Accept any source, because the miners and curators of v0.6.3 write sources that its
     ///   API rejects. Also raises the tag and metadata limits, which merges in the original store may have exceeded.
-    public static func whole(_ memory: Memory, allowsAnySource: Bool = false) -> String? {
+    public static func importedMemory(_ memory: Memory, allowsAnySource: Bool = false) -> String? {
         if let reason = id(memory.id) { return reason }
         if let reason = title(memory.title) { return reason }
         if let reason = content(memory.content) { return reason }

@@ -55,7 +55,8 @@ public enum Validation {
         }
         let forbidden = text.utf8.contains { $0 == UInt8(ascii: "\\") || $0 == UInt8(ascii: " ") }
         if forbidden || hasControl(text) {
-            return "namespace cannot contain backslashes, spaces or control characters" + place(in: String(text))
+            return "namespace cannot contain backslashes, spaces or control characters"
+                + controlCharacterDetail(in: String(text))
         }
         if text.utf8.first == UInt8(ascii: "/") { return "namespace cannot start with '/'" }
         if text.utf8.last == UInt8(ascii: "/") { return "namespace cannot end with '/'" }
@@ -84,7 +85,7 @@ public enum Validation {
             if trimmed(tag).utf8.count > tagBytesMax || tag.utf8.count > untrimmedBytesMax {
                 return "tag '\(shortened(tag))' exceeds max length of \(tagBytesMax) bytes"
             }
-            if hasControl(tag) { return "tag contains invalid characters" + place(in: tag) }
+            if hasControl(tag) { return "tag contains invalid characters" + controlCharacterDetail(in: tag) }
         }
         return nil
     }
@@ -163,7 +164,7 @@ public enum Validation {
     public static func trimmed(_ text: String) -> Substring { Substring(WrittenText.trimmed(text)) }
 
     /// Returns a message suffix that names the first control character and its position, or an empty string.
-    private static func place(in name: String) -> String {
+    private static func controlCharacterDetail(in name: String) -> String {
         WrittenText.controlCharacter(in: name).map { ": \($0)" } ?? ""
     }
 

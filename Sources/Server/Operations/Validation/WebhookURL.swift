@@ -35,9 +35,9 @@ public enum WebhookURL {
         guard !url.host.isEmpty else { throw Problem("url has no valid host") }
         switch kind(of: url.host) {
         case .refused(let what): throw Problem("url points to a \(what) address, which is refused as private")
-        case .outside where !url.isTLS:
+        case .external where !url.isTLS:
             throw Problem("http is for loopback only; use https for the non-loopback host '\(url.host)'")
-        case .loopback, .outside: return url
+        case .loopback, .external: return url
         }
     }
 
@@ -46,12 +46,12 @@ public enum WebhookURL {
         switch address.count == 4 ? kind(ofIPv4: address) : kind(ofIPv6Bytes: address) {
         case .loopback: allowsLoopback ? nil : "loopback"
         case .refused(let what): what
-        case .outside: nil
+        case .external: nil
         }
     }
 
     private enum Kind {
-        case loopback, outside
+        case loopback, external
         case refused(String)
     }
 
@@ -63,7 +63,7 @@ public enum WebhookURL {
         if let last = host.split(separator: ".").last, last.allSatisfy(\.isNumber) || last.hasPrefix("0x") {
             return .refused("numeric, non-dotted")
         }
-        return .outside
+        return .external
     }
 
     private static func kind(ofIPv4 address: [UInt8]) -> Kind {
@@ -81,7 +81,7 @@ public enum WebhookURL {
         case (192, 88) where address[2] == 99: .refused("reserved")
         case (224...239, _): .refused("multicast")
         case (240...255, _): .refused("broadcast or reserved")
-        default: .outside
+        default: .external
         }
     }
 
@@ -117,7 +117,7 @@ public enum WebhookURL {
         // Only 2000::/3 is allocated. Within it, 2001::/23 is reserved for protocols such as benchmarking and Teredo,
         // which embeds an IPv4 address.
         let isAssigned = address[0] & 0xE0 == 0x20 && !(address.starts(with: [0x20, 0x01]) && address[2] < 0x02)
-        return isAssigned ? .outside : .refused("reserved")
+        return isAssigned ? .external : .refused("reserved")
     }
 }
 

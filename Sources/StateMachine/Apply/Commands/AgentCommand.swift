@@ -60,6 +60,6 @@ enum AgentRow {
     static let namespace = "_agents"
     static let tag = "agent-registration"
     /// The agent type under which an unregistered subscriber is registered.
-    static let typeOfSubscribers = "ai:generic"
+    static let subscriberType = "ai:generic"
     static func title(_ agent: String) -> String { "agent:\(agent)" }
 }

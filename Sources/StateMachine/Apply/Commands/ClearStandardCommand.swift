@@ -9,8 +9,8 @@ public struct ClearStandardCommand: CommandDefinition {
     func write(to writer: inout ByteWriter) { writer.text(namespace) }
     init(from reader: inout ByteReader) throws(CodecError) { namespace = try reader.text("namespace") }
 
-    mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {
-        namespace = try context.spelled(namespace)
+    mutating func normalizeNamespaces(in context: ApplyContext) throws(StoreError) {
+        namespace = try context.storedSpelling(namespace)
     }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.clearStandard(self) }

@@ -37,7 +37,7 @@ public struct CollectCommand: CommandDefinition {
 extension ApplyContext {
     func collect(_ command: CollectCommand) throws(StoreError) -> Outcome {
         // Rows that have not been migrated yet may have timestamps that do not sort correctly.
-        guard isBelievable(cutOff: command.at), nextTextIndex == nil else { return .counted(0) }
+        guard isPlausible(cutoff: command.at), nextTextIndex == nil else { return .counted(0) }
         // Use only the index order. Thousands of rows may share one expiry, and only those being removed should be
         // read.
         let expired = try rows(
@@ -45,14 +45,14 @@ extension ApplyContext {
             [.text(command.at), .count(command.countMax)]
         ) { $0.int64(0) }
         for (count, number) in expired.enumerated() {
-            if isStepFull { return .unfinished(count: count, removalPlace) }
+            if isStepFull { return .unfinished(count: count, removalCursor) }
             guard let row = try memory(row: number) else { continue }
             countRemoval(of: row.memory)
-            if try isKeptStandard(row.memory) {
+            if try isProtectedStandard(row.memory) {
                 try makePermanent(row, at: command.at)
             } else {
                 try drop(
-                    row, archives: command.archives, reason: ArchiveEnd.expiredReason, at: command.at, as: .expired)
+                    row, archives: command.archives, reason: ArchiveInfo.expiredReason, at: command.at, as: .expired)
             }
         }
         return .counted(expired.count)

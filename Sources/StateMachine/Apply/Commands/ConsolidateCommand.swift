@@ -55,8 +55,8 @@ public struct ConsolidateCommand: CommandDefinition {
         at = try reader.text("at")
     }
 
-    mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {
-        namespace = try context.spelled(namespace)
+    mutating func normalizeNamespaces(in context: ApplyContext) throws(StoreError) {
+        namespace = try context.storedSpelling(namespace)
     }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.consolidate(self) }
@@ -71,20 +71,20 @@ extension ApplyContext {
             sources.append(row)
         }
         try freeTitle(command.namespace, command.title, at: command.at, sparing: command.ids)
-        if let owner = try memory(alike: command.namespace, command.title)?.memory {
+        if let owner = try memory(equivalentTo: command.namespace, command.title)?.memory {
             return .titleTaken(title: command.title, namespace: command.namespace, ownerID: owner.id)
         }
         guard try memory(id: command.id) == nil else { return .idTaken(id: command.id) }
         var memory = Consolidation.memory(command, of: sources.map(\.memory), version: index)
-        if meta.hasRules { memory.metadata = Authorship.metadata(ofSummary: memory, of: sources.map(\.memory)) }
+        if meta.hasLevel4Rules { memory.metadata = Authorship.metadata(ofSummary: memory, of: sources.map(\.memory)) }
         guard memory.metadata.utf8.count <= ApplyLimits.metadataBytesMax else {
             return .refused(.metadataTooLarge, detail: "\(memory.metadata.utf8.count)")
         }
-        let tagsMax = meta.hasRules ? ApplyLimits.memoryTagsMax : ApplyLimits.tagsMax
+        let tagsMax = meta.hasLevel4Rules ? ApplyLimits.memoryTagsMax : ApplyLimits.tagsMax
         guard memory.tags.count <= tagsMax else { return .refused(.tooManyTags, detail: "\(tagsMax)") }
         for source in sources {
             // Peers receive a deletion, as they do from v0.6.3. The local archive keeps the source recoverable.
-            if meta.hasRules { try keepInArchive(source.memory, reason: "consolidated", at: command.at) }
+            if meta.hasLevel4Rules { try saveToArchive(source.memory, reason: "consolidated", at: command.at) }
             try archiveLinks(of: source.memory.id)
             try remove(source)
         }

@@ -38,7 +38,7 @@ public struct DecideCommand: CommandDefinition {
 
 extension ApplyContext {
     /// - Parameter isFromPeer: a peer made the decision and has already checked the approver.
-    func decide(_ command: DecideCommand, isTold: Bool = false) throws(StoreError) -> Outcome {
+    func decide(_ command: DecideCommand, isFromPeer: Bool = false) throws(StoreError) -> Outcome {
         caller = command.caller
         guard
             var row = try row(
@@ -54,7 +54,7 @@ extension ApplyContext {
             try record(.decided, id: row.id, other: row.namespace, detail: row.status)
             return .decided(memoryID: nil, by: command.caller)
         }
-        if isTold { return try approve(&row, by: command.caller, command, isTold: true) }
+        if isFromPeer { return try approve(&row, by: command.caller, command, isFromPeer: true) }
         // Use the current policy, not the one in force when the action was queued.
         let approver = try policy(of: waitsAtTarget(row) ? row.namespace : namespace(of: row))?.policy.approver
         if case .agent(let agent) = approver, !agent.hasSameBytes(as: command.caller) {
@@ -62,20 +62,20 @@ extension ApplyContext {
         }
         // Votes are case-insensitive, so a name that differs only in case is the same agent.
         let isOwn = row.requestedBy.utf8.map(ASCIIFold.lowercased) == command.caller.utf8.map(ASCIIFold.lowercased)
-        if meta.hasRules, isOwn { return .refused(.ownRequest, detail: command.caller) }
+        if meta.hasLevel4Rules, isOwn { return .refused(.ownRequest, detail: command.caller) }
         if case .consensus(let quorum) = approver { return try vote(&row, quorum: quorum, command) }
         return try approve(&row, by: command.caller, command)
     }
 
     /// Whether the action clones a memory into an ancestor namespace and waits for that namespace's approver.
     private func waitsAtTarget(_ row: PendingRow) throws(StoreError) -> Bool {
-        guard meta.hasRules, case .promote(let promotion) = try row.request().command.action else { return false }
+        guard meta.hasLevel4Rules, case .promote(let promotion) = try row.request().command.action else { return false }
         return promotion.toNamespace.hasSameBytes(as: row.namespace)
     }
 
     /// Returns the current namespace of the action's target memory.
     private func namespace(of row: PendingRow) throws(StoreError) -> String {
-        guard meta.keepsPromises, let id = row.memoryID else { return row.namespace }
+        guard meta.hasLevel3Rules, let id = row.memoryID else { return row.namespace }
         return try memory(id: id)?.memory.namespace ?? row.namespace
     }
 
@@ -87,7 +87,7 @@ extension ApplyContext {
         var votes = PendingVotes.decode(row.approvals)
         if votes.contains(where: { $0.agentID.hasSameBytes(as: voter) }) {
             // The quorum may have been lowered since the last vote, in which case the existing votes are enough.
-            if meta.keepsPromises, votes.count >= quorum {
+            if meta.hasLevel3Rules, votes.count >= quorum {
                 return try approve(&row, by: voter, command)
             }
             return .voted(votes: votes.count, quorum: quorum)
@@ -101,19 +101,20 @@ extension ApplyContext {
     }
 
     private func approve(
-        _ row: inout PendingRow, by decider: String, _ command: DecideCommand, isTold: Bool = false
+        _ row: inout PendingRow, by decider: String, _ command: DecideCommand, isFromPeer: Bool = false
     ) throws(StoreError) -> Outcome {
         let (queued, requestOptions) = try row.request()
-        if !isTold, let refusal = try refusal(ofWaiting: queued) { return refusal }
-        terms.replacesRank = requestOptions.replacesRank
-        terms.setLives = requestOptions.setLives.isEmpty ? [] : [command.freshID]
+        if !isFromPeer, let refusal = try reauthorize(pending: queued) { return refusal }
+        options.replacesRank = requestOptions.replacesRank
+        options.explicitExpiryIDs = requestOptions.explicitExpiryIDs.isEmpty ? [] : [command.freshID]
         let memoryID: String
         // The action is attributed to its requester, not to the approver.
         caller = queued.caller
-        if meta.keepsPromises, !isTold { try keepWhatChanged(since: row, queued.action, at: command.at) }
-        switch try execute(queued.action, of: queued.caller, command, asOf: isTold ? row.requestedAt : nil) {
+        if meta.hasLevel3Rules, !isFromPeer { try preserveChanges(since: row, queued.action, at: command.at) }
+        switch try execute(queued.action, of: queued.caller, command, asOf: isFromPeer ? row.requestedAt : nil) {
         case .stored(let id, _, _), .deleted(let id), .promoted(let id): memoryID = id
-        case .notFound where meta.hasRules && !isTold: return .refused(.memoryMissing, detail: row.memoryID ?? "")
+        case .notFound where meta.hasLevel4Rules && !isFromPeer:
+            return .refused(.memoryMissing, detail: row.memoryID ?? "")
         case .notFound: memoryID = row.memoryID ?? ""
         case .versionConflict(let current):
             return .refused(.notExecuted, detail: "memory \(current.id) was changed since (version \(current.version))")
@@ -134,32 +135,32 @@ extension ApplyContext {
     /// Prevents a late approval from losing data that the approver may not have seen. A memory that was written after
     /// the request is archived before it is replaced or deleted. A memory that expired while its promotion waited is
     /// restored.
-    private func keepWhatChanged(
+    private func preserveChanges(
         since row: PendingRow, _ action: GovernedCommand.Action, at: String
     ) throws(StoreError) {
         let target: Memory?
         switch action {
-        case .store(let store): target = try memory(alike: store.namespace, store.title)?.memory
+        case .store(let store): target = try memory(equivalentTo: store.namespace, store.title)?.memory
         case .delete(let delete) where delete.expectedVersion == nil: target = try memory(id: delete.id)?.memory
         case .delete: target = nil
         case .promote(let promote):
             // Restore only an expired memory, not one that was archived deliberately.
             guard try memory(id: promote.id) == nil, let ended = try archivedRow(promote.id),
-                ended.reason.hasSameBytes(as: ArchiveEnd.expiredReason)
+                ended.reason.hasSameBytes(as: ArchiveInfo.expiredReason)
             else { return }
             _ = try restore(RestoreCommand(id: promote.id, at: at))
             return
         }
         // Versions and pending numbers are both log indexes. Imported pending actions have numbers below all versions.
         guard let target, target.version > UInt64(clamping: row.number) else { return }
-        try keepInArchive(target, reason: "changed while an action waited for approval", at: at)
+        try saveToArchive(target, reason: "changed while an action waited for approval", at: at)
     }
 
     /// Returns the expiry shifted by the time spent waiting, so that the requested TTL starts at approval.
     private static func expiry(of store: StoreCommand, approvedAt: String) -> String? {
         guard let text = store.expiresAt, let expiry = Timestamp.parse(text), let requested = Timestamp.parse(store.at),
             let approved = Timestamp.parse(approvedAt), approved > requested, expiry < .max
-        else { return store.expiresAt.map { Timestamp.normal($0) ?? $0 } }
+        else { return store.expiresAt.map { Timestamp.normalized($0) ?? $0 } }
         let (moved, overflow) = expiry.addingReportingOverflow(Timestamp.difference(approved, requested))
         return Timestamp.text(nanoseconds: overflow ? .max : moved)
     }
@@ -172,7 +173,7 @@ extension ApplyContext {
     ) throws(StoreError) -> Outcome {
         switch action {
         case .store(var store):
-            if meta.keepsPromises {
+            if meta.hasLevel3Rules {
                 store.expiresAt = Self.expiry(of: store, approvedAt: command.at)
             }
             store.id = command.freshID
@@ -184,7 +185,7 @@ extension ApplyContext {
             if let refusal = try refusal(ofSigning: store, isSent: false) { return refusal }
             return try perform(.store(store), caller: caller)
         case .delete(let delete):
-            let checksVersion = meta.keepsPromises
+            let checksVersion = meta.hasLevel3Rules
             return try self.delete(
                 DeleteCommand(id: delete.id, expectedVersion: checksVersion ? delete.expectedVersion : nil))
         case .promote(var promote):

@@ -1,7 +1,7 @@
 /// Permanently deletes one memory, together with its links and any standard bindings to it.
 public struct DeleteCommand: CommandDefinition {
     static let number: UInt8 = 4
-    static let featureLevel = FeatureLevel.founding
+    static let featureLevel = FeatureLevel.initial
 
     public var id: String
     public var expectedVersion: UInt64?

@@ -40,8 +40,8 @@ public struct EntityCommand: CommandDefinition {
         at = try reader.text("at")
     }
 
-    mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {
-        namespace = try context.spelled(namespace)
+    mutating func normalizeNamespaces(in context: ApplyContext) throws(StoreError) {
+        namespace = try context.storedSpelling(namespace)
     }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.registerEntity(self) }
@@ -51,10 +51,10 @@ extension ApplyContext {
     /// Creates the entity's memory if necessary and adds its aliases, atomically.
     func registerEntity(_ command: EntityCommand) throws(StoreError) -> Outcome {
         try freeTitle(command.namespace, command.name, at: command.at)
-        let existing = try memory(alike: command.namespace, command.name)?.memory
+        let existing = try memory(equivalentTo: command.namespace, command.name)?.memory
         if let existing, existing.metadataObject["kind"]?.stringValue != EntityRow.kind {
             // A memory with aliases is still an entity, even if its metadata was overwritten.
-            guard meta.hasRules, try !aliases(of: existing.id).isEmpty else {
+            guard meta.hasLevel4Rules, try !aliases(of: existing.id).isEmpty else {
                 return .refused(.notAnEntity, detail: existing.id)
             }
         }

@@ -34,8 +34,8 @@ public struct ForgetCommand: CommandDefinition {
         at = try reader.text("at")
     }
 
-    mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {
-        if let typed = namespace { namespace = try context.spelled(typed) }
+    mutating func normalizeNamespaces(in context: ApplyContext) throws(StoreError) {
+        if let typed = namespace { namespace = try context.storedSpelling(typed) }
     }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.forget(self) }
@@ -45,19 +45,21 @@ extension ApplyContext {
     func forget(_ command: ForgetCommand) throws(StoreError) -> Outcome {
         var targets = try matches(of: command)
         let pageEnd = targets.count == laterRowsMax ? targets.last : nil
-        if standardsCount > 0 || isGuarded || !terms.tags.isEmpty {
-            let tags = Set(terms.tags.map { Array(ComposedText.of($0).utf8) })
+        if standardsCount > 0 || needsAuthorization || !options.tags.isEmpty {
+            let tags = Set(options.tags.map { Array(ComposedText.of($0).utf8) })
             for number in exchange(&targets, with: []) {
-                guard let memory = try memory(row: number)?.memory, try sees(memory),
+                guard let memory = try memory(row: number)?.memory, try canSee(memory),
                     tags.isSubset(of: memory.tags.map { Array(ComposedText.of($0).utf8) })
                 else { continue }
-                if try isKeptStandard(memory), memory.metadataObject["governance"] != nil { continue }
-                if isGuarded, let refusal = try verdict(onSweeping: memory, by: asker).refusal { return refusal }
+                if try isProtectedStandard(memory), memory.metadataObject["governance"] != nil { continue }
+                if needsAuthorization, let refusal = try evaluate(bulkRemoving: memory, by: callerName).refusal {
+                    return refusal
+                }
                 targets.append(number)
             }
         }
-        var cursor = removalPlace
-        for (count, number) in targets.enumerated() where !terms.isDryRun {
+        var cursor = removalCursor
+        for (count, number) in targets.enumerated() where !options.isDryRun {
             if isStepFull { return .unfinished(count: count, cursor) }
             guard let row = try memory(row: number) else { continue }
             cursor.row = number
@@ -80,11 +82,13 @@ extension ApplyContext {
         }
         if let namespace = command.namespace {
             require("namespace =", .text(namespace))
-        } else if meta.hasRules {
-            require("\(MessageRow.isNoneSQL) AND namespace <>", .text(AgentRow.namespace))
+        } else if meta.hasLevel4Rules {
+            require("\(MessageRow.isNotMessageSQL) AND namespace <>", .text(AgentRow.namespace))
         }
         if let tier = command.tier { require("tier =", .integer(Int64(tier.rawValue))) }
-        if let tag = terms.tags.first(where: { $0.utf8.allSatisfy { ASCII.isVisible($0) && !#""\"#.utf8.contains($0) } }
+        if let tag = options.tags.first(where: {
+            $0.utf8.allSatisfy { ASCII.isVisible($0) && !#""\"#.utf8.contains($0) }
+        }
         ) {
             // This is only a prefilter that avoids reading most rows. Such a tag appears unescaped in the JSON column.
             values.append(.text(tag))
@@ -93,11 +97,11 @@ extension ApplyContext {
         if let pattern = command.pattern {
             // Flush this batch's pending text to the index first, so that the matches do not depend on batch
             // boundaries.
-            try writeText()
+            try flushTextIndex()
             values.append(.text(textQuery(pattern)))
             conditions.append("row IN (SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?\(values.count))")
         }
-        if let own = admission.namespaces, command.namespace == nil, !isLaterStep {
+        if let own = auth.namespaces, command.namespace == nil, !isLaterStep {
             // The first step blocks all writes, so limit it to the key's namespaces instead of scanning every row.
             let listed = "row IN (\(own.selecting("row", from: "memories")))"
             conditions.append(command.pattern == nil ? listed : own.condition(on: "+namespace"))
@@ -105,7 +109,7 @@ extension ApplyContext {
             for text in own.bounds { values.append(.text(text)) }
         }
         var table = "memories"
-        if let cursor = terms.step?.place {
+        if let cursor = options.step?.cursor {
             require("row >", .integer(cursor.row))
             require("version <", .integer(Int64(clamping: cursor.firstIndex)))
             // Without an index, the later steps together scan the table once. With one, each step would sort all
@@ -122,13 +126,14 @@ extension ApplyContext {
     private func textQuery(_ pattern: String) -> String {
         var text = pattern
         var join = FullTextQuery.Join.any
-        if meta.hasRules {
+        if meta.hasLevel4Rules {
             // Search drops the words "not" and "or". Quoting keeps them, so that "not approved" does not match every
             // approved memory.
             let words = pattern.unicodeScalars.split { $0.properties.isWhitespace }
             text = words.map { "\"\(String($0))\"" }.joined(separator: " ")
             join = .all
         }
-        return meta.hasWords ? WordQuery.make(text, join: join, database.cutter) : FullTextQuery.make(text, join: join)
+        return meta.hasWordIndex
+            ? WordQuery.make(text, join: join, database.segmenter) : FullTextQuery.make(text, join: join)
     }
 }

@@ -57,9 +57,9 @@ public struct GovernedCommand: CommandDefinition {
         at = try reader.text("at")
     }
 
-    mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {
+    mutating func normalizeNamespaces(in context: ApplyContext) throws(StoreError) {
         guard case .store(var store) = action else { return }
-        try store.spellNamespaces(in: context)
+        try store.normalizeNamespaces(in: context)
         action = .store(store)
     }
 
@@ -67,7 +67,7 @@ public struct GovernedCommand: CommandDefinition {
 }
 
 /// The result of evaluating a policy: allow, deny with a reason, or queue for approval.
-enum Verdict: Hashable {
+enum PolicyDecision: Hashable {
     case allow
     case deny(String)
     case queue
@@ -78,12 +78,12 @@ extension ApplyContext {
         caller = command.caller
         let target: MemoryRow?
         let namespace: String
-        let decision: Verdict
+        let decision: PolicyDecision
         switch command.action {
         case .store(let store):
             target = nil
             namespace = store.namespace
-            decision = try verdict(on: store, in: namespace, by: command.caller)
+            decision = try evaluate(store, in: namespace, by: command.caller)
             if decision == .allow || decision == .queue, let refusal = try refusal(ofSigning: store, isSent: true) {
                 return refusal
             }
@@ -94,11 +94,11 @@ extension ApplyContext {
             }
             target = row
             namespace = row.memory.namespace
-            decision = try verdict(onRemoving: row.memory, by: command.caller)
+            decision = try evaluate(removing: row.memory, by: command.caller)
         case .promote(let promote):
             guard let row = try visibleMemory(id: promote.id) else { return .notFound }
             target = row
-            (decision, namespace) = try verdict(on: promote, of: row.memory, by: command.caller)
+            (decision, namespace) = try evaluate(promote, of: row.memory, by: command.caller)
         }
         switch decision {
         case .allow:
@@ -113,7 +113,7 @@ extension ApplyContext {
     func perform(_ action: GovernedCommand.Action, caller: String) throws(StoreError) -> Outcome {
         switch action {
         case .store(let command):
-            return try announce(command, caller: caller)
+            return try storeAndNotify(command, caller: caller)
         case .delete(let command):
             return try delete(command)
         case .promote(let command):
@@ -123,10 +123,10 @@ extension ApplyContext {
 
     /// Evaluates the key's write permission and the policy of exactly this namespace. Policies are not inherited, and a
     /// missing or invalid policy allows everything.
-    func verdict(
+    func evaluate(
         _ action: ActionKind, in namespace: String, caller: String, target: Memory?
-    ) throws(StoreError) -> Verdict {
-        if let reason = objection(toWritingIn: namespace) { return .deny(reason) }
+    ) throws(StoreError) -> PolicyDecision {
+        if let reason = denialReason(forWritingIn: namespace) { return .deny(reason) }
         guard let (policy, standard) = try policy(of: namespace) else { return .allow }
         switch policy.level(action) {
         case .any:
@@ -152,10 +152,10 @@ extension ApplyContext {
             let memory = try memory(id: standard.memoryID)?.memory,
             let value = memory.metadataObject["governance"], !value.isNull
         else { return nil }
-        do throws(GovernancePolicy.Problem) {
+        do throws(GovernancePolicy.ParseError) {
             var policy = try GovernancePolicy(value)
             // Feature levels below 5 ignored this field, and their entries must replay to the same rows.
-            if !meta.hasKeys { policy.demandsSignature = false }
+            if !meta.hasKeys { policy.requiresSignature = false }
             return (policy, memory)
         } catch {
             return nil
@@ -185,7 +185,7 @@ extension ApplyContext {
         }
         var bytes = ByteWriter(capacity: 512)
         command.write(to: &bytes)
-        if meta.hasRules { terms.write(to: &bytes) }
+        if meta.hasLevel4Rules { options.write(to: &bytes) }
         try insert(
             .pending,
             PendingRow(

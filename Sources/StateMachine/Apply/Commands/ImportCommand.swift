@@ -47,22 +47,22 @@ extension ApplyContext {
     /// `mergeRows` is used instead.
     func importRows(_ command: ImportCommand) throws(StoreError) -> Outcome {
         var report = ImportReport()
-        for imported in command.memories { try take(imported.memory, &report) }
-        try takeWhatHangsOn(command, &report)
+        for imported in command.memories { try importMemory(imported.memory, &report) }
+        try importDependentRows(command, &report)
         return .imported(
             count: report.counts.created, links: report.links, errors: report.errors.lines, merged: report.mergedIDs)
     }
 
     /// Imports links, aliases, archive rows and standards. Call it after importing the memories that they refer to.
-    func takeWhatHangsOn(_ command: ImportCommand, _ report: inout ImportReport) throws(StoreError) {
-        for link in command.links { try take(link, at: command.at, &report) }
-        try takeNames(command, &report)
+    func importDependentRows(_ command: ImportCommand, _ report: inout ImportReport) throws(StoreError) {
+        for link in command.links { try importLink(link, at: command.at, &report) }
+        try importAuxiliaryRows(command, &report)
     }
 
-    private func take(_ link: ImportedLink, at: String, _ report: inout ImportReport) throws(StoreError) {
+    private func importLink(_ link: ImportedLink, at: String, _ report: inout ImportReport) throws(StoreError) {
         var link = link
-        link.key.sourceID = report.surviving(link.key.sourceID)
-        link.key.targetID = report.surviving(link.key.targetID)
+        link.key.sourceID = report.resolvedID(link.key.sourceID)
+        link.key.targetID = report.resolvedID(link.key.targetID)
         for id in [link.key.sourceID, link.key.targetID] where try visibleMemory(id: id) == nil {
             report.errors.add("link \(link.key.sourceID) -> \(link.key.targetID): there is no memory \(id)")
             return
@@ -73,10 +73,10 @@ extension ApplyContext {
     }
 
     /// Imports aliases, archive rows and standards. Existing rows stay unchanged, so that the import is idempotent.
-    private func takeNames(_ command: ImportCommand, _ report: inout ImportReport) throws(StoreError) {
+    private func importAuxiliaryRows(_ command: ImportCommand, _ report: inout ImportReport) throws(StoreError) {
         for alias in command.aliases {
             var alias = alias
-            alias.entityID = report.surviving(alias.entityID)
+            alias.entityID = report.resolvedID(alias.entityID)
             if try !add(alias), try !hasAlias(alias) {
                 report.errors.add("alias \(alias.alias) of \(alias.entityID): it has \(ApplyLimits.aliasesMax) already")
             }
@@ -85,7 +85,7 @@ extension ApplyContext {
             try insert(.archive, ArchivedMemory.values(row.memory, at: row.archivedAt, reason: row.reason))
         }
         for row in command.standards where try standard(of: row.namespace) == nil {
-            let standard = report.surviving(row.memoryID)
+            let standard = report.resolvedID(row.memoryID)
             guard try visibleMemory(id: standard) != nil else {
                 report.errors.add("standard of \(row.namespace): there is no memory \(standard)")
                 continue
@@ -112,7 +112,7 @@ extension ApplyContext {
         return true
     }
 
-    private func take(_ memory: Memory, _ report: inout ImportReport) throws(StoreError) {
+    private func importMemory(_ memory: Memory, _ report: inout ImportReport) throws(StoreError) {
         if let existing = try self.memory(namespace: memory.namespace, title: memory.title)?.memory {
             _ = try store(StoreCommand(memory))
             report.counts.created += 1
@@ -124,7 +124,7 @@ extension ApplyContext {
         }
         var fresh = memory
         fresh.version = index
-        try unbury(fresh.id)
+        try removeTombstone(fresh.id)
         try insert(fresh)
         report.counts.created += 1
     }

@@ -1,7 +1,7 @@
 /// Creates, rotates or revokes an access key, or sets whether keys are required.
 public enum KeyCommand: CommandDefinition {
     static let number: UInt8 = 65
-    static let featureLevel = FeatureLevel.keys
+    static let featureLevel = FeatureLevel.accessKeys
     /// The maximum number of keys. Expired and revoked keys count too, and the oldest of them is evicted at the limit.
     static let keysMax = 10_000
     /// The refusal for an unsuitable first key. `mneme keys create` matches this text and then creates an admin key
@@ -13,7 +13,7 @@ public enum KeyCommand: CommandDefinition {
     case create(AccessKey, isGradual: Bool)
     /// Replaces a key. The old key expires at the given time, or is revoked immediately if that is nil. Its
     /// subscriptions move to the new key.
-    case rotate(KeyID, to: AccessKey, oldEndNanoseconds: Int64?)
+    case rotate(KeyID, to: AccessKey, oldExpiryNanoseconds: Int64?)
     case revoke(KeyID)
     case require(Bool)
 
@@ -43,7 +43,7 @@ public enum KeyCommand: CommandDefinition {
         case 2:
             let id = KeyID(number: try reader.signed("key"))
             let key = try AccessKey(from: &reader)
-            self = .rotate(id, to: key, oldEndNanoseconds: try reader.bool("end") ? try reader.signed("end") : nil)
+            self = .rotate(id, to: key, oldExpiryNanoseconds: try reader.bool("end") ? try reader.signed("end") : nil)
         case 3: self = .revoke(KeyID(number: try reader.signed("key")))
         case 4: self = .require(try reader.bool("required"))
         default: throw reader.failure("key action: unknown")
@@ -55,16 +55,16 @@ public enum KeyCommand: CommandDefinition {
 
 extension ApplyContext {
     /// Whether the caller may change keys or signers. Once any key exists, this needs an access key or the shared key.
-    var mayChangeTrust: Bool { keys.mode == .open || admission.permit != nil || isShared }
-    private var isShared: Bool { admission.credential?.kind == .shared }
+    var mayManageKeys: Bool { keys.mode == .open || auth.permit != nil || usesSharedKey }
+    private var usesSharedKey: Bool { auth.credential?.kind == .shared }
 
     fileprivate func changeKeys(_ command: KeyCommand) throws(StoreError) -> Outcome {
-        guard mayChangeTrust else { return .refused(.notAdmitted, detail: "") }
+        guard mayManageKeys else { return .refused(.notAdmitted, detail: "") }
         switch command {
         case .create(let key, let isGradual):
             // The first key must be an admin secret. With a certificate, a mistyped name or a port without TLS would
             // lock out every client.
-            if keys.mode == .open, !key.administersCluster || key.proof != .secret, !isShared {
+            if keys.mode == .open, !key.administersCluster || key.kind != .secret, !usesSharedKey {
                 return conflict(KeyCommand.firstKeyText)
             }
             if let outcome = try add(key) { return outcome }
@@ -72,16 +72,16 @@ extension ApplyContext {
         case .rotate(let id, let key, let end):
             guard let old = keys.permits[id]?.key else { return .notFound }
             guard key.id != id else { return conflict("the new key is the old one") }
-            if old.isRevoked, !isRepeated(key) { return conflict("key \(id) is revoked") }
+            if old.isRevoked, !isDuplicate(key) { return conflict("key \(id) is revoked") }
             if let outcome = try add(key) { return outcome }
             try moveSubscriptions(from: id, to: key.id)
             try retire(old, at: end)
         case .revoke(let id):
             guard let key = keys.permits[id]?.key else { return .notFound }
             let hasOther = keys.permits.values.contains {
-                $0.id != id && $0.key.administersCluster && $0.key.isLive(at: entryTime)
+                $0.id != id && $0.key.administersCluster && $0.key.isActive(at: entryTime)
             }
-            guard hasOther || isShared else {
+            guard hasOther || usesSharedKey else {
                 return conflict("key \(id) is the last that can make others: rotate it, or make another first")
             }
             if !key.isRevoked { try retire(key, at: nil) }
@@ -96,42 +96,44 @@ extension ApplyContext {
 
     private func conflict(_ text: String) -> Outcome { .refused(.keyConflict, detail: text) }
 
-    private func isRepeated(_ key: AccessKey) -> Bool {
-        guard let known = keys.permit(key.proof, hash: key.hash)?.key, known.isLive(at: entryTime) else { return false }
+    private func isDuplicate(_ key: AccessKey) -> Bool {
+        guard let known = keys.permit(key.kind, hash: key.hash)?.key, known.isActive(at: entryTime) else {
+            return false
+        }
         return known.agentID.hasSameBytes(as: key.agentID) && known.limits == key.limits
             && known.grants.map(\.stored) == key.grants.map(\.stored)
     }
 
     /// - Returns: nil when the key was added.
     private func add(_ key: AccessKey) throws(StoreError) -> Outcome? {
-        if isRepeated(key) { return .counted(0) }
+        if isDuplicate(key) { return .counted(0) }
         if let known = keys.permits[key.id]?.key {
             // A certificate can be registered again with other permissions. An expired or revoked secret cannot,
             // because it may have leaked.
-            guard known.proof != .secret, !known.isLive(at: entryTime) else {
+            guard known.kind != .secret, !known.isActive(at: entryTime) else {
                 return conflict("key \(key.id) exists already")
             }
         } else if keys.permits.count >= KeyCommand.keysMax {
-            guard let ended = keys.oldestEnded(at: entryTime) else {
+            guard let ended = keys.oldestInactive(at: entryTime) else {
                 return conflict("a cluster has at most \(KeyCommand.keysMax) keys: revoke one first")
             }
             try remove(.accessKeys, key: [.integer(ended.id.number)])
             keys.permits[ended.id] = nil
         }
-        try keep(key, as: "created")
+        try save(key, as: "created")
         return nil
     }
 
     private func retire(_ old: AccessKey, at nanoseconds: Int64?) throws(StoreError) {
         guard keys.permits[old.id] != nil else { return }
         var key = old
-        key.endNanoseconds = min(old.endNanoseconds, nanoseconds ?? entryTime)
+        key.expiryNanoseconds = min(old.expiryNanoseconds, nanoseconds ?? entryTime)
         key.isRevoked = nanoseconds == nil
-        try keep(key, as: key.isRevoked ? "revoked" : "replaced")
-        try endSubscriptionsOfEndedKeys()
+        try save(key, as: key.isRevoked ? "revoked" : "replaced")
+        try removeSubscriptionsOfInactiveKeys()
     }
 
-    private func keep(_ key: AccessKey, as event: String) throws(StoreError) {
+    private func save(_ key: AccessKey, as event: String) throws(StoreError) {
         try put(.accessKeys, [.integer(key.id.number), key.stored])
         keys.permits[key.id] = Permit(key)
         keys.index = index

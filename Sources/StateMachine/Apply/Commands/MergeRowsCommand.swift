@@ -2,7 +2,7 @@
 /// does not count an expired memory as imported.
 public struct MergeRowsCommand: CommandDefinition {
     static let number: UInt8 = 56
-    static let featureLevel = FeatureLevel.changes
+    static let featureLevel = FeatureLevel.changeStream
 
     public var rows: ImportCommand
     public var rule: ConflictRule
@@ -27,17 +27,17 @@ public struct MergeRowsCommand: CommandDefinition {
 
 extension ApplyContext {
     /// - Parameter extras: the additional rows of a full import.
-    func mergeRows(_ command: MergeRowsCommand, rest: MovedRows? = nil) throws(StoreError) -> Outcome {
+    func mergeRows(_ command: MergeRowsCommand, extras: ExportExtras? = nil) throws(StoreError) -> Outcome {
         var report = ImportReport()
-        for imported in command.rows.memories where try admits(imported: imported.memory, &report) {
+        for imported in command.rows.memories where try allows(imported: imported.memory, &report) {
             try merge(attributed(imported.memory, at: command.rows.at), command.rule, at: command.rows.at, &report)
         }
-        var (rows, rest) = (command.rows, rest)
-        try confine(&rows, &rest, &report)
-        if let rest {
-            try take(rest, with: rows, &report)
+        var (rows, extras) = (command.rows, extras)
+        try removeForbiddenRows(&rows, &extras, &report)
+        if let extras {
+            try importExtras(extras, with: rows, &report)
         } else {
-            try takeWhatHangsOn(rows, &report)
+            try importDependentRows(rows, &report)
         }
         var result = report.counts
         result.links = report.links
@@ -51,8 +51,8 @@ extension ApplyContext {
         _ memory: Memory, _ rule: ConflictRule, at: String, _ report: inout ImportReport
     ) throws(StoreError) {
         var memory = memory
-        memory.namespace = try spelled(memory.namespace)
-        let sameTitle = try self.memory(alike: memory.namespace, memory.title)
+        memory.namespace = try storedSpelling(memory.namespace)
+        let sameTitle = try self.memory(equivalentTo: memory.namespace, memory.title)
         var found = sameTitle
         // The memory may have been renamed locally since the export.
         if found == nil { found = try self.memory(id: memory.id) }
@@ -79,7 +79,7 @@ extension ApplyContext {
         if let end = merged.expiresAt, !Timestamp.isLater(end, than: at) {
             return report.skip(memory, "its life ended at \(end)")
         }
-        if sameTitle == nil, admission.permit != nil {
+        if sameTitle == nil, auth.permit != nil {
             // A title change is attributed to the importer, like a content change.
             merged.metadata = Authorship.metadata(of: merged, over: existing, by: caller)
         }
@@ -94,10 +94,11 @@ extension ApplyContext {
         if !hasExpired, rule == .skip || rule == .newer && isOlder {
             return report.skip(memory, "memory \(existing.id) is here\(isOlder ? " and newer" : "")")
         }
-        if let reason = try objection(toImporting: merged, over: self.isOver(existing, at: at) ? nil : existing) {
+        if let reason = try denialReason(forImporting: merged, over: self.isExpired(existing, at: at) ? nil : existing)
+        {
             return report.refuse(memory, reason)
         }
-        try keep(existing, reason: "replaced by an import", at: at)
+        try archiveCopy(existing, reason: "replaced by an import", at: at)
         try write(merged, over: row)
         report.counts.replaced += 1
         report.notes.add("replaced \(ImportReport.name(existing)); what it said is in the archive under \(existing.id)")
@@ -107,16 +108,16 @@ extension ApplyContext {
         _ memory: Memory, _ rule: ConflictRule, at: String, _ report: inout ImportReport
     ) throws(StoreError) {
         // The skip rule preserves the local state, including a local deletion or archiving.
-        if rule == .skip, try isBuried(memory.id) { return report.skip(memory, "it was deleted here") }
+        if rule == .skip, try hasTombstone(memory.id) { return report.skip(memory, "it was deleted here") }
         if rule == .skip, try isArchived(memory.id) { return report.skip(memory, "it was archived here") }
         if let end = memory.expiresAt, !Timestamp.isLater(end, than: at) {
-            if try !isArchived(memory.id) { try keep(memory, reason: "ttl_expired", at: at) }
+            if try !isArchived(memory.id) { try archiveCopy(memory, reason: "ttl_expired", at: at) }
             return report.skip(memory, "its life ended at \(end); it is in the archive")
         }
-        if let reason = try objection(toImporting: memory, over: nil) { return report.refuse(memory, reason) }
+        if let reason = try denialReason(forImporting: memory, over: nil) { return report.refuse(memory, reason) }
         var fresh = memory
         fresh.version = index
-        if isFederated, try [isBuried(fresh.id), isArchived(fresh.id)].contains(true) {
+        if isFederated, try [hasTombstone(fresh.id), isArchived(fresh.id)].contains(true) {
             // Use a newer timestamp, because a peer may have a later version of the memory or may have archived it
             // later.
             fresh.updatedAt = later(at, than: fresh.updatedAt)
@@ -128,8 +129,8 @@ extension ApplyContext {
     }
 
     /// Saves a copy in the archive without removing any live memory.
-    private func keep(_ memory: Memory, reason: String, at: String) throws(StoreError) {
-        try keepInArchive(memory, reason: reason, at: at)
+    private func archiveCopy(_ memory: Memory, reason: String, at: String) throws(StoreError) {
+        try saveToArchive(memory, reason: reason, at: at)
     }
 }
 
@@ -202,7 +203,7 @@ struct ImportReport {
     var notes = Lines()
     var errors = Lines()
 
-    func surviving(_ id: String) -> String { merged[Array(id.utf8)] ?? id }
+    func resolvedID(_ id: String) -> String { merged[Array(id.utf8)] ?? id }
 
     var mergedIDs: [MergedID] {
         merged.sorted { $0.key.lexicographicallyPrecedes($1.key) }.map {

@@ -1,7 +1,7 @@
 /// Migrates the next batch of stored rows to the format of feature level 3.
 public struct MigrateRowsCommand: CommandDefinition {
     static let number: UInt8 = 57
-    static let featureLevel = FeatureLevel.changes
+    static let featureLevel = FeatureLevel.changeStream
 
     /// The maximum number of rows to process, which keeps each command short. The proposer continues with another
     /// command.
@@ -23,7 +23,7 @@ public struct MigrateRowsCommand: CommandDefinition {
 extension ApplyContext {
     /// - Returns: the number of rows or index pages processed, or 0 when the migration is complete.
     func migrateRows(_ command: MigrateRowsCommand) throws(StoreError) -> Outcome {
-        guard let next = nextTextIndex else { return .counted(try removeFormerIndex(command)) }
+        guard let next = nextTextIndex else { return .counted(try removeOldTextIndex(command)) }
         let numbers = try rows(
             "SELECT row FROM memories WHERE row > ?1 ORDER BY row LIMIT ?2",
             [.integer(next.through), .count(max(1, command.countMax))]
@@ -42,7 +42,7 @@ extension ApplyContext {
         }
         // Flush pending text changes first. The rows already include them, and the new index is filled from the rows
         // below.
-        try writeText()
+        try flushTextIndex()
         let statement = try database.statement(
             """
             INSERT INTO memories_next (rowid, title, content, tags)
@@ -60,14 +60,14 @@ extension ApplyContext {
     /// - Returns: the size of the row's indexed text in bytes.
     private func migrate(row number: Int64) throws(StoreError) -> Int {
         guard let found = try memory(row: number) else { return 0 }
-        let normalized = try mendTimes(of: found)
+        let normalized = try normalizeTimes(of: found)
         try addNameKey(row: number, normalized.memory)
         try trimNames(of: normalized)
         return found.memory.title.utf8.count + found.memory.content.utf8.count + found.tagsText.utf8.count
     }
 
     private func replaceTextIndex() throws(StoreError) {
-        try writeText()
+        try flushTextIndex()
         // The old index's pages are moved aside and deleted gradually. SQLite would treat an index with missing pages
         // as corrupt, so the index itself is dropped now.
         try database.execute("ALTER TABLE memories_fts RENAME TO memories_former")
@@ -85,15 +85,15 @@ extension ApplyContext {
         try findTextIndexes()
     }
 
-    private func removeFormerIndex(_ command: MigrateRowsCommand) throws(StoreError) -> Int {
-        guard hasFormerTextIndex else { return 0 }
+    private func removeOldTextIndex(_ command: MigrateRowsCommand) throws(StoreError) -> Int {
+        guard hasOldTextIndex else { return 0 }
         let pages = try rows(
             "SELECT id FROM memories_former_pages ORDER BY id LIMIT ?1",
             [.count(max(1, command.countMax) * Self.pagesPerRow)]
         ) { $0.int64(0) }
         guard let last = pages.last else {
             try database.execute("DROP TABLE memories_former_pages")
-            hasFormerTextIndex = false
+            hasOldTextIndex = false
             return 1
         }
         let statement = try database.statement("DELETE FROM memories_former_pages WHERE id <= ?1")

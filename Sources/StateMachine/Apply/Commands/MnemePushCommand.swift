@@ -1,7 +1,7 @@
 /// The encoding of a push from another Mneme store, which adds that store's id and its deletion and revival times.
 struct MnemePushCommand: CommandDefinition {
     static let number: UInt8 = 80
-    static let featureLevel = FeatureLevel.integrity
+    static let featureLevel = FeatureLevel.mergeAndAuthFixes
 
     var push: PushCommand
     init(_ push: PushCommand) { self.push = push }

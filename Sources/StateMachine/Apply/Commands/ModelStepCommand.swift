@@ -3,7 +3,7 @@
 /// Each step names its model, so a late step from a previous leader is harmless after a different model was chosen.
 public enum ModelStepCommand: CommandDefinition {
     static let number: UInt8 = 71
-    static let featureLevel = FeatureLevel.models
+    static let featureLevel = FeatureLevel.embeddingModels
     /// The maximum number of model tags in each list that a node reports.
     public static let tagsMax = 32
     /// The maximum number of rows in one `drop`.
@@ -13,7 +13,7 @@ public enum ModelStepCommand: CommandDefinition {
     static let nodesMax = 256
 
     /// A node reports which models it has.
-    case tell(node: UInt64, ModelStanding.Node)
+    case report(node: UInt64, ModelState.Node)
     /// The next model becomes the current one.
     case finish(model: String)
     /// Removes a model's vectors from these rows, unless it is the current or next model.
@@ -21,7 +21,7 @@ public enum ModelStepCommand: CommandDefinition {
 
     func write(to writer: inout ByteWriter) {
         switch self {
-        case .tell(let node, let models):
+        case .report(let node, let models):
             writer.byte(1)
             writer.varint(node)
             writer.texts(models.files)
@@ -43,7 +43,7 @@ public enum ModelStepCommand: CommandDefinition {
             let node = try reader.varint("node")
             let files = try reader.texts("files", countMax: Self.tagsMax, bytesMax: CommandLimits.modelBytesMax)
             let loaded = try reader.texts("loaded", countMax: Self.tagsMax, bytesMax: CommandLimits.modelBytesMax)
-            self = .tell(node: node, ModelStanding.Node(files: files, loaded: loaded))
+            self = .report(node: node, ModelState.Node(files: files, loaded: loaded))
         case 2: self = .finish(model: try reader.modelTag())
         case 3:
             let model = try reader.modelTag()
@@ -56,8 +56,8 @@ public enum ModelStepCommand: CommandDefinition {
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         switch self {
-        case .tell(let node, let models):
-            try context.note(models, of: node)
+        case .report(let node, let models):
+            try context.recordModels(models, of: node)
             return .counted(1)
         case .finish(let model):
             guard context.models.next?.hasSameBytes(as: model) == true else { return .counted(0) }
@@ -77,7 +77,7 @@ public enum ModelStepCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    fileprivate func note(_ report: ModelStanding.Node, of node: UInt64) throws(StoreError) {
+    fileprivate func recordModels(_ report: ModelState.Node, of node: UInt64) throws(StoreError) {
         if models.nodes[node] == nil, models.nodes.count >= ModelStepCommand.nodesMax,
             let lowest = models.nodes.keys.min()
         {

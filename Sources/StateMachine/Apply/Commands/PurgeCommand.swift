@@ -30,24 +30,24 @@ public struct PurgeCommand: CommandDefinition {
 
 extension ApplyContext {
     func purge(_ command: PurgeCommand) throws(StoreError) -> Outcome {
-        if let before = command.archivedBefore, !isBelievable(cutOff: before) { return .counted(0) }
+        if let before = command.archivedBefore, !isPlausible(cutoff: before) { return .counted(0) }
         var values: [Value] = [.integer(Int64(command.countMax ?? laterRowsMax ?? -1))]
         var filter = "WHERE 1"
         if let before = command.archivedBefore {
             filter += " AND archived_at < ?2"
             values.append(.text(before))
         }
-        if let namespace = terms.namespace {
-            values.append(.text(try spelled(namespace)))
+        if let namespace = options.namespace {
+            values.append(.text(try storedSpelling(namespace)))
             filter += " AND namespace = ?\(values.count)"
         }
-        if let own = admission.namespaces, terms.namespace == nil, !isLaterStep {
+        if let own = auth.namespaces, options.namespace == nil, !isLaterStep {
             // The first step blocks all writes, so limit it to the key's namespaces instead of scanning every row. `?1`
             // is mentioned here because SQLite numbers a bare `?` one higher than the highest parameter before it.
             filter += " AND ?1 NOT NULL AND id IN (\(own.selecting("id", from: "archive")))"
             for text in own.bounds { values.append(.text(text)) }
         }
-        var cursor = removalPlace
+        var cursor = removalCursor
         if isLaterStep {
             // Skip rows archived since the first step. The change stream identifies them; where it has been truncated,
             // `archived_at` does.
@@ -58,29 +58,29 @@ extension ApplyContext {
             filter += " AND id > ?\(values.count - 2) AND +archived_at <= ?\(values.count - 1)"
             filter += " AND id NOT IN (SELECT id FROM changes WHERE number >= ?\(values.count)"
             filter += " AND kind <> \(ChangeKind.purged.rawValue))"
-        } else if terms.step != nil {
+        } else if options.step != nil {
             cursor.archivedAt = try database.text("SELECT coalesce(max(archived_at), '') FROM archive")
         }
         let found = try rows("SELECT id FROM archive \(filter) ORDER BY id LIMIT ?1", values) { $0.text(0) }
         var ids: [String] = []
         for id in found {
             // Only the housekeeping job sets `countMax`, and the operator's retention period overrides policies.
-            if isGuarded, command.countMax == nil, let memory = try archivedRow(id)?.memory {
-                guard try sees(memory) else { continue }
-                if let refusal = try keepersVerdict(.delete, in: memory.namespace, target: memory).refusal {
+            if needsAuthorization, command.countMax == nil, let memory = try archivedRow(id)?.memory {
+                guard try canSee(memory) else { continue }
+                if let refusal = try evaluateWithOwnerOverride(.delete, in: memory.namespace, target: memory).refusal {
                     return refusal
                 }
             }
             ids.append(id)
         }
-        for (count, id) in ids.enumerated() where !terms.isDryRun {
+        for (count, id) in ids.enumerated() where !options.isDryRun {
             if isStepFull { return .unfinished(count: count, cursor) }
             cursor.id = id
             // The pages that hold the row's text are freed without being written, so the text costs nothing.
             countRemoval(of: nil)
             let namespace = try row("SELECT namespace FROM archive WHERE id = ?1", [.text(id)]) { $0.text(0) }
             try remove(.archive, key: [.text(id)])
-            try forgetPast(of: id, in: namespace)
+            try cleanUpAfterRemoval(of: id, in: namespace)
             try record(.purged, id: id)
         }
         guard found.count == laterRowsMax, let pageEnd = found.last else { return .counted(ids.count) }

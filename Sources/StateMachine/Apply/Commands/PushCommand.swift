@@ -6,7 +6,7 @@
 /// other peers and would otherwise circulate forever.
 public struct PushCommand: CommandDefinition {
     static let number: UInt8 = 48
-    static let featureLevel = FeatureLevel.changes
+    static let featureLevel = FeatureLevel.changeStream
 
     /// The agent id of the sending store.
     public var sender: String
@@ -94,17 +94,17 @@ extension ApplyContext {
         origin = source
         defer { origin = nil }
         var report = PushReport()
-        if meta.hasIntegrityRules {
+        if meta.hasLevel8Rules {
             var merge = PeerMerge(command, in: self)
             report = try merge.run()
         } else {
             try mergeByTitle(command, from: source, &report)
         }
-        for id in command.restores { try takeRestore(id, &report) }
-        for link in command.links { try takeLink(link, at: command.at, &report) }
-        if let pending = command.pending { try take(pending, &report) }
-        for decision in command.decisions { try takeDecision(decision, &report) }
-        for standard in command.standards { try takeStandard(standard, at: command.at, &report) }
+        for id in command.restores { try mergeRestore(id, &report) }
+        for link in command.links { try mergeLink(link, at: command.at, &report) }
+        if let pending = command.pending { try mergePendingAction(pending, &report) }
+        for decision in command.decisions { try mergeDecision(decision, &report) }
+        for standard in command.standards { try mergeStandard(standard, at: command.at, &report) }
         for namespace in command.clears {
             if case .counted(1) = try clearStandard(ClearStandardCommand(namespace: namespace)) {
                 report.clears += 1
@@ -113,17 +113,17 @@ extension ApplyContext {
                 report.noop += 1
             }
         }
-        try takeWhatOnlyWeTell(command, &report)
-        report.clock = try noteClock(command)
+        try mergeMnemeOnlyItems(command, &report)
+        report.clock = try recordClock(command)
         return .pushed(report)
     }
 
     /// Merges unlinks, invalidations and aliases. They count only in `changed`, because the v0.6.3 response has no
     /// fields for them.
-    private func takeWhatOnlyWeTell(_ command: PushCommand, _ report: inout PushReport) throws(StoreError) {
+    private func mergeMnemeOnlyItems(_ command: PushCommand, _ report: inout PushReport) throws(StoreError) {
         for key in command.unlinks where try unlink(key) { report.changed += 1 }
         for invalidation in command.invalidations {
-            if meta.hasRules, invalidation.validUntil.hasSameBytes(as: LinkKey.openEnd) {
+            if meta.hasLevel4Rules, invalidation.validUntil.hasSameBytes(as: LinkKey.openEnd) {
                 if try reopen(invalidation.key, at: command.at) { report.changed += 1 }
                 continue
             }
@@ -137,22 +137,22 @@ extension ApplyContext {
 
     // MARK: Memories
 
-    func takeDeletionOfAbsent(_ id: String, _ report: inout PushReport) throws(StoreError) {
+    func mergeDeletionOfAbsent(_ id: String, _ report: inout PushReport) throws(StoreError) {
         report.noop += 1
-        if let info = try database.archiveEnd(id) {
-            guard info.isTold || info.isMerged && meta.hasIntegrityRules else { return }
+        if let info = try database.archiveInfo(id) {
+            guard info.isFromPeer || info.isMerged && meta.hasLevel8Rules else { return }
             // The peer restored the memory and then deleted it, so the archived copy must be removed here too.
             try remove(.archive, key: [.text(id)])
-            try forgetPast(of: id)
+            try cleanUpAfterRemoval(of: id)
             try record(.purged, id: id)
             report.changed += 1
         }
         try dropClaim(of: id)
         // Leave a tombstone, because the memory itself may still be in transit to this store.
-        try bury(id)
+        try addTombstone(id)
     }
 
-    private func takeRestore(_ id: String, _ report: inout PushReport) throws(StoreError) {
+    private func mergeRestore(_ id: String, _ report: inout PushReport) throws(StoreError) {
         // Time 0 keeps the row about as old as it was. The peer's row has the time of its restore and may have changed
         // since, so it must win.
         switch try restore(RestoreCommand(id: id, at: Timestamp.text(nanoseconds: 0))) {
@@ -166,10 +166,10 @@ extension ApplyContext {
 
     // MARK: Links, pending actions and standards
 
-    private func takeLink(_ key: LinkKey, at: String, _ report: inout PushReport) throws(StoreError) {
+    private func mergeLink(_ key: LinkKey, at: String, _ report: inout PushReport) throws(StoreError) {
         var key = key
-        key.sourceID = try ownID(of: key.sourceID)
-        key.targetID = try ownID(of: key.targetID)
+        key.sourceID = try localID(of: key.sourceID)
+        key.targetID = try localID(of: key.targetID)
         guard case .linked(let isNew) = try link(LinkCommand(key: key, at: at)) else {
             report.skipped += 1
             return
@@ -180,7 +180,7 @@ extension ApplyContext {
 
     /// Merges a pending action. One that was already decided here keeps its decision, whereas v0.6.3 lets an older copy
     /// reopen it.
-    private func take(_ pushed: PushedPending, _ report: inout PushReport) throws(StoreError) {
+    private func mergePendingAction(_ pushed: PushedPending, _ report: inout PushReport) throws(StoreError) {
         let request = pushed.request
         let known = try row(
             "SELECT \(PendingRow.columns) FROM pending WHERE id = ?1", [.text(request.pendingID)],
@@ -199,7 +199,7 @@ extension ApplyContext {
             requestedBy: request.caller, requestedAt: request.at, status: pushed.status, decidedBy: pushed.decidedBy,
             decidedAt: pushed.decidedAt, approvals: PendingVotes.encode(votes))
         // A peer's copy of a request lacks its `CommandOptions`, so keep the locally stored command.
-        if meta.hasRules, let known, known.action == row.action, known.payload.hasSameBytes(as: row.payload) {
+        if meta.hasLevel4Rules, let known, known.action == row.action, known.payload.hasSameBytes(as: row.payload) {
             row.command = known.command
         }
         report.pendings += 1
@@ -215,8 +215,8 @@ extension ApplyContext {
     }
 
     /// Applies a peer's decision if the action is still pending here. The peer is trusted to have checked the approver.
-    private func takeDecision(_ decision: DecideCommand, _ report: inout PushReport) throws(StoreError) {
-        switch try decide(decision, isTold: true) {
+    private func mergeDecision(_ decision: DecideCommand, _ report: inout PushReport) throws(StoreError) {
+        switch try decide(decision, isFromPeer: true) {
         case .decided:
             report.decisions += 1
             report.changed += 1
@@ -225,11 +225,11 @@ extension ApplyContext {
         }
     }
 
-    private func takeStandard(
+    private func mergeStandard(
         _ standard: ImportedStandard, at: String, _ report: inout PushReport
     ) throws(StoreError) {
         var standard = standard
-        standard.memoryID = try ownID(of: standard.memoryID)
+        standard.memoryID = try localID(of: standard.memoryID)
         guard try memory(id: standard.memoryID) != nil, !standard.parent.hasSameBytes(as: standard.namespace) else {
             report.skipped += 1
             return

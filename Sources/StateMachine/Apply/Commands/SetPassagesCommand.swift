@@ -1,7 +1,7 @@
 /// Stores one model's passage vectors for several memories. Vectors of other models are kept.
 public struct SetPassagesCommand: CommandDefinition {
     static let number: UInt8 = 69
-    static let featureLevel = FeatureLevel.models
+    static let featureLevel = FeatureLevel.embeddingModels
 
     /// The passage vectors of one memory.
     public struct Item: CommandBody {
@@ -57,7 +57,7 @@ public struct SetPassagesCommand: CommandDefinition {
     }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
-        guard context.models.takesVectors(of: model) else { return .counted(0) }
+        guard context.models.acceptsVectors(of: model) else { return .counted(0) }
         var count = 0
         for item in items {
             guard let row = try context.row(id: item.id, holding: item.text) else { continue }

@@ -2,7 +2,7 @@
 /// versions never repeat.
 public struct SetRegisterCommand: CommandDefinition {
     static let number: UInt8 = 6
-    static let featureLevel = FeatureLevel.founding
+    static let featureLevel = FeatureLevel.initial
 
     /// 1…512 bytes.
     public var key: String

@@ -43,7 +43,7 @@ public struct SetVectorsCommand: CommandDefinition {
 
 extension ApplyContext {
     func setVectors(_ command: SetVectorsCommand) throws(StoreError) -> Outcome {
-        guard models.takesVectors(of: command.model) else { return .counted(0) }
+        guard models.acceptsVectors(of: command.model) else { return .counted(0) }
         var count = 0
         for item in command.items {
             guard let row = try row(id: item.id, holding: item.entry.text) else { continue }

@@ -2,7 +2,7 @@
 /// archived.
 public struct SignedLinkCommand: CommandDefinition {
     static let number: UInt8 = 67
-    static let featureLevel = FeatureLevel.keys
+    static let featureLevel = FeatureLevel.accessKeys
 
     public var link: LinkCommand
     public var signature: MemorySignature
@@ -28,7 +28,7 @@ public struct SignedLinkCommand: CommandDefinition {
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         let key = link.key
         let message = MemorySignature.message(source: key.sourceID, target: key.targetID, relation: key.relation)
-        if let problem = try context.objection(to: signature, of: message) {
+        if let problem = try context.denialReason(for: signature, of: message) {
             return .refused(.badSignature, detail: problem)
         }
         let outcome = try context.link(link)

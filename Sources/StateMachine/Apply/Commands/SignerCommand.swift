@@ -2,9 +2,9 @@
 /// memories are attested under that name.
 public struct SignerCommand: CommandDefinition {
     static let number: UInt8 = 66
-    static let featureLevel = FeatureLevel.keys
+    static let featureLevel = FeatureLevel.accessKeys
     static let signersMax: Int64 = 10_000
-    static let signersOfAgentMax: Int64 = 100
+    static let signersPerAgentMax: Int64 = 100
 
     public var name: String
     /// The Ed25519 public key to register, or nil to revoke the signer.
@@ -26,7 +26,7 @@ public struct SignerCommand: CommandDefinition {
     }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
-        guard context.mayChangeTrust else { return .refused(.notAdmitted, detail: "") }
+        guard context.mayManageKeys else { return .refused(.notAdmitted, detail: "") }
         let known = try Signer.named(name, in: context.database)
         let agent = MemorySignature.agent(ofSigner: name)
         guard let key = publicKey ?? known?.publicKey else { return .notFound }
@@ -40,13 +40,13 @@ public struct SignerCommand: CommandDefinition {
                 "SELECT count(*) FROM signers WHERE name >= ?1 AND name < ?2",
                 [.text(agent + "~"), .text(agent + "\u{7F}")]
             ) { $0.int64(0) }
-            guard own ?? 0 < Self.signersOfAgentMax,
+            guard own ?? 0 < Self.signersPerAgentMax,
                 try context.database.integer("SELECT count(*) FROM signers") < Self.signersMax
             else {
                 return .refused(
                     .keyConflict,
                     detail:
-                        "signers are limited to \(Self.signersMax), and to \(Self.signersOfAgentMax) labels an agent")
+                        "signers are limited to \(Self.signersMax), and to \(Self.signersPerAgentMax) labels an agent")
             }
         }
         try context.put(.signers, [.text(name), .blob(key), .integer(publicKey == nil ? 1 : 0)])

@@ -44,8 +44,8 @@ public struct StandardCommand: CommandDefinition {
         at = try reader.text("at")
     }
 
-    mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {
-        namespace = try context.spelled(namespace)
+    mutating func normalizeNamespaces(in context: ApplyContext) throws(StoreError) {
+        namespace = try context.storedSpelling(namespace)
     }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.setStandard(self) }
@@ -55,7 +55,7 @@ extension ApplyContext {
     /// Fills in the memory, parent and policy that the request omits from the existing standard, so that they stay
     /// unchanged.
     private func completed(_ sent: StandardCommand) throws(StoreError) -> StandardCommand {
-        guard meta.hasRules, let existing = try standard(of: sent.namespace) else { return sent }
+        guard meta.hasLevel4Rules, let existing = try standard(of: sent.namespace) else { return sent }
         var command = sent
         command.memoryID = sent.memoryID ?? existing.memoryID
         command.parent = sent.parent ?? existing.parent
@@ -97,16 +97,16 @@ extension ApplyContext {
         try setPolicy(command, on: memory.id)
         var parent = command.parent
         if parent == nil { parent = try detectedParent(of: command.namespace) }
-        if meta.keepsPromises, let row = try self.memory(id: memory.id) {
+        if meta.hasLevel3Rules, let row = try self.memory(id: memory.id) {
             try makePermanent(row, at: command.at)
         }
         try bindStandard(command.namespace, to: memory.id, parent: parent, at: command.at)
-        if meta.hasRules, wasOpen {
-            try removeIfPresent(.stewards, key: [.text(command.namespace)])
-            if let caller { try insert(.stewards, [.text(command.namespace), .text(caller)]) }
+        if meta.hasLevel4Rules, wasOpen {
+            try removeIfPresent(.policySetters, key: [.text(command.namespace)])
+            if let caller { try insert(.policySetters, [.text(command.namespace), .text(caller)]) }
         }
         // The record outlives the key, so it needs the admin permission in the parent; read permission is not enough.
-        if let named = sent.parent, admission.permit?.may(.admin, in: named) ?? true {
+        if let named = sent.parent, auth.permit?.may(.admin, in: named) ?? true {
             try recordNamedParent(named, of: command.namespace)
         }
         return .standardSet(id: memory.id, parent: parent)
@@ -135,7 +135,7 @@ extension ApplyContext {
     /// index, because most namespaces have no such memory and scanning their rows would be slow.
     private func taggedStandard(_ command: StandardCommand) throws(StoreError) -> Memory? {
         // Flush this batch's pending text to the index first, so that the matches do not depend on batch boundaries.
-        try writeText()
+        try flushTextIndex()
         return try row(
             """
             SELECT \(MemoryRow.columns) FROM memories

@@ -3,7 +3,7 @@ import JSON
 /// Stores a memory, or merges it into the existing one with the same title and namespace.
 public struct StoreCommand: CommandDefinition {
     static let number: UInt8 = 1
-    static let featureLevel = FeatureLevel.founding
+    static let featureLevel = FeatureLevel.initial
 
     /// A generated id, used only if no row has this title and namespace.
     public var id: String
@@ -67,31 +67,32 @@ public struct StoreCommand: CommandDefinition {
         metadata = try reader.text("metadata")
     }
 
-    mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {
-        namespace = try context.spelled(namespace)
+    mutating func normalizeNamespaces(in context: ApplyContext) throws(StoreError) {
+        namespace = try context.storedSpelling(namespace)
     }
 
-    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.storeUngoverned(self) }
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.storeWithoutQueuing(self) }
 }
 
 extension ApplyContext {
     /// Applies a store that is not wrapped in a `GovernedCommand`, as in a batch or from an earlier build. The policy
     /// still applies, to the envelope's caller or the memory's author. A store that needs approval is denied, because
     /// it has no pending id.
-    func storeUngoverned(_ command: StoreCommand) throws(StoreError) -> Outcome {
-        if objection(toWritingIn: command.namespace) == nil, let refusal = try refusal(ofSigning: command, isSent: true)
+    func storeWithoutQueuing(_ command: StoreCommand) throws(StoreError) -> Outcome {
+        if denialReason(forWritingIn: command.namespace) == nil,
+            let refusal = try refusal(ofSigning: command, isSent: true)
         {
             return refusal
         }
-        guard standardsCount > 0 || isGuarded else { return try store(command) }
+        guard standardsCount > 0 || needsAuthorization else { return try store(command) }
         let author = MetadataFields(metadata: command.metadata).agentID
-        let agent = (meta.hasRules ? caller ?? author : author ?? caller) ?? ""
-        switch try verdict(on: command, in: command.namespace, by: agent) {
-        case .allow: return try store(author == nil ? authored(command) : command)
+        let agent = (meta.hasLevel4Rules ? caller ?? author : author ?? caller) ?? ""
+        switch try evaluate(command, in: command.namespace, by: agent) {
+        case .allow: return try store(author == nil ? withCallerAsAuthor(command) : command)
         case .deny(let reason): return .denied(reason: reason)
         case .queue:
             return .denied(
-                reason: meta.keepsPromises
+                reason: meta.hasLevel3Rules
                     ? "governance: what needs approval has to be stored by itself"
                     : "governance: approval needs a newer build on the node that was asked")
         }
@@ -99,8 +100,8 @@ extension ApplyContext {
 
     /// Sets the caller as the author if the namespace has a policy. A bulk store names no author, and a policy cannot
     /// protect a memory without one.
-    private func authored(_ sent: StoreCommand) throws(StoreError) -> StoreCommand {
-        guard meta.hasRules, let caller, try policy(of: sent.namespace) != nil else { return sent }
+    private func withCallerAsAuthor(_ sent: StoreCommand) throws(StoreError) -> StoreCommand {
+        guard meta.hasLevel4Rules, let caller, try policy(of: sent.namespace) != nil else { return sent }
         var command = sent
         var metadata = MetadataFields.object(sent.metadata) ?? JSONObject()
         metadata["agent_id"] = .string(caller)
@@ -111,33 +112,33 @@ extension ApplyContext {
     /// Upsert on (title, namespace).
     func store(_ command: StoreCommand) throws(StoreError) -> Outcome {
         var command = command
-        var held = try memory(alike: command.namespace, command.title)
-        if meta.hasRules, let old = held?.memory {
-            let hasExpired = try isOver(old, at: command.at)
+        var held = try memory(equivalentTo: command.namespace, command.title)
+        if meta.hasLevel4Rules, let old = held?.memory {
+            let hasExpired = try isExpired(old, at: command.at)
             if hasExpired || MessageRow.isInbox(command.namespace), try row(id: command.id) == nil {
                 try freeTitle(command.namespace, command.title, at: command.at)
-                if !hasExpired { command = MessageRow.apart(command) }
-                held = try memory(alike: command.namespace, command.title)
+                if !hasExpired { command = MessageRow.withUniqueTitle(command) }
+                held = try memory(equivalentTo: command.namespace, command.title)
             }
         }
         if let held { return try store(command, over: held) }
         guard try row(id: command.id) == nil else { return .idTaken(id: command.id) }
         let memory = command.memory(version: index)
         try insert(memory)
-        if terms.setsLife(of: command.id) { try noteLifeSet(memory) }
+        if options.hasExplicitExpiry(of: command.id) { try recordExplicitExpiry(memory) }
         return .stored(id: memory.id, version: memory.version, created: true)
     }
 
     private func store(_ command: StoreCommand, over existing: MemoryRow) throws(StoreError) -> Outcome {
         var merged = merge(command, into: existing.memory)
-        if meta.hasRules { merged.expiresAt = try end(after: command, of: existing.memory) }
-        if terms.replacesRank {
+        if meta.hasLevel4Rules { merged.expiresAt = try expiryAfterStore(command, over: existing.memory) }
+        if options.replacesRank {
             merged.priority = command.priority
             merged.confidence = command.confidence
             merged.source = existing.memory.source
         }
         try write(merged, over: existing)
-        if terms.setsLife(of: command.id) { try noteLifeSet(merged) }
+        if options.hasExplicitExpiry(of: command.id) { try recordExplicitExpiry(merged) }
         return .stored(id: merged.id, version: merged.version, created: false)
     }
 
@@ -151,18 +152,18 @@ extension ApplyContext {
         merged.tier = Tier.merged(existing: existing.tier, incoming: command.tier)
         let eitherLong = existing.tier == .long || command.tier == .long
         merged.expiresAt = eitherLong ? nil : command.expiresAt ?? existing.expiresAt
-        if meta.keepsPromises, command.expiresAt == nil, let over = existing.expiresAt,
+        if meta.hasLevel3Rules, command.expiresAt == nil, let over = existing.expiresAt,
             !Timestamp.isLater(over, than: command.at)
         {
             // Do not carry over an expiry that has already passed, or the new content would never be visible.
             merged.expiresAt = nil
         }
         merged.metadata = MetadataFields.keepingAgent(of: existing.metadata, in: command.metadata)
-        if meta.keepsPromises {
+        if meta.hasLevel3Rules {
             merged.metadata = MetadataFields.keepingPolicy(of: existing.metadata, in: merged.metadata)
         }
         merged.version = index
-        if meta.hasRules {
+        if meta.hasLevel4Rules {
             let writer = caller ?? MetadataFields(metadata: command.metadata).agentID
             merged.metadata = Authorship.metadata(of: merged, over: existing, by: writer)
         }

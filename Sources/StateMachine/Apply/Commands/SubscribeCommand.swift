@@ -58,7 +58,7 @@ public struct SubscribeCommand: CommandDefinition {
 
 extension ApplyContext {
     var subscriptionsMax: Int64 {
-        meta.hasIntegrityRules ? Int64(ApplyLimits.subscriptions.capacity) : ApplyLimits.legacySubscriptionsMax
+        meta.hasLevel8Rules ? Int64(ApplyLimits.subscriptions.capacity) : ApplyLimits.legacySubscriptionsMax
     }
 
     /// - Returns: nil when the agent may add a subscription.
@@ -67,13 +67,13 @@ extension ApplyContext {
         let limit = ApplyLimits.subscriptions
         let total = Int(subscriptionsCount)
         // The subscriptions are counted only if one agent could have reached its share.
-        guard meta.hasIntegrityRules, limit.available(held: total, total: total) == 0 else { return nil }
+        guard meta.hasLevel8Rules, limit.available(held: total, total: total) == 0 else { return nil }
         let counts = try rows("SELECT created_by, count(*) FROM subscriptions GROUP BY 1", []) {
             (owner: $0.text(0), count: Int($0.int64(1)))
         }
         // Anonymous callers share a single quota.
-        let isNamed = Authorship.isName(agent)
-        let own = counts.filter { isNamed ? Authorship.isSame($0.owner, agent) : !Authorship.isName($0.owner) }
+        let isNamed = Authorship.isNamed(agent)
+        let own = counts.filter { isNamed ? Authorship.isSameAgent($0.owner, agent) : !Authorship.isNamed($0.owner) }
         let held = own.reduce(0) { $0 + $1.count }
         guard limit.available(held: held, total: total) == 0 else { return nil }
         return held == total ? "\(held)" : "\(held) for this agent"
@@ -88,7 +88,7 @@ extension ApplyContext {
         if try !isRegistered(command.caller) {
             let outcome = try registerAgent(
                 AgentCommand(
-                    agentID: command.caller, agentType: AgentRow.typeOfSubscribers, capabilities: [],
+                    agentID: command.caller, agentType: AgentRow.subscriberType, capabilities: [],
                     id: command.agentRowID, at: command.at))
             guard case .stored = outcome else { return outcome }
         }

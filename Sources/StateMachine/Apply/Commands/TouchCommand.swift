@@ -3,7 +3,7 @@
 /// credential of the recall.
 public struct TouchCommand: CommandDefinition {
     static let number: UInt8 = 5
-    static let featureLevel = FeatureLevel.founding
+    static let featureLevel = FeatureLevel.initial
 
     /// The recalled ids in rank order. An id occurs once for each time that it was recalled.
     public var ids: [String]
@@ -51,12 +51,12 @@ extension ApplyContext {
             func touched(mayPromote: Bool) -> (row: TouchedColumns, promotedOrRaised: Bool) {
                 TouchRule.touched(
                     before.columns, at: command.at, shortExpiry: shortExpiry, midExpiry: midExpiry, index: index,
-                    keepsPromises: meta.keepsPromises, mayPromote: mayPromote)
+                    hasLevel3Rules: meta.hasLevel3Rules, mayPromote: mayPromote)
             }
             var (after, promotedOrRaised) = touched(mayPromote: true)
             if promotedOrRaised, try !mayPromoteByRecall(id) { (after, promotedOrRaised) = touched(mayPromote: false) }
             let old = before.columns
-            if !after.expiresAt.hasSameBytes(as: old.expiresAt), try isLifeSet(id: id, end: old.expiresAt) {
+            if !after.expiresAt.hasSameBytes(as: old.expiresAt), try hasExplicitExpiry(id: id, expiry: old.expiresAt) {
                 after.tier = old.tier
                 after.expiresAt = old.expiresAt
                 after.updatedAt = old.updatedAt
@@ -64,7 +64,7 @@ extension ApplyContext {
             if after.tier != before.columns.tier { try recordPromotion(id, &after, over: before.columns) }
             try write(after, row: before.row, whole: promotedOrRaised)
             digest.memoryTouched(row: before.row, after)
-            let scoreBound = RowStanding(
+            let scoreBound = ScoreUpperBound(
                 priority: after.priority, accessCount: after.accessCount, confidence: before.confidence,
                 updatedAt: after.updatedAt)
             changes.append(
@@ -77,11 +77,11 @@ extension ApplyContext {
 
     /// A recall raises tier and priority only if its caller could promote the memory without approval.
     private func mayPromoteByRecall(_ id: String) throws(StoreError) -> Bool {
-        guard meta.hasIntegrityRules else { return true }
+        guard meta.hasLevel8Rules else { return true }
         // A touch queued below feature level 8 has no credential, so its caller's permissions are unknown.
-        if admission.credential == nil, keys.mode == .required { return false }
-        guard isGuarded, let memory = try memory(id: id)?.memory else { return true }
-        return try verdict(onEffect: .promote, on: memory, by: asker) == .allow
+        if auth.credential == nil, keys.mode == .required { return false }
+        guard needsAuthorization, let memory = try memory(id: id)?.memory else { return true }
+        return try evaluate(effect: .promote, on: memory, by: callerName) == .allow
     }
 
     /// Records a promotion in the change stream. It is the only effect of a touch that peers are notified of.
@@ -151,7 +151,7 @@ enum TouchRule {
     /// - Returns: the updated row, and whether its tier or priority changed.
     static func touched(
         _ row: TouchedColumns, at: String, shortExpiry: String, midExpiry: String, index: UInt64,
-        keepsPromises: Bool = false, mayPromote: Bool = true
+        hasLevel3Rules: Bool = false, mayPromote: Bool = true
     ) -> (row: TouchedColumns, promotedOrRaised: Bool) {
         var after = row
         var changed = false
@@ -159,14 +159,14 @@ enum TouchRule {
         after.lastAccessedAt = at
         if let expiry = row.expiresAt {
             let next = row.tier == .short ? shortExpiry : row.tier == .mid ? midExpiry : expiry
-            after.expiresAt = keepsPromises ? Timestamp.latest(next, expiry) : next
+            after.expiresAt = hasLevel3Rules ? Timestamp.latest(next, expiry) : next
         }
         guard mayPromote else { return (after, false) }
         if after.tier == .mid && after.accessCount >= promotionAccessCount {
             after.tier = .long
             after.expiresAt = nil
             after.updatedAt = at
-            if !keepsPromises { after.version = index }
+            if !hasLevel3Rules { after.version = index }
             changed = true
         }
         if after.accessCount % priorityBumpEvery == 0 && after.priority < priorityMax {

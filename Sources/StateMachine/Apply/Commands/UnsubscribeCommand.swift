@@ -39,7 +39,7 @@ extension ApplyContext {
                     """, [.text(command.namespace), .text(command.owner)]
                 ) { Subscription($0) }
             }
-        guard let found, objection(toActingFor: found.createdBy) == nil else { return .notFound }
+        guard let found, denialReason(forActingAs: found.createdBy) == nil else { return .notFound }
         if meta.hasKeys { try removeIfPresent(.keySubscriptions, key: [.text(found.id)]) }
         let waiting = try rows(
             "SELECT number FROM deliveries WHERE subscription_id = ?1 ORDER BY number", [.text(found.id)]
@@ -47,7 +47,7 @@ extension ApplyContext {
         for number in waiting { try removeDelivery(number) }
         if changeCounters != nil {
             if try cursor(of: found.id) != nil { try remove(.cursors, key: [.text(found.id)]) }
-            try forgetParked(of: found.id)
+            try removeDeadLetters(of: found.id)
         }
         try remove(.subscriptions, key: [.integer(found.number)])
         subscriptionsCount -= 1

@@ -2,7 +2,7 @@
 /// resolves prefixes.
 public struct UpdateCommand: CommandDefinition {
     static let number: UInt8 = 3
-    static let featureLevel = FeatureLevel.founding
+    static let featureLevel = FeatureLevel.initial
 
     public var id: String
     public var title: String?
@@ -70,8 +70,8 @@ public struct UpdateCommand: CommandDefinition {
         expectedVersion = try reader.expectedVersion()
     }
 
-    mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {
-        if let typed = namespace { namespace = try context.spelled(typed) }
+    mutating func normalizeNamespaces(in context: ApplyContext) throws(StoreError) {
+        if let typed = namespace { namespace = try context.storedSpelling(typed) }
     }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.update(self) }
@@ -94,7 +94,7 @@ extension ApplyContext {
         }
         // Check Unicode-equivalent titles only on a rename, because two such memories that already exist may coexist.
         if command.title != nil || command.namespace != nil,
-            let other = try memory(alike: updated.namespace, updated.title), other.row != existing.row
+            let other = try memory(equivalentTo: updated.namespace, updated.title), other.row != existing.row
         {
             return .titleTaken(title: updated.title, namespace: updated.namespace, ownerID: other.memory.id)
         }
@@ -107,20 +107,23 @@ extension ApplyContext {
         let signature = meta.hasKeys ? command.signature : nil
         if let refusal = try sign(&updated, with: signature?.value, over: existing.memory) { return refusal }
         // A client that sends back the expiry that it read has not set an explicit expiry.
-        var isEcho = meta.hasRules && command.expiresAt.hasSameBytes(as: updated.expiresAt)
-        if isEcho { isEcho = try !isLifeSet(id: updated.id, end: updated.expiresAt) }
+        var isEcho = meta.hasLevel4Rules && command.expiresAt.hasSameBytes(as: updated.expiresAt)
+        if isEcho { isEcho = try !hasExplicitExpiry(id: updated.id, expiry: updated.expiresAt) }
         if let expiry = command.expiresAt, !isEcho {
             updated.expiresAt = expiry.isEmpty || expiry.hasSameBytes(as: "null") ? nil : expiry
-            try noteLifeSet(updated)
-        } else if meta.hasRules, let tier = command.tier, tier == .long || updated.tier != existing.memory.tier {
-            updated.expiresAt = try end(of: existing.memory, askedTier: tier, usualEnd: terms.tierEnd)
+            try recordExplicitExpiry(updated)
+        } else if meta.hasLevel4Rules, let tier = command.tier, tier == .long || updated.tier != existing.memory.tier {
+            updated.expiresAt = try extendedExpiry(
+                of: existing.memory, requestedTier: tier, defaultExpiry: options.tierDefaultExpiry)
         }
         if let metadata = command.metadata, signature?.keepsMetadata != true {
             let merged = MetadataFields.keepingAgent(of: updated.metadata, in: metadata)
             updated.metadata =
-                meta.keepsPromises ? MetadataFields.keepingPolicy(of: updated.metadata, in: merged) : merged
+                meta.hasLevel3Rules ? MetadataFields.keepingPolicy(of: updated.metadata, in: merged) : merged
         }
-        if meta.hasRules { updated.metadata = Authorship.metadata(of: updated, over: existing.memory, by: caller) }
+        if meta.hasLevel4Rules {
+            updated.metadata = Authorship.metadata(of: updated, over: existing.memory, by: caller)
+        }
         updated.updatedAt = later(command.at, than: existing.memory.updatedAt)
         updated.version = index
         updated = try sealed(updated, over: existing.memory)
@@ -131,11 +134,11 @@ extension ApplyContext {
     /// Checks a move to another namespace as a store there. An update cannot be queued, so a move that needs approval
     /// is denied.
     private func refusal(ofMoving memory: Memory, to namespace: String) throws(StoreError) -> Outcome? {
-        guard meta.keepsPromises, standardsCount > 0,
+        guard meta.hasLevel3Rules, standardsCount > 0,
             !namespace.hasSameBytes(as: memory.namespace)
         else { return nil }
         let author = caller ?? MetadataFields(metadata: memory.metadata).agentID ?? ""
-        switch try verdict(.store, in: namespace, caller: author, target: nil) {
+        switch try evaluate(.store, in: namespace, caller: author, target: nil) {
         case .allow: return nil
         case .deny(let reason): return .denied(reason: reason)
         case .queue: return .denied(reason: "governance: what needs approval has to be stored there, not moved")

@@ -3,7 +3,7 @@
 /// It supersedes a change that is in progress. Naming the current model cancels that change.
 public struct UseModelCommand: CommandDefinition {
     static let number: UInt8 = 70
-    static let featureLevel = FeatureLevel.models
+    static let featureLevel = FeatureLevel.embeddingModels
 
     /// The model's tag.
     public var model: String

@@ -3,30 +3,30 @@
 extension ApplyContext {
     func mergeByTitle(_ command: PushCommand, from source: String, _ report: inout PushReport) throws(StoreError) {
         for memory in command.memories {
-            try take(memory.memory, from: source, isShown: command.origin != nil, at: command.at, &report)
+            try mergeMemory(memory.memory, from: source, isFetched: command.origin != nil, at: command.at, &report)
         }
         for id in command.deletions {
-            if let existing = try memory(id: ownID(of: id)) {
+            if let existing = try memory(id: localID(of: id)) {
                 try remove(existing)
                 report.deleted += 1
                 report.changed += 1
             } else {
-                try takeDeletionOfAbsent(id, &report)
+                try mergeDeletionOfAbsent(id, &report)
             }
         }
-        for id in command.archives { try takeArchive(id, at: command.at, &report) }
+        for id in command.archives { try mergeArchiving(id, at: command.at, &report) }
     }
 
     /// - Parameter isFetched: the row was pulled, so the peer has it now. A pushed row may already be outdated there.
-    private func take(
-        _ incoming: Memory, from source: String, isShown: Bool, at: String, _ report: inout PushReport
+    private func mergeMemory(
+        _ incoming: Memory, from source: String, isFetched: Bool, at: String, _ report: inout PushReport
     ) throws(StoreError) {
         // The sender may not have seen the local TTL, so an expiry time in the past must not expire the memory.
-        let offered = incoming.lasting(at: at)
+        let offered = incoming.withoutPastExpiry(at: at)
         if let existing = try memory(namespace: incoming.namespace, title: incoming.title) {
             report.applied += 1
             if !incoming.id.hasSameBytes(as: existing.memory.id) {
-                try noteOtherID(incoming.id, of: existing.memory.id)
+                try recordOtherID(incoming.id, of: existing.memory.id)
             }
             let merged = PushMerge.merged(offered, into: existing.memory)
             guard !merged.hasSameBytes(as: existing.memory) else { return }
@@ -45,17 +45,17 @@ extension ApplyContext {
             report.changed += 1
             return
         }
-        if try isBuried(incoming.id) {
+        if try hasTombstone(incoming.id) {
             // Send the deletion again to the peers that still have the memory.
             report.noop += 1
             origin = nil
             defer { origin = source }
             return try record(.deleted, id: incoming.id)
         }
-        if let info = try database.archiveEnd(incoming.id) {
+        if let info = try database.archiveInfo(incoming.id) {
             guard Timestamp.isLater(incoming.updatedAt, than: info.time) else {
                 report.noop += 1
-                guard isShown, info.isToldAgain else { return }
+                guard isFetched, info.shouldResend else { return }
                 // Send the archiving again to the peers where the memory is still live.
                 origin = nil
                 defer { origin = source }
@@ -66,14 +66,14 @@ extension ApplyContext {
         report.applied += 1
         // An expired row would be collected at once and return with the next push.
         if let expiry = incoming.expiresAt, !Timestamp.isLater(expiry, than: at) { return }
-        try forgetOtherID(incoming.id)
+        try removeOtherID(incoming.id)
         try insert(incoming.versioned(index))
         try restoreLinks(of: incoming.id, at: at)
         report.changed += 1
     }
 
-    private func takeArchive(_ id: String, at: String, _ report: inout PushReport) throws(StoreError) {
-        let command = ArchiveCommand(ids: [try ownID(of: id)], reason: ArchiveEnd.toldReason, at: at)
+    private func mergeArchiving(_ id: String, at: String, _ report: inout PushReport) throws(StoreError) {
+        let command = ArchiveCommand(ids: [try localID(of: id)], reason: ArchiveInfo.peerReason, at: at)
         guard case .archived(let ids, _) = try archive(command),
             !ids.isEmpty
         else {

@@ -9,9 +9,9 @@ struct MergePlanner {
         /// The id is deleted here.
         case rejectDeleted
         /// The id is archived here, and the row is no newer.
-        case rejectArchived(ArchiveEnd)
+        case rejectArchived(ArchiveInfo)
         /// The id is archived here, and the row is newer only because a peer copied another memory's version into it.
-        case rejectArchivedCopy(ArchiveEnd)
+        case rejectArchivedCopy(ArchiveInfo)
         /// The row has a title that the memory has since been renamed from.
         case rejectOutdatedTitle
         /// The row is a newer version of this memory, or gives it another title.
@@ -44,7 +44,7 @@ struct MergePlanner {
             return try step(for: incoming, live: live, holder: holder?.memory)
         }
         if try database.hasTombstone(incoming.id) { return .rejectDeleted }
-        if let info = try database.archiveEnd(incoming.id), !info.isMerged {
+        if let info = try database.archiveInfo(incoming.id), !info.isMerged {
             if try isProvenCopy(incoming) { return .rejectArchivedCopy(info) }
             if !Timestamp.isLater(incoming.updatedAt, than: info.time) { return .rejectArchived(info) }
         }
@@ -73,7 +73,7 @@ struct MergePlanner {
         let isRename = !incoming.hasSameTitle(as: live)
         var outdated: Step = isRename && live.isNewer(than: incoming) ? .rejectOutdatedTitle : .ignore
         if !incoming.isNewer(than: live) {
-            let refreshed = PushMerge.refreshed(live, by: incoming.lasting(at: now))
+            let refreshed = PushMerge.refreshed(live, by: incoming.withoutPastExpiry(at: now))
             if !refreshed.hasSameBytes(as: live), try !isCopy(incoming) { outdated = .refresh(row) }
             guard live.isNewer(than: incoming) else { return outdated }
         }
@@ -160,22 +160,22 @@ extension Database {
         }
     }
 
-    func archiveEnd(_ id: String) throws(StoreError) -> ArchiveEnd? {
-        try row("SELECT \(ArchiveEnd.columns) FROM archive WHERE id = ?1", [.text(id)]) { ArchiveEnd($0) }
+    func archiveInfo(_ id: String) throws(StoreError) -> ArchiveInfo? {
+        try row("SELECT \(ArchiveInfo.columns) FROM archive WHERE id = ?1", [.text(id)]) { ArchiveInfo($0) }
     }
 }
 
 extension StoreReader {
     /// Returns the peer's rows that would change this store, or that show that the peer needs a correction.
     /// - Parameter now: the reader's current time as RFC 3339 text.
-    public func news(among memories: [Memory], now: String) throws(StoreError) -> [Memory] {
+    public func rowsToMerge(among memories: [Memory], now: String) throws(StoreError) -> [Memory] {
         guard hasChanges else { return memories }
         let planner = MergePlanner(database: database, now: now)
         var relevant: [Memory] = []
         for incoming in memories {
             switch try planner.step(for: incoming) {
             case .ignore: continue
-            case .rejectArchived(let info) where !info.isToldAgain: continue
+            case .rejectArchived(let info) where !info.shouldResend: continue
             default: relevant.append(incoming)
             }
         }

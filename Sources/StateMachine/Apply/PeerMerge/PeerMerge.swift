@@ -28,14 +28,14 @@ struct PeerMerge {
         let rows = command.memories.map(\.memory)
         let ids = Set(rows.map { Array($0.id.utf8) })
         for revival in command.revivalTimes where ids.contains(Array(revival.id.utf8)) {
-            try context.takeRevival(revival)
+            try context.mergeRevival(revival)
         }
         let planner = MergePlanner(database: database, now: command.at, isFirstHand: isFirstHand)
         var outdated: [Memory] = []
         for row in rows {
             if isFirstHand, try context.isStoredAgain(row) { try context.revive(row.id) }
             try context.freeTitle(row.namespace, row.title, at: command.at, sparing: [row.id])
-            try context.noteVersionOwner(row.versionFingerprint, id: row.id, isFirstHand: isFirstHand)
+            try context.recordVersionOwner(row.versionFingerprint, id: row.id, isFirstHand: isFirstHand)
             let step = try planner.step(for: row)
             switch step {
             case .rejectDeleted, .rejectArchived, .rejectArchivedCopy: report.noop += 1
@@ -43,27 +43,27 @@ struct PeerMerge {
             }
             // Defer this row: a later row of the page may show that the local version is a copy and this title is
             // correct.
-            if case .rejectOutdatedTitle = step { outdated.append(row) } else { try carryOut(step, row) }
+            if case .rejectOutdatedTitle = step { outdated.append(row) } else { try execute(step, row) }
         }
-        for row in outdated { try carryOut(planner.step(for: row), row) }
-        try settleClaims()
+        for row in outdated { try execute(planner.step(for: row), row) }
+        try resolveClaims()
         let times = Dictionary(command.removalTimes.map { (Array($0.id.utf8), $0.nanoseconds) }) { max($0, $1) }
-        for id in command.deletions { try takeDeletion(id, at: times[Array(id.utf8)]) }
-        for id in command.archives { try takeArchiving(id, at: times[Array(id.utf8)]) }
-        try settleClaims()
-        for claim in waitingTexts { try showText(ofWaiting: claim) }
+        for id in command.deletions { try mergeDeletion(id, at: times[Array(id.utf8)]) }
+        for id in command.archives { try mergeArchiving(id, at: times[Array(id.utf8)]) }
+        try resolveClaims()
+        for claim in waitingTexts { try applyText(ofWaiting: claim) }
         return report
     }
 
     // MARK: Rows
 
-    private mutating func carryOut(_ step: MergePlanner.Step, _ incoming: Memory) throws(StoreError) {
+    private mutating func execute(_ step: MergePlanner.Step, _ incoming: Memory) throws(StoreError) {
         switch step {
         case .ignore: break
         case .insert: try insert(incoming)
         case .update(let live): try update(live, with: incoming)
         case .refresh(let live):
-            try write(PushMerge.refreshed(live.memory, by: incoming.lasting(at: command.at)), over: live)
+            try write(PushMerge.refreshed(live.memory, by: incoming.withoutPastExpiry(at: command.at)), over: live)
         case .awaitTitle(let takesText):
             try context.putClaim(incoming)
             waiting.append(incoming.id)
@@ -73,11 +73,11 @@ struct PeerMerge {
             var memory = live.memory
             memory.updatedAt = context.later(memory.updatedAt, than: incoming.updatedAt)
             try context.dropClaim(of: memory.id)
-            try context.noteVersionOwner(memory.versionFingerprint, id: memory.id, isFirstHand: true)
+            try context.recordVersionOwner(memory.versionFingerprint, id: memory.id, isFirstHand: true)
             try write(memory, over: live, origin: Change.correction)
             try resendState(.stored, incoming)
         case .rejectDeleted: try resendState(.deleted, incoming)
-        case .rejectArchived(let info): if isFetched, info.isToldAgain { try resendState(.archived, incoming) }
+        case .rejectArchived(let info): if isFetched, info.shouldResend { try resendState(.archived, incoming) }
         case .rejectArchivedCopy(let info): try withdraw(copy: incoming, info)
         case .rejectOutdatedTitle: if isFetched { try resendState(.stored, incoming) }
         }
@@ -100,25 +100,25 @@ struct PeerMerge {
 
     private mutating func update(_ live: MemoryRow, with incoming: Memory) throws(StoreError) {
         let shown = live.memory
-        let offered = incoming.lasting(at: command.at)
+        let offered = incoming.withoutPastExpiry(at: command.at)
         let keepsTitle = incoming.hasSameTitle(as: shown)
         let base = keepsTitle && incoming.isNewer(than: shown) ? shown : try database.unmerged(shown)
         if !keepsTitle { freedTitles.append(shown) }
-        try show(PushMerge.replacing(base, by: offered, isExact: command.storeID != nil), over: live)
+        try writeMerged(PushMerge.replacing(base, by: offered, isExact: command.storeID != nil), over: live)
     }
 
     /// Applies the text of a rename that is still waiting for its title. The text is timestamped just after the one it
     /// replaces, so that it overrides no other version at a peer. The replaced text is archived, since the row may be a
     /// copy of another memory.
-    private mutating func showText(ofWaiting claim: Memory) throws(StoreError) {
+    private mutating func applyText(ofWaiting claim: Memory) throws(StoreError) {
         guard let live = try context.memory(id: claim.id) else { return }
         let shown = live.memory
-        var early = claim.lasting(at: command.at)
+        var early = claim.withoutPastExpiry(at: command.at)
         early.title = shown.title
         early.namespace = shown.namespace
         early.updatedAt = context.later(shown.updatedAt, than: shown.updatedAt)
         guard claim.isNewer(than: early), !early.content.hasSameBytes(as: shown.content) else { return }
-        try context.keepInArchive(shown, reason: "replaced by a peer", at: command.at)
+        try context.saveToArchive(shown, reason: "replaced by a peer", at: command.at)
         try write(PushMerge.replacing(shown, by: early, isExact: false), over: live)
     }
 
@@ -127,14 +127,14 @@ struct PeerMerge {
         let isKnown = try database.holderID(of: incoming.id).hasSameBytes(as: shown.id)
         if !isKnown {
             try unmerge(incoming.id)
-            try context.noteOtherID(incoming.id, of: shown.id)
+            try context.recordOtherID(incoming.id, of: shown.id)
         }
         if try database.claim(of: incoming.id)?.isNewer(than: incoming) != true { try context.putClaim(incoming) }
         if let previous = try rowReplaced(byCopyOf: incoming, in: shown) { return try update(holder, with: previous) }
         // An older row raises priority and tier once, as in v0.6.3, and not again after a client has lowered them.
         guard !isKnown || isFirstHand || incoming.isNewer(than: shown), let live = try context.memory(id: shown.id)
         else { return }
-        let merged = PushMerge.merged(incoming.lasting(at: command.at), into: live.memory)
+        let merged = PushMerge.merged(incoming.withoutPastExpiry(at: command.at), into: live.memory)
         guard !merged.hasSameBytes(as: live.memory) else { return }
         if try database.claim(of: shown.id) == nil { try context.putClaim(live.memory) }
         try write(merged, over: live)
@@ -168,18 +168,18 @@ struct PeerMerge {
     /// Separates an id from the memory that it was merged into, and recomputes that memory from the remaining ids.
     private mutating func unmerge(_ id: String) throws(StoreError) {
         let holderID = try database.holderID(of: id)
-        try context.forgetOtherID(id)
+        try context.removeOtherID(id)
         try context.dropClaim(of: id)
         guard let holderID, let holder = try context.memory(id: holderID) else { return }
-        try show(database.unmerged(holder.memory), over: holder)
+        try writeMerged(database.unmerged(holder.memory), over: holder)
         try resend(holderID)
     }
 
     /// Writes the newest row of a live id, with the text of a merged id where that is newer.
-    private mutating func show(_ own: Memory, over live: MemoryRow) throws(StoreError) {
+    private mutating func writeMerged(_ own: Memory, over live: MemoryRow) throws(StoreError) {
         var shown = own
         for claim in try database.mergedClaims(in: own) where claim.isNewer(than: shown) {
-            shown = PushMerge.merged(claim.lasting(at: command.at), into: shown)
+            shown = PushMerge.merged(claim.withoutPastExpiry(at: command.at), into: shown)
         }
         if !shown.isNewer(than: live.memory) {
             // Peers may have the row in its previous state, and accept only a newer one.
@@ -207,7 +207,7 @@ struct PeerMerge {
     // MARK: Claims
 
     /// Gives each freed title to the rows that claim it, and resolves cycles of renames that wait for each other.
-    private mutating func settleClaims() throws(StoreError) {
+    private mutating func resolveClaims() throws(StoreError) {
         try mergeClaimsOnFreedTitles()
         var visited: Set<[UInt8]> = []
         while let id = waiting.popLast() {
@@ -233,9 +233,9 @@ struct PeerMerge {
             claims.sort { $0.isLive != $1.isLive ? $0.isLive : $0.memory.isNewer(than: $1.memory) }
             for (claim, isLive) in claims {
                 if isLive, try context.memory(id: claim.id)?.memory.hasSameTitle(as: claim) == true { continue }
-                if !isLive { try context.forgetOtherID(claim.id) }
+                if !isLive { try context.removeOtherID(claim.id) }
                 try context.dropClaim(of: claim.id)
-                try carryOut(planner.step(for: claim), claim)
+                try execute(planner.step(for: claim), claim)
             }
         }
     }
@@ -263,9 +263,9 @@ struct PeerMerge {
 
     /// - Parameter time: the time at which a Mneme store deleted the id. It is nil if the sender is v0.6.3, or had no
     ///   peers at the time.
-    private mutating func takeDeletion(_ id: String, at time: Int64?) throws(StoreError) {
+    private mutating func mergeDeletion(_ id: String, at time: Int64?) throws(StoreError) {
         let known = try database.presenceTime(of: id)
-        let wasDeleted = try context.isBuried(id)
+        let wasDeleted = try context.hasTombstone(id)
         let isOverruled = command.storeID != nil && known.map { $0 > time ?? .min } ?? false
         if isOverruled {
             report.noop += 1
@@ -281,7 +281,7 @@ struct PeerMerge {
             try context.record(.deleted, id: id, detail: Change.otherID)
             report.deleted += 1
         } else {
-            try context.takeDeletionOfAbsent(id, &report)
+            try context.mergeDeletionOfAbsent(id, &report)
         }
         if let time, !wasDeleted {
             try context.setPresenceTime(PresenceTime(id: id, nanoseconds: time))
@@ -297,24 +297,24 @@ struct PeerMerge {
         guard let deletion, let written = Timestamp.parse(memory.updatedAt), written > deletion,
             try MergePlanner(database: database, now: command.at).isWrittenFirstHand(memory)
         else { return }
-        try context.keepInArchive(memory, reason: "written after a peer deleted it", at: command.at)
+        try context.saveToArchive(memory, reason: "written after a peer deleted it", at: command.at)
     }
 
     /// - Parameter time: the time at which a Mneme store archived the id. A memory written or restored after that stays
     ///   live.
-    private mutating func takeArchiving(_ id: String, at time: Int64?) throws(StoreError) {
+    private mutating func mergeArchiving(_ id: String, at time: Int64?) throws(StoreError) {
         if let live = try context.memory(id: id) {
             let own = try database.unmerged(live.memory)
             if let time, let written = Timestamp.parse(own.updatedAt), written > time { return try resend(id) }
             try detachMergedIDs(live.memory)
-            try archive(live, as: own, reason: ArchiveEnd.toldReason)
+            try archive(live, as: own, reason: ArchiveInfo.peerReason)
         } else {
             let claim = try database.claim(of: id)
             guard try removeMergedID(id) else {
                 report.noop += 1
                 return
             }
-            if let claim { try context.keepInArchive(claim, reason: ArchiveEnd.toldReason, at: command.at) }
+            if let claim { try context.saveToArchive(claim, reason: ArchiveInfo.peerReason, at: command.at) }
         }
         report.archived += 1
         report.changed += 1
@@ -335,7 +335,7 @@ struct PeerMerge {
         } else {
             try context.dropClaim(of: id)
             try detachMergedIDs(holder.memory)
-            try archive(holder, as: own, reason: ArchiveEnd.mergedReason)
+            try archive(holder, as: own, reason: ArchiveInfo.mergedReason)
         }
         return true
     }
@@ -343,12 +343,12 @@ struct PeerMerge {
     /// Detaches the ids merged into a memory, so that they survive and claim its title. Call it before removing the
     /// memory on a peer's behalf.
     private mutating func detachMergedIDs(_ holder: Memory) throws(StoreError) {
-        for id in try context.otherIDs(of: holder.id) { try context.forgetOtherID(id) }
+        for id in try context.otherIDs(of: holder.id) { try context.removeOtherID(id) }
         freedTitles.append(holder)
     }
 
     private func archive(_ live: MemoryRow, as own: Memory, reason: String) throws(StoreError) {
-        try context.keepInArchive(own, reason: reason, at: command.at)
+        try context.saveToArchive(own, reason: reason, at: command.at)
         try context.archiveLinks(of: own.id)
         try context.remove(live, as: .archived, isArchived: true)
     }
@@ -356,9 +356,9 @@ struct PeerMerge {
     // MARK: Corrections
 
     /// Makes the peers remove a row that holds another memory's text under an id that is archived here.
-    private func withdraw(copy: Memory, _ info: ArchiveEnd) throws(StoreError) {
+    private func withdraw(copy: Memory, _ info: ArchiveInfo) throws(StoreError) {
         // The peer has not collected the expired row yet. Its own text is gone there, so there is nothing to archive.
-        guard info.isTold || info.isToldAgain else { return try resendState(.deleted, copy) }
+        guard info.isFromPeer || info.shouldResend else { return try resendState(.deleted, copy) }
         if let archived = try context.archivedRow(copy.id) {
             // Stores that took the copy accept only an archiving that is no earlier.
             let at = Timestamp.latest(archived.archivedAt, copy.updatedAt)

@@ -28,7 +28,7 @@ public struct PresenceTime: CommandBody {
 extension Database {
     /// - Returns: nil if the id was never deleted or revived while the store had peers.
     func presenceTime(of id: String) throws(StoreError) -> Int64? {
-        guard hasIntegrityTables else { return nil }
+        guard hasLevel8Tables else { return nil }
         return try row("SELECT at FROM presence_times WHERE id = ?1", [.text(id)]) { $0.int64(0) }
     }
 
@@ -54,7 +54,7 @@ extension StoreReader {
 
 extension ApplyContext {
     /// Whether this store sends its changes to peers. A store without any skips the bookkeeping for them.
-    var isFederated: Bool { meta.hasIntegrityRules && !peerStanding.peers.isEmpty }
+    var isFederated: Bool { meta.hasLevel8Rules && !peerProgress.peers.isEmpty }
 
     /// Records that the id is deleted or revived now. The new time always exceeds the previous one, even if clocks are
     /// wrong.
@@ -70,8 +70,8 @@ extension ApplyContext {
         try put(.presenceTimes, [.text(time.id), .integer(time.nanoseconds), .optional(sender)])
     }
 
-    func forgetPresenceTime(of id: String) throws(StoreError) {
-        if meta.hasIntegrityRules { try removeIfPresent(.presenceTimes, key: [.text(id)]) }
+    func removePresenceTime(of id: String) throws(StoreError) {
+        if meta.hasLevel8Rules { try removeIfPresent(.presenceTimes, key: [.text(id)]) }
     }
 
     /// Removes the tombstone of an id that a client restores or imports, and records the revival so that it also wins
@@ -79,16 +79,16 @@ extension ApplyContext {
     /// - Parameter evenIfNotDeleted: record the revival even without a tombstone, to override a deletion that only a
     ///   peer knows of.
     func revive(_ id: String, evenIfNotDeleted: Bool = false) throws(StoreError) {
-        guard meta.hasIntegrityRules else { return try unbury(id) }
-        guard try isBuried(id) || evenIfNotDeleted else { return }
+        guard meta.hasLevel8Rules else { return try removeTombstone(id) }
+        guard try hasTombstone(id) || evenIfNotDeleted else { return }
         try advancePresenceTime(of: id)
-        try unbury(id)
+        try removeTombstone(id)
     }
 
-    func takeRevival(_ revival: PresenceTime) throws(StoreError) {
+    func mergeRevival(_ revival: PresenceTime) throws(StoreError) {
         guard revival.nanoseconds > (try database.presenceTime(of: revival.id) ?? .min) else { return }
         try setPresenceTime(revival)
-        try unbury(revival.id)
+        try removeTombstone(revival.id)
     }
 
     /// Whether the sender of a push stored this row after it had deleted the id itself.
@@ -97,7 +97,7 @@ extension ApplyContext {
     /// title
     /// there reuses the id, and is pushed with a new `created_at`.
     func isStoredAgain(_ incoming: Memory) throws(StoreError) -> Bool {
-        guard try isBuried(incoming.id), let created = Timestamp.parse(incoming.createdAt) else { return false }
+        guard try hasTombstone(incoming.id), let created = Timestamp.parse(incoming.createdAt) else { return false }
         return try row(
             "SELECT 1 FROM presence_times WHERE id = ?1 AND sender = ?2 AND at < ?3",
             [.text(incoming.id), .optional(origin), .integer(created)]

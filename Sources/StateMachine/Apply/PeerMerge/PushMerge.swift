@@ -1,10 +1,10 @@
 // The rules for merging a peer's row with the local row.
 
 /// Why a memory was archived, and how new a peer's row must be to make it live again.
-struct ArchiveEnd {
+struct ArchiveInfo {
     static let columns = "archived_at, updated_at, archive_reason"
     /// The archive reason of a memory that a peer archived.
-    static let toldReason = "sync_push"
+    static let peerReason = "sync_push"
     static let expiredReason = "ttl_expired"
     /// The archive reason of a memory whose title a peer deleted or archived under another id.
     static let mergedReason = "sync_merged"
@@ -12,24 +12,24 @@ struct ArchiveEnd {
     /// A peer's row must be newer than this to bring the memory back.
     var time: String
     /// Whether a peer archived the memory.
-    var isTold: Bool
+    var isFromPeer: Bool
     /// Whether to resend the archiving to a peer that still has the memory live. It is false if the memory expired or a
     /// peer archived it.
-    var isToldAgain: Bool
+    var shouldResend: Bool
     /// Whether the reason is `mergedReason`. Such a memory becomes live again as soon as a peer sends it.
     var isMerged: Bool
 
     /// Reads the current row of a statement that selected `columns`.
     init(_ statement: Statement) {
         let reason = statement.text(2)
-        isTold = reason.hasSameBytes(as: Self.toldReason)
+        isFromPeer = reason.hasSameBytes(as: Self.peerReason)
         isMerged = reason.hasSameBytes(as: Self.mergedReason)
         let isExpired = reason.hasSameBytes(as: Self.expiredReason)
-        isToldAgain = !isTold && !isExpired
+        shouldResend = !isFromPeer && !isExpired
         // For a peer's archiving, `archived_at` is only the time at which it arrived here. The peer may have restored
         // and changed the memory meanwhile, so any row newer than the archived copy wins. The same applies after
         // expiry, because the peer may have extended the TTL earlier.
-        time = statement.text(isTold || isExpired ? 1 : 0)
+        time = statement.text(isFromPeer || isExpired ? 1 : 0)
     }
 }
 
@@ -114,7 +114,7 @@ extension Memory {
     }
 
     /// The memory without its expiry time, if that time has passed.
-    func lasting(at now: String) -> Memory {
+    func withoutPastExpiry(at now: String) -> Memory {
         guard let expiresAt, !Timestamp.isLater(expiresAt, than: now) else { return self }
         var memory = self
         memory.expiresAt = nil

@@ -11,7 +11,7 @@ struct VersionOwner {
 
 extension Memory {
     /// Identifies one version of a text under any id.
-    var versionFingerprint: Int64 { fingerprint(with: Timestamp.normal(updatedAt) ?? updatedAt) }
+    var versionFingerprint: Int64 { fingerprint(with: Timestamp.normalized(updatedAt) ?? updatedAt) }
     /// Identifies the text of this id at any time. v0.6.3 gives a row a new `updated_at` when it restores it.
     var restoreFingerprint: Int64 { fingerprint(with: "restored \(id)") }
 
@@ -31,7 +31,7 @@ extension Memory {
 
 extension Database {
     func versionOwner(_ fingerprint: Int64) throws(StoreError) -> VersionOwner? {
-        guard hasIntegrityTables else { return nil }
+        guard hasLevel8Tables else { return nil }
         return try row("SELECT id, is_first_hand FROM version_owners WHERE fingerprint = ?1", [.integer(fingerprint)]) {
             VersionOwner(id: $0.text(0), isFirstHand: $0.int64(1) == 1)
         }
@@ -41,7 +41,7 @@ extension Database {
 extension ApplyContext {
     /// Records the id under which a version was written. The first owner is kept, unless it was learned second-hand and
     /// this one is first-hand.
-    func noteVersionOwner(_ fingerprint: @autoclosure () -> Int64, id: String, isFirstHand: Bool) throws(StoreError) {
+    func recordVersionOwner(_ fingerprint: @autoclosure () -> Int64, id: String, isFirstHand: Bool) throws(StoreError) {
         guard isFederated else { return }
         let fingerprint = fingerprint()
         if let known = try database.versionOwner(fingerprint), known.isFirstHand || !isFirstHand { return }
@@ -52,11 +52,11 @@ extension ApplyContext {
 
     /// Removes the owners that are as old as the changes being trimmed from the stream. The batch is larger than that
     /// of changes, because a pushed row can add an owner without a change.
-    func forgetVersionOwners(before number: Int64) throws(StoreError) {
-        guard meta.hasIntegrityRules else { return }
+    func removeVersionOwners(before number: Int64) throws(StoreError) {
+        guard meta.hasLevel8Rules else { return }
         let old = try rows(
             "SELECT fingerprint FROM version_owners WHERE number < ?1 ORDER BY number, fingerprint LIMIT ?2",
-            [.integer(number), .count(4 * ChangeLimits.removedTogether)]
+            [.integer(number), .count(4 * ChangeLimits.removalBatchSize)]
         ) { $0.int64(0) }
         for fingerprint in old { try remove(.versionOwners, key: [.integer(fingerprint)]) }
     }

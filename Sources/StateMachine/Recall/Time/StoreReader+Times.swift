@@ -18,7 +18,7 @@ extension StoreReader {
         /// The number of top candidates whose text is parsed for dates.
         static let read = 100
         /// If a period has more days than this, being created in it is not enough to make a memory a candidate.
-        static let daysTelling = 31
+        static let selectiveDaysMax = 31
         /// Matches are not treated as one event if there are more than `eventRows` of them or they span more than
         /// `eventDays`.
         static let eventRows = 8
@@ -28,24 +28,24 @@ extension StoreReader {
     }
 
     /// - Returns: nil if the query does not refer to a time, or its ranking ignores time.
-    func askedTime(_ query: RecallQuery, now: String) -> AskedTime? {
+    func timeConstraint(_ query: RecallQuery, now: String) -> TimeConstraint? {
         guard query.ranking == .default, let packed = SortableTime.pack(now) else { return nil }
-        return AskedTime(query.context, today: CalendarDate(packed: packed).number)
+        return TimeConstraint(query.context, today: CalendarDate(packed: packed).number)
     }
 
     /// Retrieves candidates among the rows created in the periods or shortly after. Without this step, they could be
     /// displaced by many equally good matches from other times.
     func candidates(
-        madeIn periods: [ClosedRange<Int>], _ query: RecallQuery, _ view: RecallView, _ filter: RowFilter,
-        faint: Set<String>
+        createdIn periods: [ClosedRange<Int>], _ query: RecallQuery, _ view: RecallView, _ filter: RowFilter,
+        downweighted: Set<String>
     ) throws(StoreError) -> [Int64: RecallCandidate] {
-        let late = filter.made(in: periods.map { $0.lowerBound...($0.upperBound + MemoryTimes.daysLate) })
-        let exact = filter.made(in: periods)
+        let late = filter.created(in: periods.map { $0.lowerBound...($0.upperBound + MemoryTimes.daysLate) })
+        let exact = filter.created(in: periods)
         var newest: [Int64] = []
         view.eachPassing(late) { newest.append($0) }
         if newest.isEmpty { return [:] }
         newest.removeAll { view.directory.packed($0).map(exact.passes) != true }
-        let isSelective = periods.allSatisfy { $0.count <= TimeBounds.daysTelling }
+        let isSelective = periods.allSatisfy { $0.count <= TimeBounds.selectiveDaysMax }
         var rows = isSelective ? Array(newest.sorted(by: >).prefix(TimeBounds.pool)) : []
         // Search the exact period separately, because rows from the following days could displace its rows.
         let filters = newest.count > TimeBounds.pool || !isSelective ? [exact, late] : [late]
@@ -56,7 +56,8 @@ extension StoreReader {
                 rows = nearest.filter { Double($0.cosine) > Weights.cosineMin }.map(\.row) + rows
             }
             let words = try wordScores(
-                query, view, filter, wanted: TimeBounds.pool, rareOnesSuffice: true, near: rows, faint: faint)
+                query, view, filter, wanted: TimeBounds.pool, rareOnesSuffice: true, near: rows,
+                downweighted: downweighted)
             for row in rows + words.ranks.keys {
                 var candidate = pool[row] ?? RecallCandidate(row: row, score: 0)
                 candidate.parts.textRank = words.ranks[row] ?? candidate.parts.textRank
@@ -68,16 +69,16 @@ extension StoreReader {
 
     /// Adds the time bonus to each candidate's score and sorts them again.
     /// - Parameter ranked: the candidates, best first.
-    func weighed(
-        _ ranked: [RecallCandidate], by constraint: AskedTime, in question: String, _ view: RecallView,
+    func applyingTimeBonus(
+        _ ranked: [RecallCandidate], by constraint: TimeConstraint, in question: String, _ view: RecallView,
         _ filter: RowFilter
     ) throws(StoreError) -> [RecallCandidate] {
         let bonus: (MemoryTimes, _ score: Double) -> Double
         switch constraint {
         case .within(let periods):
-            let flat = AskedTime.mayMeanNowadays(question) ? TimeWeights.flatOfNowadays : TimeWeights.flat
+            let flat = TimeConstraint.mayMeanNowadays(question) ? TimeWeights.flatOfNowadays : TimeWeights.flat
             bonus = { times, score in times.fit(periods) * (flat + TimeWeights.share * score) }
-        case .beside(let event, let isBefore):
+        case .relativeToEvent(let event, let isBefore):
             guard let days = try days(of: event, view, filter) else { return ranked }
             // The event's own days count as both before and after, because its causes and consequences are often
             // recorded with it.
@@ -118,7 +119,7 @@ extension StoreReader {
             RecallQuery(context: event, limit: 1), view, filter, wanted: TimeBounds.pool, rareOnesSuffice: true,
             near: [])
         let best = words.ranks.values.max() ?? 0
-        let least = max(TimeBounds.eventRankShare * best, Weights.goodMatch * words.everyWord, Weights.rankMin)
+        let least = max(TimeBounds.eventRankShare * best, Weights.goodMatch * words.allTermsScore, Weights.rankMin)
         let days = words.ranks.filter { $0.value >= least }.compactMap { view.day(of: $0.key) }
         guard let first = days.min(), let last = days.max(), days.count <= TimeBounds.eventRows,
             last - first <= TimeBounds.eventDays

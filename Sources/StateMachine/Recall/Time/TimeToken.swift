@@ -10,7 +10,7 @@ struct TimeToken {
     var isCapital = false
     /// The single byte that joins this token to the previous one, as in `2023-05` or `v1.2`, or 0 if they are adjacent,
     /// as in `5th`. It is nil if whitespace or several bytes separate them.
-    var tie: UInt8?
+    var joiner: UInt8?
     /// Whether a sentence or clause ends before this token.
     var followsStop = false
     /// The token's byte range in the text.
@@ -37,8 +37,8 @@ struct TimeToken {
                 token.word = String(decoding: run.map { $0 | 0x20 }, as: UTF8.self)
                 token.isCapital = bytes[start] & 0x20 == 0
             }
-            if !tokens.isEmpty, gap.count <= 1, gap.allSatisfy({ $0 > 0x20 }) { token.tie = gap.first ?? 0 }
-            token.followsStop = token.tie == nil && gap.contains { ",.;:?!\n".utf8.contains($0) }
+            if !tokens.isEmpty, gap.count <= 1, gap.allSatisfy({ $0 > 0x20 }) { token.joiner = gap.first ?? 0 }
+            token.followsStop = token.joiner == nil && gap.contains { ",.;:?!\n".utf8.contains($0) }
             tokens.append(token)
             start = end
             gapStart = end

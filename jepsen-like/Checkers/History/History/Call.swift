@@ -53,7 +53,7 @@ public struct Call: Hashable, Sendable {
     }
 
     /// Creates a call from its invocation. The outcome is unknown until a completion is recorded.
-    init(begun event: Event, at position: Int) {
+    init(invocation event: Event, at position: Int) {
         self.init(
             process: event.process, function: event.function, key: event.key, input: event.value, outcome: .unknown,
             invoked: position, completed: .max, invokedNanoseconds: event.nanoseconds, node: event.node)
@@ -75,7 +75,7 @@ public struct Call: Hashable, Sendable {
                         """
                     )
                 }
-                calls.append(Call(begun: event, at: position))
+                calls.append(Call(invocation: event, at: position))
                 continue
             }
             guard let number = open.removeValue(forKey: event.process) else {
@@ -87,12 +87,12 @@ public struct Call: Hashable, Sendable {
                     "event \(position): process \(event.process) began \(calls[number].function), not \(event.function)"
                 )
             }
-            calls[number].end(with: event, at: position)
+            calls[number].complete(with: event, at: position)
         }
         return calls
     }
 
-    mutating func end(with event: Event, at position: Int) {
+    mutating func complete(with event: Event, at position: Int) {
         endedNanoseconds = event.nanoseconds
         error = event.error
         node = event.node ?? node

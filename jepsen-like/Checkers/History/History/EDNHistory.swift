@@ -9,7 +9,7 @@ struct EDNHistory {
     /// The function of each process's pending operation.
     private var open: [Int: String] = [:]
     /// The number of completed transactions that name no process. Each is assigned its own process number.
-    private var strangerCount = 0
+    private var anonymousCount = 0
 
     static func events(_ bytes: [UInt8]) throws(HistoryError) -> [Event] {
         var history = EDNHistory()
@@ -18,7 +18,7 @@ struct EDNHistory {
             let value: EDNValue?
             do throws(HistoryError) { value = try parser.next() } catch {
                 // The input is truncated inside its last event, so keep the events before it.
-                if parser.place >= bytes.count, !history.events.isEmpty { return history.events }
+                if parser.offset >= bytes.count, !history.events.isEmpty { return history.events }
                 throw error
             }
             switch value {
@@ -40,14 +40,14 @@ struct EDNHistory {
         // A process that is not a number is not a client, so it is treated as the nemesis.
         var process = Event.nemesis
         if case .integer(let named) = processField { process = Int(named) }
-        if processField == .null { process = strangerCount }
+        if processField == .null { process = anonymousCount }
         guard let name = function(of: operation, kind, process) else {
             throw HistoryError("event \(number): has no :f")
         }
         if processField == .null, name != "txn" { process = Event.nemesis }
         if process != Event.nemesis {
             open[process] = kind == .invoke ? name : nil
-            if processField == .null, kind != .invoke { strangerCount += 1 }
+            if processField == .null, kind != .invoke { anonymousCount += 1 }
         }
         var event = Event(
             process: process, nanoseconds: Int64(number) * EDNHistory.stepNanoseconds, kind: kind, function: name,

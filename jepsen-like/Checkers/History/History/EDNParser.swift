@@ -6,48 +6,48 @@
 struct EDNParser {
     private static let depthMax = 128
     private let bytes: [UInt8]
-    private(set) var place: Int
+    private(set) var offset: Int
     private let end: Int
 
     init(_ bytes: [UInt8], from start: Int = 0, to end: Int? = nil) {
         self.bytes = bytes
-        place = start
+        offset = start
         self.end = end ?? bytes.count
     }
 
     /// The next value, or nil at the end of the input.
     mutating func next() throws(HistoryError) -> EDNValue? {
-        try skipBlanks(depth: 0)
-        return place < end ? try value(depth: 0) : nil
+        try skipWhitespace(depth: 0)
+        return offset < end ? try value(depth: 0) : nil
     }
 
     private func failure(_ text: String) -> HistoryError {
-        let line = 1 + bytes[..<min(place, end)].count { $0 == UInt8(ascii: "\n") }
+        let line = 1 + bytes[..<min(offset, end)].count { $0 == UInt8(ascii: "\n") }
         return HistoryError("line \(line): \(text)")
     }
 
     // MARK: whitespace
 
-    private static func isBlank(_ byte: UInt8) -> Bool { byte <= 0x20 || byte == UInt8(ascii: ",") }
+    private static func isWhitespace(_ byte: UInt8) -> Bool { byte <= 0x20 || byte == UInt8(ascii: ",") }
     private static func isDelimiter(_ byte: UInt8) -> Bool {
         switch byte {
         case UInt8(ascii: "("), UInt8(ascii: ")"), UInt8(ascii: "["), UInt8(ascii: "]"), UInt8(ascii: "{"),
             UInt8(ascii: "}"), UInt8(ascii: "\""), UInt8(ascii: ";"):
             true
-        default: isBlank(byte)
+        default: isWhitespace(byte)
         }
     }
 
     /// Skips whitespace, comments, and values discarded with `#_`.
-    private mutating func skipBlanks(depth: Int) throws(HistoryError) {
-        while place < end {
-            if EDNParser.isBlank(bytes[place]) {
-                place += 1
-            } else if bytes[place] == UInt8(ascii: ";") {
-                while place < end, bytes[place] != UInt8(ascii: "\n") { place += 1 }
-            } else if bytes[place] == UInt8(ascii: "#"), place + 1 < end, bytes[place + 1] == UInt8(ascii: "_") {
-                place += 2
-                try skipBlanks(depth: depth + 1)
+    private mutating func skipWhitespace(depth: Int) throws(HistoryError) {
+        while offset < end {
+            if EDNParser.isWhitespace(bytes[offset]) {
+                offset += 1
+            } else if bytes[offset] == UInt8(ascii: ";") {
+                while offset < end, bytes[offset] != UInt8(ascii: "\n") { offset += 1 }
+            } else if bytes[offset] == UInt8(ascii: "#"), offset + 1 < end, bytes[offset + 1] == UInt8(ascii: "_") {
+                offset += 2
+                try skipWhitespace(depth: depth + 1)
                 _ = try value(depth: depth + 1)
             } else {
                 return
@@ -60,9 +60,9 @@ struct EDNParser {
     /// Parses the value that starts at the current offset.
     private mutating func value(depth: Int) throws(HistoryError) -> EDNValue {
         guard depth < EDNParser.depthMax else { throw failure("nested deeper than \(EDNParser.depthMax) levels") }
-        guard place < end else { throw failure("unexpected end") }
-        let byte = bytes[place]
-        place += 1
+        guard offset < end else { throw failure("unexpected end") }
+        let byte = bytes[offset]
+        offset += 1
         switch byte {
         case UInt8(ascii: "["): return .sequence(try elements(to: UInt8(ascii: "]"), depth))
         case UInt8(ascii: "("): return .sequence(try elements(to: UInt8(ascii: ")"), depth))
@@ -73,33 +73,33 @@ struct EDNParser {
         case UInt8(ascii: "]"), UInt8(ascii: ")"), UInt8(ascii: "}"):
             throw failure("unexpected \(Character(UnicodeScalar(byte)))")
         default:
-            place -= 1
+            offset -= 1
             return EDNParser.atom(token())
         }
     }
 
     /// Parses the form after a `#`: a set, an infinity, a regular expression, or a tagged value.
     private mutating func dispatched(_ depth: Int) throws(HistoryError) -> EDNValue {
-        guard place < end else { throw failure("unexpected end") }
-        if bytes[place] == UInt8(ascii: "{") {
-            place += 1
+        guard offset < end else { throw failure("unexpected end") }
+        if bytes[offset] == UInt8(ascii: "{") {
+            offset += 1
             return .set(try elements(to: UInt8(ascii: "}"), depth))
         }
-        if bytes[place] == UInt8(ascii: "\"") { return try value(depth: depth + 1) }
+        if bytes[offset] == UInt8(ascii: "\"") { return try value(depth: depth + 1) }
         let tag = token()
         // JSON cannot represent ##Inf, ##-Inf and ##NaN as numbers, so they become strings.
         if tag.hasPrefix("#") { return .string(String(tag.dropFirst())) }
-        try skipBlanks(depth: depth + 1)
+        try skipWhitespace(depth: depth + 1)
         return try value(depth: depth + 1)
     }
 
     private mutating func elements(to bracket: UInt8, _ depth: Int) throws(HistoryError) -> [EDNValue] {
         var elements: [EDNValue] = []
         while true {
-            try skipBlanks(depth: depth + 1)
-            guard place < end else { throw failure("unexpected end") }
-            if bytes[place] == bracket {
-                place += 1
+            try skipWhitespace(depth: depth + 1)
+            guard offset < end else { throw failure("unexpected end") }
+            if bytes[offset] == bracket {
+                offset += 1
                 return elements
             }
             elements.append(try value(depth: depth + 1))
@@ -117,9 +117,9 @@ struct EDNParser {
     // MARK: atoms
 
     private mutating func token() -> String {
-        let start = place
-        while place < end, !EDNParser.isDelimiter(bytes[place]) { place += 1 }
-        return String(decoding: bytes[start..<place], as: UTF8.self)
+        let start = offset
+        while offset < end, !EDNParser.isDelimiter(bytes[offset]) { offset += 1 }
+        return String(decoding: bytes[start..<offset], as: UTF8.self)
     }
 
     private static func atom(_ token: String) -> EDNValue {
@@ -144,11 +144,11 @@ struct EDNParser {
     }
 
     private mutating func character() throws(HistoryError) -> String {
-        let start = place
+        let start = offset
         // The character itself may be a delimiter.
-        place = min(end, place + 1)
-        while place < end, !EDNParser.isDelimiter(bytes[place]) { place += 1 }
-        let name = String(decoding: bytes[start..<place], as: UTF8.self)
+        offset = min(end, offset + 1)
+        while offset < end, !EDNParser.isDelimiter(bytes[offset]) { offset += 1 }
+        let name = String(decoding: bytes[start..<offset], as: UTF8.self)
         switch name {
         case "": throw failure("unexpected end")
         case "newline": return "\n"
@@ -166,16 +166,16 @@ struct EDNParser {
     /// Parses a string, starting after its opening quote.
     private mutating func string() throws(HistoryError) -> String {
         var text: [UInt8] = []
-        while place < end {
-            let byte = bytes[place]
-            place += 1
+        while offset < end {
+            let byte = bytes[offset]
+            offset += 1
             if byte == UInt8(ascii: "\"") { return String(decoding: text, as: UTF8.self) }
-            guard byte == UInt8(ascii: "\\"), place < end else {
+            guard byte == UInt8(ascii: "\\"), offset < end else {
                 text.append(byte)
                 continue
             }
-            let escaped = bytes[place]
-            place += 1
+            let escaped = bytes[offset]
+            offset += 1
             switch escaped {
             case UInt8(ascii: "n"): text.append(0x0a)
             case UInt8(ascii: "r"): text.append(0x0d)
@@ -193,16 +193,16 @@ struct EDNParser {
     private mutating func codeUnits() throws(HistoryError) -> Character {
         var units: [UInt16] = []
         while true {
-            guard place + 4 <= end,
-                let unit = UInt16(String(decoding: bytes[place..<place + 4], as: UTF8.self), radix: 16)
+            guard offset + 4 <= end,
+                let unit = UInt16(String(decoding: bytes[offset..<offset + 4], as: UTF8.self), radix: 16)
             else { throw failure("invalid escape in a string") }
-            place += 4
+            offset += 4
             units.append(unit)
             let needsAnother = units.count == 1 && UTF16.isLeadSurrogate(unit)
-            guard needsAnother, place + 1 < end, bytes[place] == UInt8(ascii: "\\"),
-                bytes[place + 1] == UInt8(ascii: "u")
+            guard needsAnother, offset + 1 < end, bytes[offset] == UInt8(ascii: "\\"),
+                bytes[offset + 1] == UInt8(ascii: "u")
             else { break }
-            place += 2
+            offset += 2
         }
         return String(decoding: units, as: UTF16.self).first ?? "\u{fffd}"
     }

@@ -7,13 +7,13 @@ extension RunHistory {
     /// Runs checkers on a history that may be incomplete.
     /// - Parameter checkers: runs the checkers on the paired calls.
     /// - Returns: their results, with each violation that missing data could explain downgraded to unknown.
-    public func judgeForeign(by checkers: ([Call]) -> [Judgement]) -> [Judgement] {
-        let results = ForeignCalls(events).judge(by: checkers)
-        guard lastAnswerMayBeCut, results.overallResult == .invalid,
-            ForeignCalls(Array(events.dropLast())).judge(by: checkers).overallResult != .invalid
+    public func checkForeign(by checkers: ([Call]) -> [CheckResult]) -> [CheckResult] {
+        let results = ForeignCalls(events).check(by: checkers)
+        guard lastValueMayBeTruncated, results.overallValidity == .invalid,
+            ForeignCalls(Array(events.dropLast())).check(by: checkers).overallValidity != .invalid
         else { return results }
         return results.map { result in
-            result.doubted(
+            result.downgraded(
                 """
                 only the last response contradicts the others, and its line may be truncated: if the file is complete, \
                 end it with a newline
@@ -38,13 +38,13 @@ struct ForeignCalls {
             if event.kind == .invoke {
                 // If the process has a pending operation, that operation never completes and stays unknown.
                 open[event.process] = begun.count
-                begun.append(Call(begun: event, at: position))
+                begun.append(Call(invocation: event, at: position))
             } else if let number = open.removeValue(forKey: event.process), begun[number].function == event.function {
-                begun[number].end(with: event, at: position)
+                begun[number].complete(with: event, at: position)
             } else {
                 // The operation may have been pending since the start. Its input is taken from the completion.
-                var call = Call(begun: event, at: 0)
-                call.end(with: event, at: position)
+                var call = Call(invocation: event, at: 0)
+                call.complete(with: event, at: position)
                 orphans.append(call)
             }
         }
@@ -52,12 +52,12 @@ struct ForeignCalls {
         orphanCount = orphans.count
     }
 
-    func judge(by checkers: ([Call]) -> [Judgement]) -> [Judgement] {
+    func check(by checkers: ([Call]) -> [CheckResult]) -> [CheckResult] {
         let results = checkers(calls)
         if orphanCount == 0 { return results }
         if orphanCount < calls.count {
             return results.map { result in
-                result.doubted(
+                result.downgraded(
                     """
                     part of the history is missing, which may explain the anomaly; completions without an invocation: \
                     \(orphanCount)
@@ -66,7 +66,7 @@ struct ForeignCalls {
             }
         }
         return results.map { result in
-            result.doubted("the history has no invocations, so stale reads cannot be detected") {
+            result.downgraded("the history has no invocations, so stale reads cannot be detected") {
                 // List reads reveal the version order without real time. Only a phantom value can be explained by
                 // missing events.
                 result.name == "list-append" && !$0.text.hasPrefix("phantom")
@@ -75,22 +75,22 @@ struct ForeignCalls {
     }
 }
 
-extension Judgement {
+extension CheckResult {
     /// Returns a copy that is marked unknown for `reason`, with its violations downgraded to reasons for an unknown
     /// result.
     /// - Parameter isCertain: returns true for a violation that must not be downgraded.
-    func doubted(_ reason: String, unless isCertain: (Finding) -> Bool = { _ in false }) -> Judgement {
-        var result = Judgement(name)
-        result.doubt(reason)
+    func downgraded(_ reason: String, unless isCertain: (Finding) -> Bool = { _ in false }) -> CheckResult {
+        var result = CheckResult(name)
+        result.markUnknown(reason)
         for finding in violations {
             if isCertain(finding) {
-                result.violated(finding.text, events: finding.events)
+                result.addViolation(finding.text, events: finding.events)
             } else {
-                result.doubt(finding.text, events: finding.events)
+                result.markUnknown(finding.text, events: finding.events)
             }
         }
-        for finding in doubts { result.doubt(finding.text, events: finding.events) }
-        result.facts = facts
+        for finding in unknownReasons { result.markUnknown(finding.text, events: finding.events) }
+        result.statistics = statistics
         return result
     }
 }

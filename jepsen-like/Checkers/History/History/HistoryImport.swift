@@ -23,7 +23,7 @@ public enum HistoryImport {
         default: history = RegisterLog.read(bytes)
         }
         if history.events.isEmpty { throw HistoryError("it contains no events in any known format") }
-        if hasKeys ?? usesKeys(history.events) { takeKeys(&history.events) }
+        if hasKeys ?? usesKeys(history.events) { extractKeys(&history.events) }
         return history
     }
 
@@ -75,7 +75,7 @@ public enum HistoryImport {
         return isCertain
     }
 
-    private static func takeKeys(_ events: inout [Event]) {
+    private static func extractKeys(_ events: inout [Event]) {
         var open: [Int: String] = [:]
         for number in events.indices where events[number].process != Event.nemesis {
             let process = events[number].process

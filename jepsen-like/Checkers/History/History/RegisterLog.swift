@@ -16,7 +16,7 @@ enum RegisterLog {
             let end = newline ?? bytes.count
             if let event = event(bytes, start, end, number: history.events.count) {
                 history.events.append(event)
-                history.lastAnswerMayBeCut = newline == nil && isOpen(event, bytes[end - 1])
+                history.lastValueMayBeTruncated = newline == nil && mayBeTruncated(event, bytes[end - 1])
             }
             start = end + 1
         }
@@ -25,7 +25,7 @@ enum RegisterLog {
 
     /// Whether a read's result may have been truncated at the last byte: `1` may have been `12`. The completions of
     /// other operations only repeat their invocations.
-    private static func isOpen(_ event: Event, _ last: UInt8) -> Bool {
+    private static func mayBeTruncated(_ event: Event, _ last: UInt8) -> Bool {
         guard event.kind == .ok, event.function == "read", !event.value.isNull else { return false }
         return last > 0x20 && !"])}\"".utf8.contains(last)
     }

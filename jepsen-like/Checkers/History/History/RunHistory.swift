@@ -10,15 +10,15 @@ public struct RunHistory: Sendable {
     public var header: JSONObject
     public var events: [Event]
     /// The checker results as stored; nil if the run did not finish.
-    public var verdicts: JSONValue?
+    public var results: JSONValue?
     /// Whether the last line is unterminated and its value may be truncated. Never true for JSON lines, where
     /// truncation is detectable.
-    var lastAnswerMayBeCut = false
+    var lastValueMayBeTruncated = false
 
-    public init(header: JSONObject = JSONObject(), events: [Event] = [], verdicts: JSONValue? = nil) {
+    public init(header: JSONObject = JSONObject(), events: [Event] = [], results: JSONValue? = nil) {
         self.header = header
         self.events = events
-        self.verdicts = verdicts
+        self.results = results
     }
 
     /// Pairs the events into calls, and throws if they are not well formed.
@@ -31,7 +31,7 @@ public struct RunHistory: Sendable {
     /// Encodes the line for the event at position `number`.
     public static func eventLine(_ event: Event, number: Int) -> [UInt8] { line(event.json(number: number)) }
     /// Encodes the last line of a history file, which holds the checker results.
-    public static func verdictsLine(_ verdicts: JSONValue) -> [UInt8] { line(["verdicts": verdicts]) }
+    public static func resultsLine(_ verdicts: JSONValue) -> [UInt8] { line(["verdicts": verdicts]) }
 
     private static func line(_ value: JSONValue) -> [UInt8] { value.encoded() + [UInt8(ascii: "\n")] }
 
@@ -52,7 +52,7 @@ public struct RunHistory: Sendable {
             if let header = value["header"]?.objectValue {
                 self.header = header
             } else if let verdicts = value["verdicts"] {
-                self.verdicts = verdicts
+                self.results = verdicts
             } else {
                 do throws(HistoryError) { events.append(try Event(value)) } catch {
                     throw HistoryError("line \(number): \(error)")

@@ -9,11 +9,11 @@ struct IndexReplay {
     let title: String
     /// The indexes of all acknowledged writes to all registers, in ascending order.
     let taken: [UInt64]
-    var unknown: UnknownChanges
+    var unknown: IndeterminateWrites
     /// The number of responses that only an indeterminate write explains.
     private(set) var explainedCount = 0
 
-    init(history: RegisterHistory, calls: [Call], title: String, taken: [UInt64], unknown: UnknownChanges) {
+    init(history: RegisterHistory, calls: [Call], title: String, taken: [UInt64], unknown: IndeterminateWrites) {
         self.history = history
         self.calls = calls
         self.title = title
@@ -21,7 +21,7 @@ struct IndexReplay {
         self.unknown = unknown
     }
 
-    mutating func run(_ steps: [RegisterHistory.Step], _ result: inout Judgement) {
+    mutating func run(_ steps: [RegisterHistory.Step], _ result: inout CheckResult) {
         let ordered = steps.filter { !$0.isUnknown && calls[$0.call].index != nil }
             .map { (index: calls[$0.call].index ?? 0, step: $0) }
             .sorted { left, right in
@@ -39,7 +39,7 @@ struct IndexReplay {
                 if canBecome(found, from: value, after: since, upTo: index) {
                     explainedCount += 1
                 } else {
-                    refute(step, value, source, &result)
+                    reportMismatch(step, value, source, &result)
                 }
             }
             value = operation.value
@@ -65,13 +65,16 @@ struct IndexReplay {
         return low
     }
 
-    private func refute(_ step: RegisterHistory.Step, _ value: Int32, _ source: Int?, _ result: inout Judgement) {
+    private func reportMismatch(
+        _ step: RegisterHistory.Step, _ value: Int32, _ source: Int?, _ result: inout CheckResult
+    ) {
         var text =
             """
             \(title): \(calls[step.call]), but replaying the log up to that index gives \
             \(history.values[Int(value)].text)
             """
         if let source { text += "\n    \(calls[source])" }
-        result.violated(text, events: calls[step.call].places + (source.map { calls[$0].places } ?? []))
+        result.addViolation(
+            text, events: calls[step.call].eventPositions + (source.map { calls[$0].eventPositions } ?? []))
     }
 }

@@ -33,21 +33,21 @@ struct ConfigurationFront<Model: SequentialModel> {
     }
 
     /// - Returns: false if an existing configuration dominates the new one.
-    mutating func insert(_ configuration: Configuration, _ unknown: UnknownOperations<Model>) -> Bool {
+    mutating func insert(_ configuration: Configuration, _ unknown: IndeterminateOperations<Model>) -> Bool {
         var group = groups.removeValue(forKey: configuration.placed) ?? []
         defer { groups[configuration.placed] = group }
         comparisonCount += group.count
-        for other in group where isBetter(other, configuration, unknown) { return false }
+        for other in group where dominates(other, configuration, unknown) { return false }
         let before = group.count
-        group.removeAll { isBetter(configuration, $0, unknown) }
+        group.removeAll { dominates(configuration, $0, unknown) }
         group.append(configuration)
         count += group.count - before
         return true
     }
 
     /// Whether `left` can reach `right`, or a better configuration, through at most one indeterminate operation.
-    private func isBetter(
-        _ left: Configuration, _ right: Configuration, _ unknown: UnknownOperations<Model>
+    private func dominates(
+        _ left: Configuration, _ right: Configuration, _ unknown: IndeterminateOperations<Model>
     ) -> Bool {
         if left.state == right.state { return unknown.leaves(left.spent, noLessThan: right.spent) }
         guard countsDetours, left.spent.total < right.spent.total else { return false }
@@ -63,7 +63,7 @@ struct ConfigurationFront<Model: SequentialModel> {
     }
 }
 
-extension UnknownOperations {
+extension IndeterminateOperations {
     /// Whether having spent `left` leaves every option that having spent `right` leaves. For each operation that only
     /// `right` has unspent, `left` must have an unspent substitute that `right` lacks.
     func leaves(_ left: SpentCounts, noLessThan right: SpentCounts) -> Bool {

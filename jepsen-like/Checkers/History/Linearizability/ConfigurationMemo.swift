@@ -31,7 +31,7 @@ struct ConfigurationMemo {
         var entry = Int(buckets[bucket])
         while entry != 0 {
             let next = Int(words[entry])
-            if words[entry + 1] == hash, holds(entry, key) {
+            if words[entry + 1] == hash, hasKey(entry, key) {
                 comparisonCount += 1
                 switch compare(entry, spent) {
                 case .better: return false
@@ -53,7 +53,7 @@ struct ConfigurationMemo {
 
     private enum Comparison { case better, worse, different }
 
-    private func holds(_ entry: Int, _ key: [UInt32]) -> Bool {
+    private func hasKey(_ entry: Int, _ key: [UInt32]) -> Bool {
         guard Int(words[entry + 2]) == key.count else { return false }
         let start = entry + ConfigurationMemo.headerLength
         for offset in key.indices where words[start + offset] != key[offset] { return false }

@@ -7,14 +7,14 @@
 /// The two share one step budget, and neither may overrule the other.
 enum LinearizabilityCheck {
     /// The number of search steps after which the sweep is tried.
-    private static let patience = 200_000
+    private static let initialSearchSteps = 200_000
 
     /// - Returns: the result, and the number of steps used.
     static func run<Model: SequentialModel>(
         _ model: Model, _ history: [TimedOperation<Model.Operation>], stepsMax: Int, cacheBytesMax: Int
     ) -> (result: LinearizabilityResult<Model.State>, steps: Int) {
         var search = LinearizabilitySearch(model, history)
-        let first = search.run(stepsMax: min(patience, stepsMax), cacheBytesMax: cacheBytesMax)
+        let first = search.run(stepsMax: min(initialSearchSteps, stepsMax), cacheBytesMax: cacheBytesMax)
         guard case .tooHard = first, search.steps < stepsMax else { return (first, search.steps) }
         var sweep = LinearizabilitySweep(model, history)
         switch sweep.run(stepsMax: (stepsMax - search.steps) / 2, cacheBytesMax: cacheBytesMax / 2) {

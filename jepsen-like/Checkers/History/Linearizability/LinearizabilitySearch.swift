@@ -21,7 +21,7 @@ struct LinearizabilitySearch<Model: SequentialModel> {
     let operations: [Model.Operation]
     /// For each completed operation, its index in the caller's history.
     let numbers: [Int]
-    let kinds: [UnknownKind<Model.Operation>]
+    let kinds: [IndeterminateKind<Model.Operation>]
     /// The number of spent (linearized) indeterminate operations of each kind.
     var spent: [Int]
 
@@ -43,7 +43,7 @@ struct LinearizabilitySearch<Model: SequentialModel> {
     /// starts.
     private var cursor: Int?
     private var moveCount = 0
-    private var reach = Reach<State>()
+    private var furthest = FurthestProgress<State>()
 
     /// The search state to restore when backtracking from a move.
     private struct Frame {
@@ -64,7 +64,7 @@ struct LinearizabilitySearch<Model: SequentialModel> {
         operations = completed.map { history[$0].operation }
         list = PendingList(completed.map { (history[$0].invoked, history[$0].completed) })
         placed = Array(repeating: 0, count: completed.count / 64 + 1)
-        kinds = UnknownOperations(model, history).kinds
+        kinds = IndeterminateOperations(model, history).kinds
         spent = Array(repeating: 0, count: kinds.count)
     }
 
@@ -76,7 +76,7 @@ struct LinearizabilitySearch<Model: SequentialModel> {
     /// Searches until the history is decided or a limit is reached. Call it again with higher limits to resume.
     mutating func run(stepsMax: Int, cacheBytesMax: Int) -> LinearizabilityResult<State> {
         if cursor == nil {
-            settle()
+            linearizeReads()
             if !list.isEmpty { _ = isNew() }
             cursor = list.first
         }
@@ -86,9 +86,9 @@ struct LinearizabilitySearch<Model: SequentialModel> {
             if let (move, next) = nextMove(&cursor) {
                 frames.append(
                     Frame(cursor: cursor, state: state, horizon: horizon, trailCount: trail.count, move: move))
-                place(move)
+                linearize(move)
                 state = next
-                settle()
+                linearizeReads()
                 if list.isEmpty { return .linearizable(order: order(of: trail)) }
                 if isNew() {
                     cursor = list.first
@@ -96,7 +96,7 @@ struct LinearizabilitySearch<Model: SequentialModel> {
                 }
             }
             guard let frame = frames.popLast() else { return .stuck(failure) }
-            takeBack(to: frame.trailCount)
+            backtrack(to: frame.trailCount)
             (cursor, state, horizon) = (frame.cursor, frame.state, frame.horizon)
         }
         return .tooHard
@@ -109,7 +109,7 @@ struct LinearizabilitySearch<Model: SequentialModel> {
             let operation = list.operation(of: cursor)
             cursor = list.next(cursor)
             moveCount += 1
-            guard let next = model.next(state, operations[operation]), !isInVain(operations[operation], next)
+            guard let next = model.next(state, operations[operation]), !isRedundant(operations[operation], next)
             else { continue }
             return (Int32(operation), next)
         }
@@ -121,7 +121,7 @@ struct LinearizabilitySearch<Model: SequentialModel> {
             guard spent[number] < kind.invoked.count, kind.invoked[spent[number]] <= list.position(of: horizon)
             else { continue }
             moveCount += 1
-            guard let next = model.next(state, kind.operation), next != state, !isInVain(kind.operation, next)
+            guard let next = model.next(state, kind.operation), next != state, !isRedundant(kind.operation, next)
             else { continue }
             return (~Int32(number), next)
         }
@@ -129,13 +129,13 @@ struct LinearizabilitySearch<Model: SequentialModel> {
     }
 
     /// Whether the previous move was an indeterminate operation that makes no difference to the result of `operation`.
-    private func isInVain(_ operation: Model.Operation, _ next: State) -> Bool {
+    private func isRedundant(_ operation: Model.Operation, _ next: State) -> Bool {
         guard let last = frames.last, last.move < 0, trail.count == last.trailCount + 1 else { return false }
         return model.next(last.state, operation) == next
     }
 
     /// Linearizes every pending read that is legal in the current state, and updates `horizon`.
-    private mutating func settle() {
+    private mutating func linearizeReads() {
         var entry = list.first
         while !list.isEnd(entry) {
             let operation = list.operation(of: entry)
@@ -144,13 +144,13 @@ struct LinearizabilitySearch<Model: SequentialModel> {
                 continue
             }
             let before = list.previous(entry)
-            place(Int32(operation))
+            linearize(Int32(operation))
             entry = list.next(before)
         }
         horizon = entry
     }
 
-    private mutating func place(_ move: Int32) {
+    private mutating func linearize(_ move: Int32) {
         trail.append(move)
         if move < 0 {
             spent[Int(~move)] += 1
@@ -160,7 +160,7 @@ struct LinearizabilitySearch<Model: SequentialModel> {
         }
     }
 
-    private mutating func takeBack(to count: Int) {
+    private mutating func backtrack(to count: Int) {
         while trail.count > count {
             let move = trail.removeLast()
             if move < 0 {
@@ -170,7 +170,7 @@ struct LinearizabilitySearch<Model: SequentialModel> {
                 placed[Int(move) / 64] &= ~(1 << UInt64(move % 64))
             }
         }
-        reach.keep(count)
+        furthest.keep(count)
     }
 
     /// Caches the current configuration. Returns false if it need not be explored.
@@ -193,7 +193,7 @@ struct LinearizabilitySearch<Model: SequentialModel> {
             for count in spent[...last] { spentKey.append(UInt32(count)) }
         }
         guard memo.insert(key: key, spent: spentKey) else { return false }
-        reach.note(horizon: horizon, state: state, trail: trail)
+        furthest.record(horizon: horizon, state: state, trail: trail)
         return true
     }
 
@@ -202,8 +202,8 @@ struct LinearizabilitySearch<Model: SequentialModel> {
     /// The furthest point that the search reached.
     var failure: LinearizabilityFailure<State> {
         LinearizabilityFailure(
-            longestPrefix: order(of: reach.trail), blocked: numbers[list.operation(of: reach.horizon)],
-            states: reach.states)
+            longestPrefix: order(of: furthest.trail), blocked: numbers[list.operation(of: furthest.horizon)],
+            states: furthest.states)
     }
 
     private func order(of trail: [Int32]) -> [Int] {
@@ -219,7 +219,7 @@ struct LinearizabilitySearch<Model: SequentialModel> {
 /// The furthest progress of a search, recorded to explain a failure.
 ///
 /// It keeps a copy of the longest trail and recopies only the suffix that differs.
-private struct Reach<State: Hashable> {
+private struct FurthestProgress<State: Hashable> {
     private static var statesMax: Int { 16 }
     var horizon = -1
     var states: [State] = []
@@ -229,10 +229,10 @@ private struct Reach<State: Hashable> {
 
     mutating func keep(_ count: Int) { sharedCount = min(sharedCount, count) }
 
-    mutating func note(horizon: Int, state: State, trail current: [Int32]) {
+    mutating func record(horizon: Int, state: State, trail current: [Int32]) {
         guard horizon >= self.horizon else { return }
         if horizon > self.horizon { states.removeAll(keepingCapacity: true) }
-        if states.count < Reach.statesMax, !states.contains(state) { states.append(state) }
+        if states.count < FurthestProgress.statesMax, !states.contains(state) { states.append(state) }
         guard horizon > self.horizon || current.count > trail.count else { return }
         self.horizon = horizon
         trail.removeSubrange(sharedCount...)

@@ -22,7 +22,7 @@ struct LinearizabilitySweep<Model: SequentialModel> {
 
     private let model: Model
     private let history: [TimedOperation<Model.Operation>]
-    private var unknown: UnknownOperations<Model>
+    private var unknown: IndeterminateOperations<Model>
     /// The operations in progress that will complete, one per slot.
     private var pending: [Model.Operation?]
     private var occupied: UInt64 = 0
@@ -32,7 +32,7 @@ struct LinearizabilitySweep<Model: SequentialModel> {
     /// The configurations that remain once the completing operation is linearized.
     private var passed: ConfigurationFront<Model>
     /// The intermediate configurations that were reached through an operation with a known outcome.
-    private var met: ConfigurationFront<Model>
+    private var visited: ConfigurationFront<Model>
     /// All intermediate configurations that were reached.
     private var explored: ConfigurationFront<Model>
     private var queue: [Configuration] = []
@@ -41,16 +41,16 @@ struct LinearizabilitySweep<Model: SequentialModel> {
 
     /// The cost so far, in the units of `LinearizabilitySearch.steps`.
     var steps: Int {
-        placementCount + (passed.comparisonCount + met.comparisonCount + explored.comparisonCount) / 8
+        placementCount + (passed.comparisonCount + visited.comparisonCount + explored.comparisonCount) / 8
     }
 
     init(_ model: Model, _ history: [TimedOperation<Model.Operation>]) {
         self.model = model
         self.history = history
-        unknown = UnknownOperations(model, history)
+        unknown = IndeterminateOperations(model, history)
         pending = Array(repeating: nil, count: LinearizabilitySweep.pendingMax)
         passed = ConfigurationFront(model, countsDetours: true)
-        met = passed
+        visited = passed
         explored = ConfigurationFront(model, countsDetours: false)
         current = [Configuration(state: model.initialState)]
     }
@@ -95,7 +95,7 @@ struct LinearizabilitySweep<Model: SequentialModel> {
         occupied |= 1 << UInt64(slot)
         guard model.isRead(operation) else { return }
         reads |= 1 << UInt64(slot)
-        for index in current.indices { current[index] = settled(current[index]) }
+        for index in current.indices { current[index] = linearizingReads(current[index]) }
     }
 
     // MARK: one completion
@@ -103,11 +103,11 @@ struct LinearizabilitySweep<Model: SequentialModel> {
     /// Finds all ways to linearize the operation in slot `bit`. Returns false if that exceeds a limit.
     private mutating func pass(_ bit: UInt64, stepsMax: Int, countMax: Int) -> Bool {
         passed.removeAll()
-        met.removeAll()
+        visited.removeAll()
         explored.removeAll()
         states.removeAll(keepingCapacity: true)
         queue.removeAll(keepingCapacity: true)
-        for configuration in current { admit(configuration, bit) }
+        for configuration in current { enqueue(configuration, bit) }
         var next = 0
         while next < queue.count {
             let configuration = queue[next]
@@ -119,12 +119,12 @@ struct LinearizabilitySweep<Model: SequentialModel> {
         return true
     }
 
-    private mutating func admit(_ configuration: Configuration, _ bit: UInt64) {
-        var settled = settled(configuration)
+    private mutating func enqueue(_ configuration: Configuration, _ bit: UInt64) {
+        var settled = linearizingReads(configuration)
         if settled.placed & bit != 0 {
             settled.placed &= ~bit
             _ = passed.insert(settled, unknown)
-        } else if met.insert(settled, unknown), explored.insert(settled, unknown) {
+        } else if visited.insert(settled, unknown), explored.insert(settled, unknown) {
             queue.append(settled)
         }
     }
@@ -138,15 +138,15 @@ struct LinearizabilitySweep<Model: SequentialModel> {
             candidates &= candidates - 1
             placementCount += 1
             guard let operation = pending[slot], let state = model.next(start.state, operation) else { continue }
-            admit(Configuration(placed: start.placed | 1 << UInt64(slot), state: state, spent: start.spent), bit)
+            enqueue(Configuration(placed: start.placed | 1 << UInt64(slot), state: state, spent: start.spent), bit)
         }
         for (number, kind) in unknown.kinds.enumerated() where start.spent[number] < unknown.available[number] {
             placementCount += 1
             guard let state = model.next(start.state, kind.operation), state != start.state else { continue }
             var reached = Configuration(placed: start.placed, state: state, spent: start.spent)
             reached.spent.spend(number)
-            if settled(reached).placed != reached.placed {
-                admit(reached, bit)
+            if linearizingReads(reached).placed != reached.placed {
+                enqueue(reached, bit)
             } else if explored.insert(reached, unknown) {
                 queue.append(reached)
             }
@@ -154,7 +154,7 @@ struct LinearizabilitySweep<Model: SequentialModel> {
     }
 
     /// Returns the configuration with every legal pending read linearized.
-    private func settled(_ configuration: Configuration) -> Configuration {
+    private func linearizingReads(_ configuration: Configuration) -> Configuration {
         var result = configuration
         var waiting = reads & ~configuration.placed
         while waiting != 0 {

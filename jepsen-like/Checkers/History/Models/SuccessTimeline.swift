@@ -6,12 +6,12 @@ struct SuccessTimeline {
     struct Gap {
         var nanoseconds: Int64
         /// The history position of the event that ended the gap.
-        var endPlace: Int
+        var endPosition: Int
     }
     private struct Span {
         var start: Int64
         var end: Int64
-        var endPlace: Int
+        var endPosition: Int
     }
     private static let second: Int64 = 1_000_000_000
     /// The baseline rate is the mean over this period before a fault, or since the start of the run if that is shorter.
@@ -47,11 +47,11 @@ struct SuccessTimeline {
         var openCalls = 0
         var last: (nanoseconds: Int64, position: Int) = (0, 0)
         for (position, event) in events.enumerated()
-        where event.process != Event.nemesis && event.function != WatchJudge.eventFunction {
+        where event.process != Event.nemesis && event.function != WatchChecker.eventFunction {
             let isIdle = openCalls == 0 && event.nanoseconds - last.nanoseconds > idleNanoseconds
             if isIdle, let since = waitingSince {
                 // The clients stopped sending requests, which ends the gap.
-                gaps.append(Span(start: since, end: last.nanoseconds, endPlace: last.position))
+                gaps.append(Span(start: since, end: last.nanoseconds, endPosition: last.position))
                 waitingSince = nil
             }
             switch event.kind {
@@ -60,13 +60,16 @@ struct SuccessTimeline {
                 openCalls += 1
             case .ok:
                 openCalls -= 1
-                gaps.append(Span(start: waitingSince ?? event.nanoseconds, end: event.nanoseconds, endPlace: position))
+                gaps.append(
+                    Span(start: waitingSince ?? event.nanoseconds, end: event.nanoseconds, endPosition: position))
                 waitingSince = openCalls > 0 ? event.nanoseconds : nil
             case .fail, .info: openCalls -= 1
             }
             last = (event.nanoseconds, position)
         }
-        if let since = waitingSince { gaps.append(Span(start: since, end: last.nanoseconds, endPlace: last.position)) }
+        if let since = waitingSince {
+            gaps.append(Span(start: since, end: last.nanoseconds, endPosition: last.position))
+        }
         return gaps
     }
 
@@ -105,7 +108,7 @@ struct SuccessTimeline {
         while number < gaps.count, gaps[number].start < end {
             let length = gaps[number].end - max(gaps[number].start, start)
             if length > longest?.nanoseconds ?? -1 {
-                longest = Gap(nanoseconds: length, endPlace: gaps[number].endPlace)
+                longest = Gap(nanoseconds: length, endPosition: gaps[number].endPosition)
             }
             number += 1
         }

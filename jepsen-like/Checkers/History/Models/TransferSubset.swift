@@ -3,7 +3,7 @@
 /// The search is exact but has a step limit. At the limit it returns `undecided` instead of guessing; the changes are
 /// then at least within the amounts that each account could have lost or gained.
 struct TransferSubset {
-    enum Answer: Hashable, Sendable {
+    enum Decision: Hashable, Sendable {
         case possible, impossible
         /// The changes are within every account's bounds, but the search reached its step limit.
         case undecided
@@ -14,7 +14,7 @@ struct TransferSubset {
         var isSecond: Bool
     }
 
-    private let transfers: [BankJudge.Transfer]
+    private let transfers: [BankChecker.Transfer]
     /// The choices made for a prefix of `transfers`. The remaining transfers are undecided.
     private var choices: [Choice] = []
     /// For each account: the change that the undecided transfers must still produce, and the most that they can
@@ -27,14 +27,14 @@ struct TransferSubset {
     ///   - changes: the change in each account's balance. The changes sum to zero.
     ///   - transfers: the candidate transfers, each between two different accounts.
     static func decide(
-        _ changes: [Int], from transfers: [BankJudge.Transfer], stepsMax: Int = 200_000
-    ) -> Answer {
+        _ changes: [Int], from transfers: [BankChecker.Transfer], stepsMax: Int = 200_000
+    ) -> Decision {
         var search = TransferSubset(changes, transfers)
         guard changes.indices.allSatisfy(search.canReach) else { return .impossible }
         return search.run(stepsMax: stepsMax)
     }
 
-    private init(_ changes: [Int], _ transfers: [BankJudge.Transfer]) {
+    private init(_ changes: [Int], _ transfers: [BankChecker.Transfer]) {
         self.transfers = TransferSubset.ordered(transfers, accounts: changes.count)
         missing = changes
         outgoing = changes.map { _ in 0 }
@@ -47,9 +47,9 @@ struct TransferSubset {
 
     /// Orders the transfers account by account, starting with the accounts that have the fewest, so that each balance
     /// is fixed as early as possible.
-    private static func ordered(_ transfers: [BankJudge.Transfer], accounts: Int) -> [BankJudge.Transfer] {
+    private static func ordered(_ transfers: [BankChecker.Transfer], accounts: Int) -> [BankChecker.Transfer] {
         var left = transfers.sorted { $0.amount > $1.amount }
-        var ordered: [BankJudge.Transfer] = []
+        var ordered: [BankChecker.Transfer] = []
         while !left.isEmpty {
             var counts = [Int](repeating: 0, count: accounts)
             for transfer in left {
@@ -68,7 +68,7 @@ struct TransferSubset {
     }
 
     /// Runs the backtracking search iteratively, because there may be thousands of transfers.
-    private mutating func run(stepsMax: Int) -> Answer {
+    private mutating func run(stepsMax: Int) -> Decision {
         var steps = 0
         while choices.count < transfers.count {
             // First try the choice that moves the payer towards its target balance.
@@ -95,7 +95,7 @@ struct TransferSubset {
         move(transfers[choices.count], isTaken: choice.isTaken, sign: -1)
     }
 
-    private mutating func move(_ transfer: BankJudge.Transfer, isTaken: Bool, sign: Int) {
+    private mutating func move(_ transfer: BankChecker.Transfer, isTaken: Bool, sign: Int) {
         outgoing[transfer.from] -= sign * transfer.amount
         incoming[transfer.to] -= sign * transfer.amount
         guard isTaken else { return }

@@ -89,7 +89,7 @@ struct DependencyCycleSearch {
         // Transactions are numbered in invocation order, so every cycle has an edge that points backwards.
         let starts = components.sorted { $0.count < $1.count }.joined().lazy.filter { [graph] node in
             guard node < graph.transactionCount else { return false }
-            return graph.edgePlaces(from: Int(node)).contains { index in
+            return graph.edgeIndexes(from: Int(node)).contains { index in
                 let next = graph.edges[index].to
                 return next < node || next >= graph.transactionCount
             }
@@ -124,7 +124,7 @@ struct DependencyCycleSearch {
         var next = 0
         while next < visits.count, visits.count < DependencyCycleSearch.visitsMax {
             let visit = visits[next]
-            for index in graph.edgePlaces(from: Int(visit.node)) {
+            for index in graph.edgeIndexes(from: Int(visit.node)) {
                 let edge = graph.edges[index]
                 guard follows(edge.to) else { continue }
                 let reached = Visit(
@@ -132,7 +132,7 @@ struct DependencyCycleSearch {
                     usesProcess: visit.usesProcess || edge.kind == .process, edge: Int32(index), previous: Int32(next))
                 if isEnd(edge.to) {
                     let byProcess = order == .none && reached.usesProcess
-                    note(
+                    recordCycle(
                         reached, visits,
                         DependencyCycle.Anomaly(level: reached.level, order: byProcess ? .process : order))
                 } else if met.insert(reached.code).inserted {
@@ -143,7 +143,7 @@ struct DependencyCycleSearch {
         }
     }
 
-    private mutating func note(_ last: Visit, _ visits: [Visit], _ anomaly: DependencyCycle.Anomaly) {
+    private mutating func recordCycle(_ last: Visit, _ visits: [Visit], _ anomaly: DependencyCycle.Anomaly) {
         var edges: [DependencyGraph.Edge] = []
         var visit = last
         while visit.edge >= 0 {

@@ -60,7 +60,7 @@ struct DependencyGraph {
         edges = grouped
     }
 
-    func edgePlaces(from node: Int) -> Range<Int> { Int(starts[node])..<Int(starts[node + 1]) }
+    func edgeIndexes(from node: Int) -> Range<Int> { Int(starts[node])..<Int(starts[node + 1]) }
 
     /// Computes the strongly connected components (Tarjan 1972). A node that is on no cycle forms its own component.
     /// - Returns: the component number of each node, and the nodes of each component that has more than one.

@@ -13,7 +13,7 @@ struct ListAppendGraph {
         graph = DependencyGraph(transactionCount: versions.history.calls.count)
         addProcesses()
         var wholeReaders = [[Int32]](repeating: [], count: versions.keys.count)
-        for read in versions.history.reads where read.outerCount >= 0 && versions.keys[Int(read.key)].isUsable {
+        for read in versions.history.reads where read.externalCount >= 0 && versions.keys[Int(read.key)].isUsable {
             if add(read) { wholeReaders[Int(read.key)].append(read.transaction) }
         }
         for (number, key) in versions.keys.enumerated() where key.isUsable {
@@ -39,7 +39,7 @@ struct ListAppendGraph {
     /// - Returns: whether the read observed the key's whole known version order.
     private mutating func add(_ read: ListAppendHistory.Read) -> Bool {
         let order = versions.keys[Int(read.key)].order
-        let count = Int(read.outerCount)
+        let count = Int(read.externalCount)
         if count > 0, order[count - 1] >= 0 {
             graph.add(writer(order[count - 1]), read.transaction, .writeRead, append: order[count - 1])
         }

@@ -20,7 +20,7 @@ struct ListAppendHistory {
         var transaction: Int32
         var key: Int32
         /// The index of the append among the micro-operations of its transaction.
-        var place: Int32
+        var position: Int32
         /// The number of earlier appends to the same key in its transaction.
         var ordinal: Int32
         /// Whether this is its transaction's last append to the key.
@@ -32,10 +32,10 @@ struct ListAppendHistory {
         var transaction: Int32
         var key: Int32
         /// The index of the read among the micro-operations of its transaction.
-        var place: Int32
+        var position: Int32
         /// The length of the list before the transaction's own appends. It is -1 if the transaction read the key
         /// earlier or the read is inconsistent.
-        var outerCount: Int32
+        var externalCount: Int32
         var list: [JSONValue]
     }
     private struct Element: Hashable {
@@ -76,11 +76,11 @@ struct ListAppendHistory {
         appendNumbers[Element(key: key, value: value)].map(Int.init)
     }
     func value(of append: Append) -> JSONValue {
-        calls[Int(append.transaction)].input.arrayValue?[Int(append.place)].arrayValue?[2] ?? .null
+        calls[Int(append.transaction)].input.arrayValue?[Int(append.position)].arrayValue?[2] ?? .null
     }
 
     /// Discards a read's evidence about the list before its transaction, so that it produces no dependency edges.
-    mutating func forget(_ read: Int) { reads[read].outerCount = -1 }
+    mutating func discardRead(_ read: Int) { reads[read].externalCount = -1 }
 
     // MARK: reading
 
@@ -103,12 +103,12 @@ struct ListAppendHistory {
             }
             let key = keyNumber(parts[1])
             if name == "append" {
-                append(parts[2], key, transaction, place: Int32(position), from: firstAppend)
+                append(parts[2], key, transaction, position: Int32(position), from: firstAppend)
             } else if name != "r" {
                 isReadable = false
             } else if hasOutputs {
                 if let list = ListAppendHistory.list(in: outputs[position]) {
-                    read(list, key, transaction, place: Int32(position), firstAppend, firstRead)
+                    read(list, key, transaction, position: Int32(position), firstAppend, firstRead)
                 } else {
                     isReadable = false
                 }
@@ -136,7 +136,7 @@ struct ListAppendHistory {
     }
 
     private mutating func append(
-        _ value: JSONValue, _ key: Int32, _ transaction: Int32, place: Int32, from firstAppend: Int
+        _ value: JSONValue, _ key: Int32, _ transaction: Int32, position: Int32, from firstAppend: Int
     ) {
         let number = appends.count
         var ordinal: Int32 = 0
@@ -144,7 +144,7 @@ struct ListAppendHistory {
             appends[last].isLast = false
             ordinal = appends[last].ordinal + 1
         }
-        appends.append(Append(transaction: transaction, key: key, place: place, ordinal: ordinal))
+        appends.append(Append(transaction: transaction, key: key, position: position, ordinal: ordinal))
         if let first = appendNumbers.updateValue(Int32(number), forKey: Element(key: key, value: value)) {
             repeated = repeated ?? (Int(appends[Int(first)].transaction), Int(transaction))
         }
@@ -152,11 +152,11 @@ struct ListAppendHistory {
 
     /// Records a read and checks it against the earlier reads and appends of its transaction.
     private mutating func read(
-        _ list: [JSONValue], _ key: Int32, _ transaction: Int32, place: Int32, _ firstAppend: Int, _ firstRead: Int
+        _ list: [JSONValue], _ key: Int32, _ transaction: Int32, position: Int32, _ firstAppend: Int, _ firstRead: Int
     ) {
         let earlier = reads[firstRead...].lastIndex { $0.key == key }
-        let since = earlier.map { reads[$0].place } ?? -1
-        let own = appends[firstAppend...].filter { $0.key == key && $0.place > since }
+        let since = earlier.map { reads[$0].position } ?? -1
+        let own = appends[firstAppend...].filter { $0.key == key && $0.position > since }
         let before = list.count - own.count
         var isConsistent = before >= 0
         if isConsistent {
@@ -170,7 +170,7 @@ struct ListAppendHistory {
         if !isConsistent { contradictory.append(reads.count) }
         reads.append(
             Read(
-                transaction: transaction, key: key, place: place,
-                outerCount: earlier == nil && isConsistent ? Int32(before) : -1, list: list))
+                transaction: transaction, key: key, position: position,
+                externalCount: earlier == nil && isConsistent ? Int32(before) : -1, list: list))
     }
 }

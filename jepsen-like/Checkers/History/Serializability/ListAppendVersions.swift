@@ -23,14 +23,14 @@ struct ListAppendVersions {
     /// The number of acknowledged appends that no read observed.
     private(set) var unseenCount = 0
 
-    init(_ history: ListAppendHistory, _ result: inout Judgement) {
+    init(_ history: ListAppendHistory, _ result: inout CheckResult) {
         self.history = history
         keys = Array(repeating: Key(), count: history.keys.count)
         isCommitted = history.transactions.map { $0.outcome == .ok }
         for number in history.contradictory {
             let read = history.reads[number]
-            result.violated(
-                "internal: \(words(read)) contradicts earlier operations of its own transaction\n    \(call(read))",
+            result.addViolation(
+                "internal: \(describe(read)) contradicts earlier operations of its own transaction\n    \(call(read))",
                 events: events(read.transaction))
         }
         findLongestReads()
@@ -51,7 +51,7 @@ struct ListAppendVersions {
         }
     }
 
-    private mutating func order(_ key: Int, _ result: inout Judgement) {
+    private mutating func order(_ key: Int, _ result: inout CheckResult) {
         let read = history.reads[Int(keys[key].longestRead)]
         var order: [Int32] = []
         order.reserveCapacity(read.list.count)
@@ -74,38 +74,38 @@ struct ListAppendVersions {
             order.append(Int32(number))
         }
         keys[key].order = order
-        if keys[key].isUsable { checkUnity(key, &result) }
+        if keys[key].isUsable { checkContiguity(key, &result) }
     }
 
     private func reportDuplicate(
-        _ value: JSONValue, in read: ListAppendHistory.Read, _ result: inout Judgement
+        _ value: JSONValue, in read: ListAppendHistory.Read, _ result: inout CheckResult
     ) {
-        result.violated(
-            "duplicate: \(words(read)) has \(value.text) twice, which was appended once\n    \(call(read))",
+        result.addViolation(
+            "duplicate: \(describe(read)) has \(value.text) twice, which was appended once\n    \(call(read))",
             events: events(read.transaction))
     }
 
     /// Reports a value that was never appended (a phantom) or whose transaction failed (G1a).
     private func isImpossible(
-        _ value: JSONValue, _ number: Int?, in read: ListAppendHistory.Read, _ result: inout Judgement
+        _ value: JSONValue, _ number: Int?, in read: ListAppendHistory.Read, _ result: inout CheckResult
     ) -> Bool {
         guard let number else {
-            result.violated(
-                "phantom: \(words(read)) has \(value.text), which was never appended\n    \(call(read))",
+            result.addViolation(
+                "phantom: \(describe(read)) has \(value.text), which was never appended\n    \(call(read))",
                 events: events(read.transaction))
             return true
         }
         let append = history.appends[number]
         guard history.transactions[Int(append.transaction)].outcome == .fail else { return false }
-        result.violated(
-            "G1a, aborted read: \(words(read)) has \(value.text), whose transaction failed\n    \(call(read))"
+        result.addViolation(
+            "G1a, aborted read: \(describe(read)) has \(value.text), whose transaction failed\n    \(call(read))"
                 + "\n    \(call(append))",
             events: events(read.transaction) + events(append.transaction))
         return true
     }
 
     /// Checks that the appends of one transaction to one key are contiguous and in order.
-    private func checkUnity(_ key: Int, _ result: inout Judgement) {
+    private func checkContiguity(_ key: Int, _ result: inout CheckResult) {
         var before: ListAppendHistory.Append?
         for number in keys[key].order {
             guard number >= 0 else {
@@ -118,7 +118,7 @@ struct ListAppendVersions {
                 before.map { $0.transaction == append.transaction && $0.ordinal + 1 == append.ordinal } ?? false
             if follows || append.ordinal == 0 && before?.isLast != false { continue }
             let culprit = append.ordinal > 0 ? append : before ?? append
-            result.violated(
+            result.addViolation(
                 """
                 G0, dirty write: the appends of one transaction to key \(history.keys[key].text) are not contiguous at \
                 \(history.value(of: append).text)\n    \(call(culprit))
@@ -142,7 +142,7 @@ struct ListAppendVersions {
         return nil
     }
 
-    private mutating func compare(_ number: Int, _ result: inout Judgement) {
+    private mutating func compare(_ number: Int, _ result: inout CheckResult) {
         let read = history.reads[number]
         let longest = history.reads[Int(keys[Int(read.key)].longestRead)]
         if let index = firstDifference(read.list, longest.list) {
@@ -150,31 +150,31 @@ struct ListAppendVersions {
             if read.list[..<index].contains(value) {
                 reportDuplicate(value, in: read, &result)
             } else if !isImpossible(value, history.append(of: value, to: read.key), in: read, &result) {
-                result.violated(
+                result.addViolation(
                     """
-                    incompatible order: \(words(read)) is not a prefix of another read; they diverge at \
+                    incompatible order: \(describe(read)) is not a prefix of another read; they diverge at \
                     \(value.text)\n    \(call(read))\n    \(call(longest))
                     """,
                     events: events(read.transaction) + events(longest.transaction))
             }
             // A read that contradicts the version order must not produce dependency edges.
-            history.forget(number)
+            history.discardRead(number)
             return
         }
         // Reads are in invocation order, so this is the latest one so far.
         keys[Int(read.key)].lastRead = Int32(number)
-        guard read.outerCount > 0 else { return }
-        let last = keys[Int(read.key)].order[Int(read.outerCount) - 1]
+        guard read.externalCount > 0 else { return }
+        let last = keys[Int(read.key)].order[Int(read.externalCount) - 1]
         guard last >= 0, !history.appends[Int(last)].isLast else { return }
         let append = history.appends[Int(last)]
         guard append.transaction != read.transaction else { return }
-        result.violated(
-            "G1b, intermediate read: \(words(read)) ends with \(history.value(of: append).text), after which the same "
+        result.addViolation(
+            "G1b, intermediate read: \(describe(read)) ends with \(history.value(of: append).text), after which the same "
                 + "transaction appended more\n    \(call(read))\n    \(call(append))",
             events: events(read.transaction) + events(append.transaction))
     }
 
-    private mutating func findUnseen(_ result: inout Judgement) {
+    private mutating func findUnseen(_ result: inout CheckResult) {
         for (number, append) in history.appends.enumerated()
         where append.version < 0 && isCommitted[Int(append.transaction)] {
             keys[Int(append.key)].unseen.append(Int32(number))
@@ -184,7 +184,7 @@ struct ListAppendVersions {
             guard last >= 0, history.transactions[Int(history.reads[Int(last)].transaction)].invoked > writer.completed
             else { continue }
             let read = history.reads[Int(last)]
-            result.violated(
+            result.addViolation(
                 "lost append: \(history.value(of: append).text) was appended to key "
                     + "\(history.keys[Int(append.key)].text) and acknowledged, but a later read does not have it"
                     + "\n    \(call(append))\n    \(call(read))",
@@ -194,7 +194,7 @@ struct ListAppendVersions {
 
     // MARK: explanations
 
-    private func words(_ read: ListAppendHistory.Read) -> String {
+    private func describe(_ read: ListAppendHistory.Read) -> String {
         "a read of key \(history.keys[Int(read.key)].text)"
     }
     private func call(_ read: ListAppendHistory.Read) -> String { history.calls[Int(read.transaction)].description }
@@ -202,6 +202,6 @@ struct ListAppendVersions {
         history.calls[Int(append.transaction)].description
     }
     private func events(_ transaction: Int32) -> [Int] {
-        history.calls[Int(transaction)].places
+        history.calls[Int(transaction)].eventPositions
     }
 }

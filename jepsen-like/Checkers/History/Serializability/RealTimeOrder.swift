@@ -20,7 +20,7 @@ enum RealTimeOrder {
             open.append(Int32(start))
             while let node = open.popLast() {
                 if Int(node) < transactions.count, transactions[Int(node)].completed < invoked { isContradicted = true }
-                for index in graph.edgePlaces(from: Int(node)) {
+                for index in graph.edgeIndexes(from: Int(node)) {
                     let next = Int(graph.edges[index].to)
                     if isMarked[next] { continue }
                     isMarked[next] = true

@@ -13,8 +13,8 @@ public struct PromiseRun {
     private static let agents = ["ada", "bob", "cyd"]
 
     private let level: UInt16
-    private var world: PromiseWorld
-    private var judge = PromiseJudge()
+    private var clocks: SkewedClocks
+    private var checker = PromiseChecker()
     private let machine: MemoryMachine
     private var index: UInt64 = 0
     private var pending: [String] = []
@@ -22,8 +22,8 @@ public struct PromiseRun {
 
     public init(seed: UInt64, level: UInt16 = FeatureLevel.max) throws {
         self.level = level
-        world = PromiseWorld(seed: seed)
-        machine = try MemoryStoreHome(disk: MemoryDisk(), seed: seed).openStore()
+        clocks = SkewedClocks(seed: seed)
+        machine = try MemoryStoreHost(disk: MemoryDisk(), seed: seed).openStore()
     }
 
     /// Runs `steps` random actions. Returns each violated guarantee with a description of its first violation.
@@ -38,10 +38,10 @@ public struct PromiseRun {
         ])
         try prepare()
         for _ in 0..<steps {
-            world.step()
+            clocks.step()
             try act()
         }
-        return judge.findings
+        return checker.findings
     }
 
     // MARK: Actions
@@ -53,56 +53,56 @@ public struct PromiseRun {
                 position: LogPosition(index: LogIndex(index), term: Term(1)), kind: .command,
                 command: CommandCodec.encode(envelope))
         ])
-        try judge.look(
-            at: envelope, outcome: outcome.first ?? [], truth: world.truth, canTellTime: world.canTellTime,
+        try checker.check(
+            envelope, outcome: outcome.first ?? [], trueTime: clocks.trueTime, canTellTime: clocks.canTellTime,
             store: machine.store)
     }
 
     private mutating func commit(_ command: Command, node: Int, key: String? = nil) throws {
         let envelope = CommandEnvelope(
-            timeNanoseconds: world.clock(of: node),
+            timeNanoseconds: clocks.clock(of: node),
             idempotency: key.map { Idempotency(key: $0, requestDigest: [UInt8](repeating: 7, count: 32)) },
-            command: command, caller: level >= FeatureLevel.rules ? "ada" : nil)
+            command: command, caller: level >= FeatureLevel.policyEnforcement ? "ada" : nil)
         if key != nil { keyed = keyed.suffix(5) + [envelope] }
         try commit(envelope)
     }
 
     private mutating func prepare() throws {
-        try tellTime()
+        try runClockRound()
         for agent in Self.agents {
             try commit(
                 .registerAgent(
                     AgentCommand(
-                        agentID: agent, agentType: "human", capabilities: [], id: "agent-\(agent)", at: text(0))),
+                        agentID: agent, agentType: "human", capabilities: [], id: "agent-\(agent)", at: timestamp(0))),
                 node: 0)
         }
         for namespace in Self.namespaces.dropFirst() {
             // The memory that holds the policy has the default TTL.
-            try commit(.store(rules(namespace, node: 0)), node: 0)
+            try commit(.store(policyMemory(namespace, node: 0)), node: 0)
             try setPolicy(namespace)
         }
     }
 
     private mutating func act() throws {
-        let node = world.random.next(below: 3)
-        switch world.random.next(below: 24) {
+        let node = clocks.random.next(below: 3)
+        switch clocks.random.next(below: 24) {
         case 0..<4: try commit(.governed(governed(.store(store(in: "open", node)), node)), node: node)
         case 4: try commit(.storeBatch([store(in: namespace(), node), store(in: "open", node)]), node: node)
         case 5..<8: try recall(node)
-        case 8..<10: try tellTime()
+        case 8..<10: try runClockRound()
         case 10, 11:
-            try commit(.collect(CollectCommand(at: text(node), archives: true, countMax: 500)), node: node)
-        case 12, 13: try ask(.store(store(in: world.random.pick(["approved", "voted"]), node)), node)
-        case 14: try askForDeletion(node)
+            try commit(.collect(CollectCommand(at: timestamp(node), archives: true, countMax: 500)), node: node)
+        case 12, 13: try requestApproval(.store(store(in: clocks.random.pick(["approved", "voted"]), node)), node)
+        case 14: try requestDeletion(node)
         case 15..<18: try decide(node)
-        case 18: try setPolicy(world.random.pick(["approved", "strict", "voted", "voted"]))
+        case 18: try setPolicy(clocks.random.pick(["approved", "strict", "voted", "voted"]))
         case 19: try importRow(node)
-        case 20: try commit(.governed(governed(.store(rules(namespace(), node: node)), node)), node: node)
+        case 20: try commit(.governed(governed(.store(policyMemory(namespace(), node: node)), node)), node: node)
         case 21:
             try commit(
                 .forget(
                     ForgetCommand(
-                        namespace: namespace(), tier: .mid, pattern: nil, archives: true, at: text(node))),
+                        namespace: namespace(), tier: .mid, pattern: nil, archives: true, at: timestamp(node))),
                 node: node)
         case 22:
             try commit(
@@ -114,20 +114,21 @@ public struct PromiseRun {
 
     /// Requests a deletion that needs approval, and usually updates or moves the memory before the decision. An
     /// unchanged memory would reveal no bug.
-    private mutating func askForDeletion(_ node: Int) throws {
-        guard let memory = try some(in: "approved") else { return }
+    private mutating func requestDeletion(_ node: Int) throws {
+        guard let memory = try randomMemory(in: "approved") else { return }
         for namespace in ["approved", "strict"] { try setPolicy(namespace) }
-        let isConditional = world.random.next(below: 2) == 0
-        try ask(.delete(DeleteCommand(id: memory.id, expectedVersion: isConditional ? memory.version : nil)), node)
-        switch world.random.next(below: 3) {
+        let isConditional = clocks.random.next(below: 2) == 0
+        try requestApproval(
+            .delete(DeleteCommand(id: memory.id, expectedVersion: isConditional ? memory.version : nil)), node)
+        switch clocks.random.next(below: 3) {
         case 0: return
-        case 1: try commit(.update(UpdateCommand(id: memory.id, content: "newer", at: text(node))), node: node)
-        default: try commit(.update(UpdateCommand(id: memory.id, namespace: "strict", at: text(node))), node: node)
+        case 1: try commit(.update(UpdateCommand(id: memory.id, content: "newer", at: timestamp(node))), node: node)
+        default: try commit(.update(UpdateCommand(id: memory.id, namespace: "strict", at: timestamp(node))), node: node)
         }
         try decide(node)
     }
 
-    private mutating func ask(_ action: GovernedCommand.Action, _ node: Int) throws {
+    private mutating func requestApproval(_ action: GovernedCommand.Action, _ node: Int) throws {
         var request = governed(action, node)
         // Agents cannot approve their own requests, and all three registered agents must be able to vote.
         request.caller = "dan"
@@ -137,22 +138,23 @@ public struct PromiseRun {
 
     private mutating func decide(_ node: Int) throws {
         guard !pending.isEmpty else { return }
-        let id = world.random.next(below: 2) == 0 ? world.random.pick(pending) : pending[pending.count - 1]
+        let id = clocks.random.next(below: 2) == 0 ? clocks.random.pick(pending) : pending[pending.count - 1]
         try commit(
             .decide(
                 DecideCommand(
-                    pendingID: id, isApproval: true, caller: world.random.pick(Self.agents), freshID: "made-\(index)",
-                    at: text(node))),
+                    pendingID: id, isApproval: true, caller: clocks.random.pick(Self.agents), freshID: "made-\(index)",
+                    at: timestamp(node))),
             node: node)
     }
 
     private mutating func recall(_ node: Int) throws {
-        guard let memory = try some(in: nil) else { return }
-        for _ in 0..<(1 + world.random.next(below: 5)) {
+        guard let memory = try randomMemory(in: nil) else { return }
+        for _ in 0..<(1 + clocks.random.next(below: 5)) {
             try commit(
                 .touch(
                     TouchCommand(
-                        ids: [memory.id], at: text(node), atNanoseconds: world.clock(of: node), shortStepSeconds: 3_600,
+                        ids: [memory.id], at: timestamp(node), atNanoseconds: clocks.clock(of: node),
+                        shortStepSeconds: 3_600,
                         midStepSeconds: 86_400)),
                 node: node)
         }
@@ -160,69 +162,69 @@ public struct PromiseRun {
 
     private mutating func importRow(_ node: Int) throws {
         var command = store(in: "open", node)
-        if let old = try some(in: "open") { command.title = old.title }
+        if let old = try randomMemory(in: "open") { command.title = old.title }
         command.expiresAt = nil
         let memory = Memory(
             id: command.id, tier: command.tier, namespace: command.namespace, title: command.title,
             content: command.content, tags: [], priority: 5, confidence: 1, source: "import", accessCount: 0,
             createdAt: command.at, updatedAt: command.at, lastAccessedAt: nil, expiresAt: nil, metadata: "{}",
             version: 0)
-        let rows = ImportCommand(memories: [ImportedMemory(memory)], links: [], at: real())
-        let keepsAll = level >= FeatureLevel.changes
+        let rows = ImportCommand(memories: [ImportedMemory(memory)], links: [], at: trueTimestamp())
+        let keepsAll = level >= FeatureLevel.changeStream
         try commit(keepsAll ? .mergeRows(MergeRowsCommand(rows: rows, rule: .replace)) : .importRows(rows), node: node)
     }
 
     /// Commits a clock round with all three nodes' readings. Feature level 2 has no clock rounds.
-    private mutating func tellTime() throws {
-        guard level >= FeatureLevel.changes else { return }
-        try commit(.askTime(AskTimeCommand(voters: [1, 2, 3])), node: 0)
+    private mutating func runClockRound() throws {
+        guard level >= FeatureLevel.changeStream else { return }
+        try commit(.requestTime(RequestTimeCommand(voters: [1, 2, 3])), node: 0)
         let round = index
         for node in 0..<3 {
-            let answer = TellTimeCommand(node: UInt64(node + 1), round: round, nanoseconds: world.clock(of: node))
-            try commit(.tellTime(answer), node: node)
+            let answer = ReportTimeCommand(node: UInt64(node + 1), round: round, nanoseconds: clocks.clock(of: node))
+            try commit(.reportTime(answer), node: node)
         }
     }
 
     /// Retries an earlier request. The retry must not overwrite another agent's later write.
     private mutating func repeatRequest(_ node: Int) throws {
         guard !keyed.isEmpty else { return }
-        var envelope = world.random.pick(keyed)
-        envelope.timeNanoseconds = world.clock(of: node)
+        var envelope = clocks.random.pick(keyed)
+        envelope.timeNanoseconds = clocks.clock(of: node)
         try commit(envelope)
     }
 
     // MARK: Building commands
 
-    private func text(_ node: Int) -> String { Timestamp.text(nanoseconds: world.clock(of: node)) }
-    private func real(plusSeconds seconds: Int64 = 0) -> String {
-        Timestamp.text(nanoseconds: world.truth + seconds * 1_000_000_000)
+    private func timestamp(_ node: Int) -> String { Timestamp.text(nanoseconds: clocks.clock(of: node)) }
+    private func trueTimestamp(plusSeconds seconds: Int64 = 0) -> String {
+        Timestamp.text(nanoseconds: clocks.trueTime + seconds * 1_000_000_000)
     }
-    private mutating func namespace() -> String { world.random.pick(Self.namespaces) }
+    private mutating func namespace() -> String { clocks.random.pick(Self.namespaces) }
 
     private func governed(_ action: GovernedCommand.Action, _ node: Int) -> GovernedCommand {
-        GovernedCommand(action: action, caller: "ada", pendingID: "pending-\(index)", at: text(node))
+        GovernedCommand(action: action, caller: "ada", pendingID: "pending-\(index)", at: timestamp(node))
     }
 
     /// Builds a store command. Its expiry is either absolute and based on the true time, or a TTL added to the node's
     /// clock.
     private mutating func store(in namespace: String, _ node: Int) -> StoreCommand {
-        let ttlSeconds = Int64(3_600 * (3 + world.random.next(below: 400)))
+        let ttlSeconds = Int64(3_600 * (3 + clocks.random.next(below: 400)))
         let waits = namespace != "open"
         return StoreCommand(
-            id: "memory-\(index)-\(world.random.next(below: 1_000))", tier: world.random.pick([.short, .mid]),
-            namespace: namespace, title: "title \(world.random.next(below: 8))", content: "content \(index)", tags: [],
-            priority: 5, confidence: 1, source: "api", at: text(node),
+            id: "memory-\(index)-\(clocks.random.next(below: 1_000))", tier: clocks.random.pick([.short, .mid]),
+            namespace: namespace, title: "title \(clocks.random.next(below: 8))", content: "content \(index)", tags: [],
+            priority: 5, confidence: 1, source: "api", at: timestamp(node),
             expiresAt: waits
-                ? Timestamp.text(nanoseconds: world.clock(of: node) + ttlSeconds * 1_000_000_000)
-                : real(plusSeconds: ttlSeconds),
+                ? Timestamp.text(nanoseconds: clocks.clock(of: node) + ttlSeconds * 1_000_000_000)
+                : trueTimestamp(plusSeconds: ttlSeconds),
             metadata: #"{"agent_id":"ada"}"#)
     }
 
-    private func rules(_ namespace: String, node: Int) -> StoreCommand {
+    private func policyMemory(_ namespace: String, node: Int) -> StoreCommand {
         StoreCommand(
             id: "rules-\(namespace)-\(index)", tier: .mid, namespace: "rules", title: "rules of \(namespace)",
-            content: "said at \(index)", tags: [], priority: 5, confidence: 1, source: "api", at: text(node),
-            expiresAt: real(plusSeconds: 604_800), metadata: #"{"agent_id":"ada"}"#)
+            content: "said at \(index)", tags: [], priority: 5, confidence: 1, source: "api", at: timestamp(node),
+            expiresAt: trueTimestamp(plusSeconds: 604_800), metadata: #"{"agent_id":"ada"}"#)
     }
 
     private mutating func setPolicy(_ namespace: String) throws {
@@ -235,22 +237,22 @@ public struct PromiseRun {
             "approved": #"{"approver":"human","delete":"approve","promote":"any","write":"approve"}"#,
             "strict": #"{"approver":{"agent":"cyd"},"delete":"approve","promote":"any","write":"any"}"#,
         ]
-        let votes = 1 + world.random.next(below: 3)
+        let votes = 1 + clocks.random.next(below: 3)
         try commit(
             .setStandard(
                 StandardCommand(
                     namespace: namespace, memoryID: memory?.id, placeholderID: "standard-\(index)", parent: nil,
                     policy: policies[namespace]
                         ?? #"{"approver":{"consensus":\#(votes)},"delete":"any","promote":"any","write":"approve"}"#,
-                    at: text(0))),
+                    at: timestamp(0))),
             node: 0)
     }
 
-    private mutating func some(in namespace: String?) throws -> Memory? {
+    private mutating func randomMemory(in namespace: String?) throws -> Memory? {
         let found = try machine.store.read { reader throws(StoreError) in
             try reader.memories(afterRow: 0, limit: StoreReader.limitMax).map(\.memory)
         }
         .filter { memory in namespace.map { $0 == memory.namespace } ?? Self.namespaces.contains(memory.namespace) }
-        return found.isEmpty ? nil : world.random.pick(found)
+        return found.isEmpty ? nil : clocks.random.pick(found)
     }
 }

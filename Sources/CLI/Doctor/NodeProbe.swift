@@ -1,0 +1,55 @@
+import Client
+import Foundation
+
+/// The result of requesting the status and the time from one endpoint.
+struct NodeProbe: Sendable {
+    var endpoint: Endpoint
+    var status: Result<NodeReport, ClientError>
+    /// A lower bound on how many seconds the node's clock is ahead of this machine's. Negative if it is behind.
+    var clockLeadSeconds: Int?
+
+    var report: NodeReport? { if case .success(let report) = status { report } else { nil } }
+
+    /// Probes all endpoints concurrently, so that their timeouts overlap. The results are in endpoint order.
+    static func all(_ client: MemoryClient) async -> [NodeProbe] {
+        let tasks = client.endpoints.indices.map { index in Task { await probe(index, client) } }
+        var probes: [NodeProbe] = []
+        for task in tasks { probes.append(await task.value) }
+        return probes
+    }
+
+    private static func probe(_ index: Int, _ client: MemoryClient) async -> NodeProbe {
+        let endpoint = client.endpoints[index]
+        let timeout = client.options.attemptTimeoutMilliseconds
+        do throws(ClientError) {
+            let report = try await client.status(of: index, timeoutMilliseconds: timeout)
+            let before = time(nil)
+            let health = try await client.sendOnce(ClientRequest(method: "GET", target: "/api/v1/health"), to: index)
+            let lead = health.response.header("date").flatMap(seconds).map { there in
+                // The node generated its response at some time between the two local clock readings.
+                there - min(max(there, before), time(nil))
+            }
+            return NodeProbe(endpoint: endpoint, status: .success(report), clockLeadSeconds: lead)
+        } catch {
+            return NodeProbe(endpoint: endpoint, status: .failure(error))
+        }
+    }
+
+    /// Parses an HTTP date such as `Sun, 06 Nov 1994 08:49:37 GMT` (RFC 9110 §5.6.7) into Unix seconds.
+    static func seconds(_ date: String) -> Int? {
+        let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
+        let words = date.split { $0 == " " || $0 == ":" }
+        let numbers = words.compactMap { UInt16($0).map(Int32.init) }
+        guard words.count == 8, numbers.count == 5, let month = months.firstIndex(of: String(words[2])) else {
+            return nil
+        }
+        var parts = tm()
+        parts.tm_mday = numbers[0]
+        parts.tm_mon = Int32(month)
+        parts.tm_year = numbers[1] - 1_900
+        parts.tm_hour = numbers[2]
+        parts.tm_min = numbers[3]
+        parts.tm_sec = numbers[4]
+        return timegm(&parts)
+    }
+}

@@ -1,0 +1,166 @@
+import ClusterTools
+import JSON
+import Posix
+
+/// Edits the MCP server list in a JSON file. The file may contain comments and trailing commas, which editors allow.
+struct JSONConfigEditor {
+    private struct Token {
+        var first: Unicode.Scalar
+        var range: Range<Int>
+    }
+
+    private let bytes: [UInt8]
+    private let section: String
+    private let lineEnd: String
+    private var tokens: [Token] = []
+
+    /// - Parameter section: The member of the top-level object that holds the servers.
+    init(_ bytes: [UInt8], section: String, lineEnd: String) {
+        self.bytes = bytes
+        self.section = section
+        self.lineEnd = lineEnd
+        var start = 0
+        while start < bytes.count {
+            let (end, isToken) = scan(at: start)
+            if isToken { tokens.append(Token(first: Unicode.Scalar(bytes[start]), range: start..<end)) }
+            start = end
+        }
+    }
+
+    func setting(_ entry: ServerEntry?) throws(ToolError) -> [UInt8] {
+        guard !tokens.isEmpty else {
+            let object = (bytes.isEmpty ? "" : lineEnd) + "{}" + lineEnd
+            return entry == nil
+                ? bytes : try Self(bytes + object.utf8, section: section, lineEnd: lineEnd).setting(entry)
+        }
+        try check()
+        guard let servers = member(section, ofObjectAt: 0)?.value.lowerBound else {
+            let widened = inserting("\"\(section)\": {}", intoObjectAt: 0, depth: 1)
+            return entry == nil ? bytes : try Self(widened, section: section, lineEnd: lineEnd).setting(entry)
+        }
+        guard tokens[servers].first == "{" else { throw ToolError("`\(section)` is not an object") }
+        guard let (key, value) = member(ServerEntry.name, ofObjectAt: servers) else {
+            return entry.map { inserting("\"\(ServerEntry.name)\": \($0.json)", intoObjectAt: servers, depth: 2) }
+                ?? bytes
+        }
+        guard let entry else { return removing(key...value.upperBound) }
+        guard tokens[value.lowerBound].first == "{", member("url", ofObjectAt: value.lowerBound) == nil else {
+            return putting(entry.json, at: [section, ServerEntry.name])
+        }
+        // Update only Mneme's own fields. Clients and users add other settings to the entry, such as disabled tools.
+        let settings =
+            entry.settings.map { ([$0.key], $0.value) } + entry.variables.map { (["env", $0.key], $0.value) }
+        return settings.reduce(bytes) { edited, setting in
+            Self(edited, section: section, lineEnd: lineEnd).putting(
+                setting.1, at: [section, ServerEntry.name] + setting.0)
+        }
+    }
+
+    /// Sets the value at a key path, creating intermediate objects as needed.
+    private func putting(_ text: String, at path: [String], opening: Int = 0, depth: Int = 1) -> [UInt8] {
+        let name = path[0]
+        let rest = Array(path.dropFirst())
+        let nested = rest.reversed().reduce(text) { "{\"\($1)\": \($0)}" }
+        guard let value = member(name, ofObjectAt: opening)?.value else {
+            return inserting("\"\(name)\": \(nested)", intoObjectAt: opening, depth: depth)
+        }
+        if !rest.isEmpty, tokens[value.lowerBound].first == "{" {
+            return putting(text, at: rest, opening: value.lowerBound, depth: depth + 1)
+        }
+        var edited = bytes
+        edited.replaceSubrange(span(value), with: nested.utf8)
+        return edited
+    }
+
+    /// Scans the string, comment, whitespace byte or other single byte at `start`, and returns where it ends.
+    private func scan(at start: Int) -> (end: Int, isToken: Bool) {
+        let rest = bytes[start...]
+        if Self.isWhitespace(bytes[start]) { return (start + 1, false) }
+        if rest.starts(with: "//".utf8) { return (rest.firstIndex(of: 0x0a) ?? bytes.count, false) }
+        if rest.starts(with: "/*".utf8), let end = rest.dropFirst(2).firstRange(of: "*/".utf8) {
+            return (end.upperBound, false)
+        }
+        guard bytes[start] == UInt8(ascii: "\"") else { return (start + 1, true) }
+        var end = start + 1
+        while end < bytes.count, bytes[end] != UInt8(ascii: "\"") { end += bytes[end] == UInt8(ascii: "\\") ? 2 : 1 }
+        return (min(end + 1, bytes.count), true)
+    }
+
+    /// Validates the file with the strict JSON parser. Comments and trailing commas are replaced by spaces, so that
+    /// error positions stay correct.
+    private func check() throws(ToolError) {
+        var plain: [UInt8] = bytes.map { $0 == 0x0a ? $0 : 0x20 }
+        for (position, token) in tokens.enumerated() {
+            let isTrailing =
+                token.first == "," && position > 0 && position + 1 < tokens.count
+                && ["}", "]"].contains(tokens[position + 1].first) && !["{", "["].contains(tokens[position - 1].first)
+            guard !isTrailing else { continue }
+            for index in token.range {
+                // Neutralize `\u` escapes. JavaScript writes a lone surrogate when it truncates text, which must not
+                // fail the check.
+                let isEscape =
+                    token.first == "\"" && bytes[index] == UInt8(ascii: "u") && bytes[index - 1] == UInt8(ascii: "\\")
+                plain[index] = isEscape ? UInt8(ascii: "n") : bytes[index]
+            }
+        }
+        do { _ = try JSONValue.parse(plain) } catch { throw ToolError("it is not valid JSON: \(error)") }
+        guard tokens[0].first == "{" else { throw ToolError("its top-level value is not a JSON object") }
+    }
+
+    /// Returns the token indexes of a member's key and value.
+    private func member(_ name: String, ofObjectAt opening: Int) -> (key: Int, value: ClosedRange<Int>)? {
+        var key = opening + 1
+        var depth = 0
+        for index in key..<tokens.count {
+            let first = tokens[index].first
+            if depth == 0, first == "," || first == "}" {
+                if bytes[tokens[key].range].elementsEqual("\"\(name)\"".utf8) { return (key, key + 2...index - 1) }
+                if first == "}" { break }
+                key = index + 1
+            }
+            depth += first == "{" || first == "[" ? 1 : first == "}" || first == "]" ? -1 : 0
+        }
+        return nil
+    }
+
+    /// Inserts the member first in the object, so that no existing line needs a new comma.
+    private func inserting(_ member: String, intoObjectAt opening: Int, depth: Int) -> [UInt8] {
+        let offset = tokens[opening].range.upperBound
+        let next = tokens[opening + 1]
+        var text = lineEnd + String(repeating: "  ", count: depth) + member
+        if next.first != "}" {
+            text += ","
+        } else if next.range.lowerBound == offset {
+            text += lineEnd + String(repeating: "  ", count: depth - 1)
+        }
+        return Array(bytes[..<offset]) + text.utf8 + bytes[offset...]
+    }
+
+    private func removing(_ member: ClosedRange<Int>) -> [UInt8] {
+        let before = tokens[member.lowerBound - 1]
+        let after = tokens[member.upperBound + 1]
+        var edited = bytes
+        var removed = span(member)
+        // Remove the preceding whitespace only if it has no comment, because a comment needs its line ending.
+        if bytes[before.range.upperBound..<removed.lowerBound].allSatisfy(Self.isWhitespace) {
+            removed = before.range.upperBound..<removed.upperBound
+        }
+        if before.first == "{", after.first == "}",
+            bytes[removed.upperBound..<after.range.lowerBound].allSatisfy(Self.isWhitespace)
+        {
+            removed = removed.lowerBound..<after.range.lowerBound
+        }
+        if after.first == "," { edited.removeSubrange(after.range) }
+        edited.removeSubrange(removed)
+        if after.first != ",", before.first == "," { edited.removeSubrange(before.range) }
+        return edited
+    }
+
+    private func span(_ indexes: ClosedRange<Int>) -> Range<Int> {
+        tokens[indexes.lowerBound].range.lowerBound..<tokens[indexes.upperBound].range.upperBound
+    }
+
+    private static func isWhitespace(_ byte: UInt8) -> Bool {
+        byte == 0x20 || byte == 0x0a || byte == 0x0d || byte == 0x09
+    }
+}

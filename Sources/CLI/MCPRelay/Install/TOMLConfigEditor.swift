@@ -1,0 +1,141 @@
+import ClusterTools
+import Posix
+import TextFormats
+
+/// Edits the `mcp_servers.mneme` table in a TOML file. It parses only enough TOML to distinguish a table header from a
+/// line inside a string or an array.
+struct TOMLConfigEditor {
+    private static let path = "mcp_servers.\(ServerEntry.name)."
+
+    private let bytes: [UInt8]
+    private let lineEnd: String
+
+    init(_ bytes: [UInt8], lineEnd: String) {
+        self.bytes = bytes
+        self.lineEnd = lineEnd
+    }
+
+    func setting(_ entry: ServerEntry?) throws(ToolError) -> [UInt8] {
+        var kept = [UInt8]()
+        var table = ""
+        var start = 0
+        var offset = Int?.none
+        var existing = ExistingEntry()
+        while start < bytes.count {
+            let statement = bytes[start..<(try endOfStatement(at: start))]
+            start = statement.endIndex
+            let name = Self.name(in: statement)
+            let isHeader = statement.first { $0 != 0x20 && $0 != 0x09 } == UInt8(ascii: "[")
+            if isHeader { table = name + "." }
+            // Keep comments and blank lines, because they may belong to the next table.
+            if !name.isEmpty, table.hasPrefix(Self.path) {
+                offset = offset ?? kept.count
+                try collect(statement, in: table.dropFirst(Self.path.count), isHeader: isHeader, &existing)
+                continue
+            }
+            if !isHeader, table + name == "mcp_servers" || (table + name + ".").hasPrefix(Self.path), !name.isEmpty {
+                throw ToolError(
+                    "line \(line(at: statement.startIndex)) defines servers inline; edit that line manually")
+            }
+            kept += statement
+        }
+        guard let entry else {
+            let hasOwnGap = offset == kept.count && kept.reversed().starts(with: (lineEnd + lineEnd).utf8.reversed())
+            return hasOwnGap ? kept.dropLast(lineEnd.utf8.count) : kept
+        }
+        if offset == nil, let last = kept.last { kept += (last == 0x0a ? lineEnd : lineEnd + lineEnd).utf8 }
+        kept.insert(
+            contentsOf: lines(of: entry, over: existing).map { $0 + lineEnd }.joined().utf8, at: offset ?? kept.count)
+        return kept
+    }
+
+    /// The contents of the existing entry, which may include settings that clients or users added, such as disabled
+    /// tools.
+    private struct ExistingEntry {
+        var settings: [ArraySlice<UInt8>] = []
+        var variables: [ArraySlice<UInt8>] = []
+        var tables: [ArraySlice<UInt8>] = []
+    }
+
+    private func collect(
+        _ statement: ArraySlice<UInt8>, in table: Substring, isHeader: Bool, _ existing: inout ExistingEntry
+    ) throws(ToolError) {
+        let name = Self.name(in: statement)
+        guard table.isEmpty || table == "env." else { return existing.tables.append(statement) }
+        guard !isHeader else { return }
+        if !table.isEmpty { return existing.variables.append(statement) }
+        if name.hasPrefix("env.") {
+            return existing.variables.append(statement.drop { $0 != UInt8(ascii: ".") }.dropFirst())
+        }
+        guard name == "env" else { return existing.settings.append(statement) }
+        var offset = statement.startIndex
+        var start = Int?.none
+        while offset < statement.endIndex {
+            switch Unicode.Scalar(bytes[offset]) {
+            case "\"", "'": offset = try endOfString(at: offset) - 1
+            case "#": offset = statement[offset...].firstIndex(of: 0x0a) ?? statement.endIndex
+            case "{", ",", "}":
+                if let start { existing.variables.append(bytes[start..<offset]) }
+                start = offset + 1
+            default: break
+            }
+            offset += 1
+        }
+    }
+
+    private func lines(of entry: ServerEntry, over existing: ExistingEntry) -> [String] {
+        // Discard the settings of an entry with a URL, because they do not apply to a server that is started as a
+        // command.
+        let existing = existing.settings.contains { Self.name(in: $0) == "url" } ? ExistingEntry() : existing
+        func merged(_ own: [ServerEntry.Setting], _ others: [ArraySlice<UInt8>]) -> [String] {
+            let rest = others.filter { !own.map(\.key).contains(Self.name(in: $0)) }
+            let texts = rest.map { WrittenText.trimmed(String(decoding: $0, as: UTF8.self)) }
+            return own.map { "\($0.key) = \($0.value)" } + texts.filter { !$0.isEmpty }
+        }
+        var lines = ["[\(Self.path.dropLast())]"] + merged(entry.settings, existing.settings)
+        let variables = merged(entry.variables, existing.variables)
+        if !variables.isEmpty { lines += ["[\(Self.path)env]"] + variables }
+        return lines + merged([], existing.tables)
+    }
+
+    /// Returns the key or table name of a statement, or an empty string for a comment.
+    private static func name(in statement: ArraySlice<UInt8>) -> String {
+        let head = statement.prefix { !"=#".utf8.contains($0) }
+        return String(decoding: head.filter { !" \t\r\n\"'[]".utf8.contains($0) }, as: UTF8.self)
+    }
+
+    /// Returns the offset after the first line ending that is outside any string, array or inline table.
+    private func endOfStatement(at start: Int) throws(ToolError) -> Int {
+        var offset = start
+        var depth = 0
+        while offset < bytes.count {
+            switch Unicode.Scalar(bytes[offset]) {
+            case "\n" where depth == 0: return offset + 1
+            case "#": offset = (bytes[offset...].firstIndex(of: 0x0a) ?? bytes.count) - 1
+            case "\"", "'": offset = try endOfString(at: offset) - 1
+            case "[", "{": depth += 1
+            case "]", "}": depth -= 1
+            default: break
+            }
+            offset += 1
+        }
+        guard depth == 0 else { throw ToolError("unmatched bracket in line \(line(at: start))") }
+        return offset
+    }
+
+    private func endOfString(at start: Int) throws(ToolError) -> Int {
+        let quote = bytes[start]
+        let closing = bytes[start...].starts(with: [quote, quote, quote]) ? [quote, quote, quote] : [quote]
+        var offset = start + closing.count
+        while offset < bytes.count, closing.count == 3 || bytes[offset] != 0x0a {
+            // The content of a multi-line string may itself end in quotes.
+            if bytes[offset...].starts(with: closing) {
+                return closing.count == 1 ? offset + 1 : bytes[offset...].prefix { $0 == quote }.endIndex
+            }
+            offset += quote == UInt8(ascii: "\"") && bytes[offset] == UInt8(ascii: "\\") ? 2 : 1
+        }
+        throw ToolError("unterminated string in line \(line(at: start))")
+    }
+
+    private func line(at offset: Int) -> Int { bytes[..<offset].count { $0 == 0x0a } + 1 }
+}

@@ -1,0 +1,71 @@
+import APICodec
+import HTTPServer
+import JSON
+import Operations
+
+/// Converts the results and errors of operations into HTTP status codes, headers and JSON bodies.
+extension APIResponse {
+    init(_ status: Int, _ body: JSONValue, at stamp: StateStamp? = nil) {
+        self.init(status, json: body.encoded(), at: stamp)
+    }
+
+    init(_ status: Int, json: [UInt8], at stamp: StateStamp?) {
+        self = .json(status, json)
+        addStampHeaders(stamp)
+    }
+
+    /// Creates the response for an error that a handler threw. Errors of unknown type become a 500.
+    init(_ error: any Error) {
+        guard let error = error as? OperationError else {
+            self = (error as? APIFailure ?? .storage).response
+            return
+        }
+        self = Self.failure(error.reason).response
+        addStampHeaders(error.stamp)
+    }
+
+    mutating func add(_ name: String, _ value: String) { headers.fields.append(.init(name: name, value: value)) }
+
+    mutating func addStampHeaders(_ stamp: StateStamp?) {
+        guard let stamp else { return }
+        add("x-mneme-applied-index", String(stamp.appliedIndex))
+        if stamp.isStale { add(APIFailure.ageHeader, stamp.ageMilliseconds.map { String($0) } ?? "unknown") }
+    }
+
+    consuming func tagged(version: UInt64) -> APIResponse {
+        add("etag", EntityTag.text(version))
+        return self
+    }
+
+    private static func failure(_ reason: OperationError.Reason) -> APIFailure {
+        switch reason {
+        case .invalid(let text): return .error(400, text)
+        case .denied(let text): return .error(403, text)
+        case .notAdmitted:
+            var failure = APIFailure.error(401, OperationError.unauthenticatedMessage)
+            failure.response.add("www-authenticate", "Bearer")
+            return failure
+        case .limited(let text, let seconds):
+            var failure = APIFailure.error(429, text)
+            failure.response.add("retry-after", String(seconds))
+            return failure
+        case .notFound(let text): return .error(404, text)
+        case .conflict(let text): return .error(409, text)
+        case .tooLarge(let text): return .error(413, text)
+        case .unprocessable(let text): return .error(422, text)
+        case .failed(let text): return .error(500, text)
+        case .noEmbedder(let text): return .error(503, text)
+        case .quorumNotMet(let quorum, let reason): return .quorumNotMet(quorum, reason: reason)
+        case .service(let error): return APIFailure(error)
+        case .cluster(let refusal): return APIFailure(refusal)
+        case .versionConflict(let current, let expected):
+            let text = "version differs: If-Match asked for \(expected), the memory has \(current.version)"
+            let body: JSONValue = ["current": .object(current.jsonObject), "error": .string(text)]
+            return APIFailure(response: APIResponse(409, body).tagged(version: current.version))
+        }
+    }
+}
+
+extension Stamped {
+    func response(_ status: Int, _ body: JSONValue) -> APIResponse { APIResponse(status, body, at: stamp) }
+}

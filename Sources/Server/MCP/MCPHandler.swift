@@ -1,0 +1,140 @@
+import APICodec
+import HTTPServer
+import JSON
+import Operations
+
+/// Handles `POST /mcp`. Each request carries one message and gets one reply or one stream of notifications.
+///
+/// No request depends on an earlier one, so each may go to a different node.
+public final class MCPHandler: Sendable {
+    public static let path = "/mcp"
+    public static let messageBytesMax = APIRequest.bodyBytesMax
+    /// The keep-alive interval of a stream. Proxies close streams that are idle for a minute.
+    private static let heartbeat = Duration.seconds(15)
+
+    private let operations: MemoryOperations
+    private let listeners = ListenerSlots()
+
+    public init(_ operations: MemoryOperations) { self.operations = operations }
+
+    /// Handles one MCP request for a caller that has already been authenticated.
+    public func respond(to request: APIRequest, _ caller: Caller) async -> APIResponse {
+        // Leave the event loop: a result is built and encoded in one piece, which would block other connections.
+        var response = await withTaskExecutorPreference(globalConcurrentExecutor) { await handle(request, caller) }
+        if response.headers[MCPHeaders.outcome] == nil {
+            response.headers[MCPHeaders.outcome] = MCPHeaders.Outcome.answered.rawValue
+        }
+        return response
+    }
+
+    private func handle(_ http: APIRequest, _ caller: Caller) async -> APIResponse {
+        if let (status, reason) = Self.refusal(of: http) {
+            return .json(status, RPCError(.invalidRequest, reason).reply(to: nil))
+        }
+        let (request, capabilities): (RPCMessage, ServerCapabilities)
+        do { request = try RPCMessage(parsing: http.body) } catch { return .json(400, error.reply(to: nil)) }
+        guard request.id != nil else { return APIResponse(status: 202) }
+        do {
+            try MCPHeaders.check(http.headers, against: request)
+            capabilities = try Self.parseCapabilities(QueryParameters(http.rawQuery))
+        } catch {
+            return .json(400, error.reply(to: request.id))
+        }
+        var caller = caller
+        if caller.name == nil, let client = request.clientName { caller.name = "ai:" + agentIDPart(client).prefix(64) }
+        do {
+            if let result = try capabilities.result(of: request) {
+                return .json(200, capabilities.reply(to: request, result))
+            }
+            if request.method == "subscriptions/listen" {
+                return try await listen(request, capabilities, caller, http.client)
+            }
+            return .json(200, capabilities.reply(to: request, try await result(of: request, capabilities, caller)))
+        } catch let error as RPCError {
+            // Handshake-based protocol versions use status 200, because a 404 would mean that the session has ended.
+            let status = !request.isStateless ? 200 : error.code == .unknownMethod ? 404 : 400
+            return .json(status, error.reply(to: request.id))
+        } catch {
+            let failure = CallFailure(error)
+            var response = APIResponse.json(200, capabilities.reply(to: request, failure: failure.description))
+            response.headers[MCPHeaders.outcome] = failure.outcome.rawValue
+            return response
+        }
+    }
+
+    private func result(
+        of request: RPCMessage, _ capabilities: ServerCapabilities, _ caller: Caller
+    ) async throws -> JSONValue {
+        let resources = ResourceReader(operations: operations, caller: caller)
+        switch request.method {
+        case "tools/call":
+            let tool = try capabilities.tool(of: request)
+            let arguments = try tool.arguments(of: request)
+            let call = ToolCall(
+                arguments: arguments, caller: caller, operations: operations, featureTier: capabilities.tier)
+            return ServerCapabilities.toolResult(try await tool.run(call))
+        case "resources/list": return try await resources.list(after: request.parameters["cursor"]?.stringValue)
+        case "resources/read": return try await resources.read(request)
+        case "completion/complete": return try await resources.complete(request.parameters)
+        case ResourceSubscription.method:
+            let uris = try ResourceSubscription.watchable(request.parameters["uris"])
+            let (updated, last) = try await resources.updated(uris, after: request.parameters["after"]?.integerValue)
+            return ["last": .count(last), "updated": .strings(updated)]
+        default: throw request.unknownMethod
+        }
+    }
+
+    private static func refusal(of request: APIRequest) -> (status: Int, reason: String)? {
+        guard request.headers["content-type"]?.lowercased().hasPrefix("application/json") == true else {
+            return (415, "Content-Type must be application/json")
+        }
+        return request.bodyExceedsLimit ? (413, "the message exceeds max size of \(messageBytesMax) bytes") : nil
+    }
+
+    private static func parseCapabilities(_ query: QueryParameters) throws(RPCError) -> ServerCapabilities {
+        let (name, tier): (String?, String?)
+        do { (name, tier) = try (query.text("profile"), query.text("tier")) } catch {
+            throw RPCError(.invalidRequest, error.shapeReason)
+        }
+        guard let profile = ServerCapabilities.Profile(rawValue: name ?? "full") else {
+            throw RPCError(.invalidRequest, "profile must be core or full")
+        }
+        var capabilities = ServerCapabilities()
+        capabilities.profile = profile
+        capabilities.tier = tier.flatMap(ServerCapabilities.FeatureTier.init)
+        return capabilities
+    }
+
+    // MARK: Notifications
+
+    private func listen(
+        _ request: RPCMessage, _ capabilities: ServerCapabilities, _ caller: Caller, _ client: ClientPresence?
+    ) async throws -> APIResponse {
+        let subscription = try ResourceSubscription(request)
+        let resources = ResourceReader(operations: operations, caller: caller)
+        // Read the stream position before acknowledging, so that no later change is missed.
+        let start = try await resources.updated([], after: nil).last
+        let slot = try listeners.take(for: caller.name ?? "")
+        let headers = [("content-type", "text/event-stream"), ("x-accel-buffering", "no")]
+        var response = APIResponse(
+            status: 200, headers: APIHeaders(headers), body: Self.event(subscription.acknowledgement))
+        response.stream = { body in
+            defer { withExtendedLifetime(slot) {} }
+            var position = start
+            var lastBeat = ContinuousClock.now
+            while !subscription.uris.isEmpty, client?.isEnding != true, client?.hasLeft != true {
+                try await Task.sleep(for: ResourceSubscription.interval)
+                let (updated, last) = try await resources.updated(subscription.uris, after: position)
+                position = last
+                for uri in updated { try await body.write(Self.event(subscription.updated(uri))) }
+                guard lastBeat + Self.heartbeat < .now else { continue }
+                lastBeat = .now
+                try await body.write(Array(":\n\n".utf8))
+            }
+            try await body.write(Self.event(capabilities.reply(to: request, subscription.end)))
+        }
+        return response
+    }
+
+    private static func event(_ message: [UInt8]) -> [UInt8] { Array("data: ".utf8) + message + [0x0a, 0x0a] }
+}

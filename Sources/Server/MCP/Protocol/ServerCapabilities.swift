@@ -1,0 +1,112 @@
+import JSON
+import Version
+
+/// The tools, prompts and features that the MCP server offers, and the replies that need no store.
+///
+/// `mneme mcp` produces these replies locally. Clients wait only a few seconds for the tool list and never request it
+/// again, so it must not depend on a node that is starting or unreachable.
+public struct ServerCapabilities: Sendable {
+    /// The set of tools that the server lists.
+    public enum Profile: String, Sendable, CaseIterable {
+        /// Seven tools with only their common arguments, to use little of a model's context.
+        case core
+        case full
+    }
+
+    /// The feature tiers of v0.6.3.
+    public enum FeatureTier: String, Sendable { case keyword, semantic, smart, autonomous }
+
+    public var profile = Profile.full
+    /// The feature tier, or nil to use every feature that the node has.
+    public var tier: FeatureTier?
+    public var server = (name: "mneme", version: productVersion)
+    /// Whether the transport has a session, which `resources/subscribe` requires. Only stdio has one.
+    public var hasSession = false
+
+    private static let instructions =
+        "Long-term memory shared by your user's agents. Call memory_recall before you answer about earlier work, and "
+        + "memory_get for the text of a hit. Call memory_store for decisions, preferences and corrections; use tier "
+        + "\"long\" for what must outlive a week."
+    /// How long a client may cache the result of each method.
+    private static let cacheMilliseconds: [String: Int] = [
+        "server/discover": 300_000, "tools/list": 300_000, "prompts/list": 300_000, "resources/templates/list": 300_000,
+        "resources/list": 0, "resources/read": 0,
+    ]
+
+    public init() {}
+
+    /// Validates the request and returns its result, or nil if producing the result requires the store.
+    public func result(of request: RPCMessage) throws(RPCError) -> JSONValue? {
+        try request.checkEnvelope()
+        switch request.method {
+        case "initialize":
+            let requested = request.parameters["protocolVersion"]?.stringValue ?? ProtocolVersion.oldest
+            let version =
+                ProtocolVersion.withHandshake.contains(requested) ? requested : ProtocolVersion.newestWithHandshake
+            return introduction(subscribes: hasSession).adding("protocolVersion", .string(version))
+                .adding("serverInfo", serverInfo)
+        case "server/discover":
+            return introduction(subscribes: true).adding("supportedVersions", [.string(ProtocolVersion.stateless)])
+        case "ping", "notifications/initialized": return [:]
+        case "tools/list":
+            let tools = Tool.all.filter { $0.isIn(profile) }.map { $0.json(profile) }
+            return ["tools": .array(tools), "toolsVersion": "2026-04-26"]
+        case "prompts/list": return Prompts.list
+        case "prompts/get": return try Prompts.prompt(request, profile)
+        case "resources/templates/list": return Resource.templates
+        case "tools/call": _ = try tool(of: request).arguments(of: request)
+        case "resources/subscribe", "resources/unsubscribe": if !hasSession { throw request.unknownMethod }
+        case "resources/list", "resources/read", "completion/complete", "subscriptions/listen",
+            ResourceSubscription.method:
+            break
+        default: throw request.unknownMethod
+        }
+        return nil
+    }
+
+    /// Encodes a reply, adding the fields that the stateless protocol version requires in every result.
+    public func reply(to request: RPCMessage, _ result: JSONValue) -> [UInt8] {
+        guard request.isStateless else { return RPCMessage.reply(id: request.id, "result", result) }
+        let meta = (result["_meta"] ?? [:]).adding(ProtocolVersion.metaPrefix + "serverInfo", serverInfo)
+        var result = result.adding("resultType", "complete").adding("_meta", meta)
+        if let milliseconds = Self.cacheMilliseconds[request.method] {
+            result = result.adding("ttlMs", .count(milliseconds)).adding("cacheScope", "private")
+        }
+        return RPCMessage.reply(id: request.id, "result", result)
+    }
+
+    /// Encodes a failure. A tool failure is sent as a result so that the model reads it. Any other failure is a
+    /// JSON-RPC error.
+    public func reply(to request: RPCMessage, failure: String) -> [UInt8] {
+        guard request.method == "tools/call" else { return RPCError(.failed, failure).reply(to: request.id) }
+        return reply(to: request, Self.toolResult(failure).adding("isError", true))
+    }
+
+    public static func toolResult(_ text: String) -> JSONValue {
+        ["content": [["text": .string(text), "type": "text"]]]
+    }
+
+    /// Returns whether the request calls a tool that may write.
+    public static func writes(_ request: RPCMessage) -> Bool {
+        request.method == "tools/call" && Tool.named[request.parameters["name"]?.stringValue ?? ""]?.effect != .reads
+    }
+
+    func tool(of request: RPCMessage) throws(RPCError) -> Tool {
+        guard let name = request.parameters["name"]?.stringValue, !name.isEmpty else {
+            throw RPCError(.invalidParameters, "missing or empty tool name")
+        }
+        if let tool = Tool.named[name], tool.isIn(profile) { return tool }
+        let hint = Tool.named[name] == nil ? "" : " (it is in the profile `full`)"
+        // v0.6.3 clients expect a different error code than the specification defines.
+        throw RPCError(
+            request.isStateless ? .invalidParameters : .unknownMethod, "unknown tool: \(name.prefix(128))\(hint)")
+    }
+
+    private var serverInfo: JSONValue { ["name": .string(server.name), "version": .string(server.version)] }
+
+    private func introduction(subscribes: Bool) -> JSONValue {
+        let resources: JSONValue = ["subscribe": .bool(subscribes)]
+        let capabilities: JSONValue = ["completions": [:], "prompts": [:], "resources": resources, "tools": [:]]
+        return ["capabilities": capabilities, "instructions": .string(Self.instructions)]
+    }
+}

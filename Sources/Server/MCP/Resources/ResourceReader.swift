@@ -1,0 +1,114 @@
+import JSON
+import Operations
+
+/// Lists, reads and polls MCP resources, and completes namespace names. A resource has the same content as the result
+/// of the corresponding tool.
+struct ResourceReader: Sendable {
+    private static let pageMax = 500
+    /// The maximum number of completions that MCP allows.
+    private static let completionsMax = 100
+
+    let operations: MemoryOperations
+    let caller: Caller
+
+    /// Lists the namespace and standard resources. Individual memories are too numerous, and are reached through URI
+    /// templates.
+    /// - Parameter cursor: The last URI of the previous page.
+    func list(after cursor: String?) async throws -> JSONValue {
+        var all = [(uri: Resource.namespaces.uri, name: "namespaces")]
+        all += try await operations.namespaces(caller).value.map {
+            (Resource.namespace($0.namespace).uri, $0.namespace)
+        }
+        all += try await operations.namespacesWithStandard(caller).value.map {
+            (Resource.standard(namespace: $0).uri, "standard of \($0)")
+        }
+        let rest = all.filter { $0.uri > cursor ?? "" }.sorted { $0.uri < $1.uri }
+        let rows = rest.prefix(Self.pageMax).map { row -> JSONValue in
+            ["mimeType": "application/json", "name": .string(row.name), "uri": .string(row.uri)]
+        }
+        let page: JSONValue = ["resources": .array(rows)]
+        return page.adding("nextCursor", rest.count > rows.count ? rows.last?["uri"] : nil)
+    }
+
+    func read(_ request: RPCMessage) async throws -> JSONValue {
+        guard let uri = request.parameters["uri"]?.stringValue, let resource = Resource(uri: uri),
+            let value = try await value(of: resource)
+        else { throw Self.unknownResource(request) }
+        let content: JSONValue = ["mimeType": "application/json", "text": .string(value.pretty), "uri": .string(uri)]
+        return ["contents": [content]]
+    }
+
+    static func unknownResource(_ request: RPCMessage) -> RPCError {
+        RPCError(
+            request.isStateless ? .invalidParameters : .unknownResource, "resource not found",
+            data: ["uri": request.parameters["uri"] ?? .null])
+    }
+
+    private func value(of resource: Resource) async throws -> JSONValue? {
+        switch resource {
+        case .memory(let id):
+            do { return try await MemoryTools.withLinks(id, operations, caller) } catch {
+                guard case .notFound = error.reason else { throw error }
+                return nil
+            }
+        case .namespaces: return ["namespaces": .array(try await operations.namespaces(caller).value.map(\.json))]
+        case .namespace(let name):
+            let arguments = JSONObject([("namespace", .string(name)), ("format", "json"), ("limit", 50)])
+            let call = ToolCall(arguments: arguments, caller: caller, operations: operations)
+            return try await SearchTools.list.handler(call)
+        case .standard(let name): return try await operations.standard(of: name, caller).value?.json
+        }
+    }
+
+    func complete(_ parameters: JSONValue) async throws -> JSONValue {
+        var names: [String] = []
+        if parameters["argument"]?["name"] == "namespace" {
+            let typed = parameters["argument"]?["value"]?.stringValue?.lowercased() ?? ""
+            names = try await operations.namespaces(caller).value.map(\.namespace)
+                .filter { $0.lowercased().hasPrefix(typed) }.sorted()
+        }
+        let completion: JSONValue = [
+            "hasMore": .bool(names.count > Self.completionsMax), "total": .count(names.count),
+            "values": .strings(Array(names.prefix(Self.completionsMax))),
+        ]
+        return ["completion": completion]
+    }
+
+    /// Returns the URIs that may have changed after a stream position, and the latest position. With nil, only the
+    /// latest position is returned.
+    func updated(_ uris: [String], after position: Int?) async throws -> (updated: [String], last: Int) {
+        let changed = try await operations.changed(after: position.map { Int64($0) }, caller).value
+        var updated: [String] = []
+        for uri in uris where !changed.isEmpty {
+            guard let resource = Resource(uri: uri), try await isAffected(resource, by: changed) else { continue }
+            updated.append(uri)
+        }
+        return (updated, Int(changed.last))
+    }
+
+    private func isAffected(_ resource: Resource, by changed: ChangeSummary) async throws -> Bool {
+        if changed.isIncomplete { return true }
+        switch resource {
+        case .memory(let id): return changed.memoryIDs.contains { $0.utf8.starts(with: id.utf8) }
+        case .namespaces: return !changed.namespaces.isEmpty
+        case .namespace(let name): return changed.namespaces.contains(name)
+        case .standard(let name):
+            if changed.standards.contains(name) { return true }
+            // Removing a memory also removes the standard that it holds, without a separate change record.
+            guard let standard = try await operations.standard(of: name, caller.afterBarrier).value else {
+                return changed.hasRemovals
+            }
+            return changed.memoryIDs.contains(standard.memoryID)
+        }
+    }
+}
+
+extension Caller {
+    /// A caller that skips the read barrier, for follow-up reads in one call. A node's state only moves forward, so
+    /// they are at least as fresh as the first read.
+    var afterBarrier: Caller {
+        var caller = self
+        caller.consistency = .stale(ageMillisecondsMax: nil)
+        return caller
+    }
+}

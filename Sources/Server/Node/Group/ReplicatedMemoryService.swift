@@ -1,0 +1,386 @@
+import Raft
+import RaftTCP
+import Service
+import StateMachine
+
+/// The `MemoryService` of a running node. It is the only place where client commands become Raft proposals.
+///
+/// A write returns only after this node has applied it. A proposal is retried only if it was refused before being
+/// appended to the log, because retrying a write with an unknown outcome could apply it twice (catalogue bug 70).
+final class ReplicatedMemoryService: MemoryService {
+    private let node: RaftNode
+    private let store: MemoryStore
+    private let readers: ReadScheduler
+    private let touches: TouchQueue
+    let context: NodeContext
+    private let stateAge = StateAge()
+
+    /// The delay before retrying a request that was refused because no leader was known.
+    private static let retryNanoseconds: UInt64 = 20_000_000
+    /// How long a request waits for an election before it fails with status 503.
+    private static let leaderWaitNanoseconds: UInt64 = 3_000_000_000
+    /// How long a stale read with an age limit waits for a quorum. It is short because the caller asked for low
+    /// latency.
+    private static let staleWaitNanoseconds: UInt64 = 1_000_000_000
+
+    init(node: RaftNode, store: MemoryStore, readers: ReadScheduler, context: NodeContext) {
+        self.node = node
+        self.store = store
+        self.readers = readers
+        self.context = context
+        self.touches = TouchQueue(clock: context.clock) { [node] command, done in
+            node.propose(command, timeoutNanoseconds: 2_000_000_000) { _ in done() }
+        }
+    }
+
+    func submit(
+        _ envelope: CommandEnvelope, timeoutMilliseconds: Int
+    ) async throws(ServiceError) -> Committed {
+        try requireMembership()
+        let deadline = deadline(timeoutMilliseconds)
+        let level = envelope.options == nil ? envelope.command.featureLevel : envelope.featureLevel
+        try await waitForLevel(level, until: deadline)
+        var envelope = envelope
+        // Below this feature level the caller has no effect, and omitting it lets older members decode the entry.
+        if store.featureLevel() < FeatureLevel.changeStream { envelope.caller = nil }
+        // Check that the command decodes before proposing it: an undecodable entry would stop every node.
+        let command = CommandCodec.encode(envelope)
+        do throws(CodecError) { _ = try CommandCodec.decode(command) } catch { throw .invalid(reason: "\(error)") }
+        guard command.count <= context.commandBytesMax else {
+            throw .tooLarge(bytes: command.count, bytesMax: context.commandBytesMax)
+        }
+        let giveUp = min(deadline, context.clock.monotonicNanoseconds() + Self.leaderWaitNanoseconds)
+        while true {
+            let now = context.clock.monotonicNanoseconds()
+            let remaining = deadline > now ? deadline - now : 0
+            let result = await propose(command, timeoutNanoseconds: remaining)
+            switch result {
+            case .applied(let index, let outcome):
+                return Committed(outcome: try decode(outcome), index: index.rawValue)
+            case .unknown:
+                throw .outcomeUnknown(
+                    reason: "the write was not confirmed as committed within \(timeoutMilliseconds) ms")
+            case .refused(.overloaded):
+                throw .overloaded(reason: "too many writes are waiting for the log")
+            case .refused(.tooLarge):
+                throw .tooLarge(bytes: command.count, bytesMax: context.commandBytesMax)
+            case .refused(.stopping):
+                throw .unavailable(reason: "this node is stopping")
+            case .refused(.diskFull):
+                throw .overloaded(reason: diskFullReason())
+            case .refused(.changeUnderWay), .refused(.invalidChange), .refused(.notCaughtUp),
+                .refused(.quorumUnreachable), .refused(.leasesOff):
+                throw .unavailable(reason: "the cluster refused the write for an unexpected reason")
+            case .refused(.noLeader), .refused(.notLeader), .refused(.transferring):
+                // A cancelled task does not sleep, so further retries would busy-loop.
+                guard context.clock.monotonicNanoseconds() + Self.retryNanoseconds < giveUp, !Task.isCancelled else {
+                    throw .unavailable(reason: noLeaderReason())
+                }
+                await pause()
+            }
+        }
+    }
+
+    private func diskFullReason() -> String {
+        let here = node.gauges.current.storage.map { " (this node's: \($0.summary))" } ?? ""
+        return
+            """
+            the leader's disk, or too many of the other nodes' disks, are nearly full: new writes are refused until \
+            space is freed
+            """
+                + here
+    }
+
+    /// Explains why a read timed out. A full disk can be the cause: a read waits for entries, and a node that is low on
+    /// disk space neither accepts nor applies them.
+    private func readTimeoutReason(within milliseconds: Int) -> String {
+        let status = node.status
+        let late = "the read was not served within \(milliseconds) ms"
+        let isBehind = (status.role == .follower && status.leader != nil) || status.applied < status.commit
+        if isBehind, let room = node.gauges.current.storage, room.isLow {
+            return
+                "\(late): this node cannot catch up while its disk is nearly full (\(room.summary)); try another node"
+        }
+        if status.commit < status.lastTermStart,
+            let full = status.peers.first(where: { $0.storageIsLow && !$0.isLearner && $0.match < status.lastTermStart }
+            )
+        {
+            return "\(late): no majority has caught up with this leader, and the disk of node \(full.peer.rawValue) "
+                + "is nearly full"
+        }
+        return "no majority confirmed the read within \(milliseconds) ms"
+    }
+
+    func featureLevel() -> UInt16 { store.featureLevel() }
+
+    private func vectorReport(of model: String?) -> VectorReport? {
+        store.hasVectors(of: model) ? store.vectorReport(of: model) : nil
+    }
+
+    func keyRing() -> KeyRing { store.keyRing() }
+    func recentDigests() -> [RecentDigests.Entry] { store.recentDigests() }
+
+    /// Waits for the cluster to reach a feature level. That takes a few heartbeats after a bootstrap or an upgrade.
+    private func waitForLevel(_ level: UInt16, until deadline: UInt64) async throws(ServiceError) {
+        let giveUp = min(deadline, context.clock.monotonicNanoseconds() + Self.leaderWaitNanoseconds)
+        while store.featureLevel() < level {
+            guard context.clock.monotonicNanoseconds() + Self.retryNanoseconds < giveUp, !Task.isCancelled else {
+                if node.status.leader == nil { throw .unavailable(reason: noLeaderReason()) }
+                throw .unavailable(
+                    reason:
+                        """
+                        not all members of the cluster run a build of feature level \(level) yet, or one has not \
+                        responded since its upgrade; nothing was written
+                        """
+                )
+            }
+            await pause()
+        }
+    }
+
+    func enqueueTouch(ids: [String], by recaller: RecallCaller) { touches.add(ids, by: recaller) }
+
+    func readBarrier(
+        _ consistency: Consistency, timeoutMilliseconds: Int
+    ) async throws(ServiceError) -> ReadStamp {
+        try requireMembership()
+        switch consistency {
+        case .stale(let ageMilliseconds):
+            return try await stale(ageMillisecondsMax: ageMilliseconds, timeoutMilliseconds)
+        case .lease:
+            return try await confirmed(isLease: true, timeoutMilliseconds)
+        case .linearizable:
+            return try await confirmed(isLease: false, timeoutMilliseconds)
+        }
+    }
+
+    /// Serves a stale read. Without an age limit it returns at once, and starts a background quorum check if the last
+    /// one is old. With a limit it waits for one quorum check if the state may be older than the limit.
+    private func stale(
+        ageMillisecondsMax bound: UInt64?, _ timeoutMilliseconds: Int
+    ) async throws(ServiceError) -> ReadStamp {
+        let age = stateAge.age(nowNanoseconds: context.clock.monotonicNanoseconds())
+        guard let bound else {
+            if stateAge.shouldRefresh(nowNanoseconds: context.clock.monotonicNanoseconds()) { refresh() }
+            return ReadStamp(appliedIndex: store.applied().index, ageMilliseconds: age)
+        }
+        if let age, age <= bound { return ReadStamp(appliedIndex: store.applied().index, ageMilliseconds: age) }
+        let begun = context.clock.monotonicNanoseconds()
+        let timeout = UInt64(max(0, timeoutMilliseconds)) * 1_000_000
+        let result = await barrier(isLease: false, timeoutNanoseconds: min(timeout, Self.staleWaitNanoseconds))
+        let now = context.clock.monotonicNanoseconds()
+        if case .ready = result { stateAge.confirmed(asOfNanoseconds: begun) }
+        let found = stateAge.age(nowNanoseconds: now)
+        guard let found, found <= bound else { throw .tooStale(ageMilliseconds: found, ageMillisecondsMax: bound) }
+        return ReadStamp(appliedIndex: store.applied().index, ageMilliseconds: found)
+    }
+
+    private func refresh() {
+        let begun = context.clock.monotonicNanoseconds()
+        node.readBarrier(timeoutNanoseconds: Self.staleWaitNanoseconds) { [stateAge] result in
+            if case .ready = result {
+                stateAge.confirmed(asOfNanoseconds: begun)
+            } else {
+                stateAge.refreshFailed()
+            }
+        }
+    }
+
+    private func confirmed(isLease: Bool, _ timeoutMilliseconds: Int) async throws(ServiceError) -> ReadStamp {
+        let deadline = deadline(timeoutMilliseconds)
+        let giveUp = min(deadline, context.clock.monotonicNanoseconds() + Self.leaderWaitNanoseconds)
+        while true {
+            let now = context.clock.monotonicNanoseconds()
+            let result = await barrier(isLease: isLease, timeoutNanoseconds: deadline > now ? deadline - now : 0)
+            switch result {
+            case .ready(let applied):
+                stateAge.confirmed(asOfNanoseconds: now)
+                return ReadStamp(appliedIndex: applied.rawValue, ageMilliseconds: 0)
+            case .timedOut:
+                throw .unavailable(reason: readTimeoutReason(within: timeoutMilliseconds))
+            case .refused(.overloaded):
+                throw .overloaded(reason: "too many reads are waiting")
+            case .refused(.stopping):
+                throw .unavailable(reason: "this node is stopping")
+            case .refused:
+                // A cancelled task does not sleep, so further retries would busy-loop.
+                guard context.clock.monotonicNanoseconds() + Self.retryNanoseconds < giveUp, !Task.isCancelled else {
+                    throw .unavailable(reason: noLeaderReason())
+                }
+                await pause()
+            }
+        }
+    }
+
+    func read<Result: Sendable>(
+        _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
+    ) async throws(ServiceError) -> Result {
+        try await read(ReadContext(), in: nil, body)
+    }
+
+    func read<Result: Sendable>(
+        _ turn: ReadContext, in pinned: PinnedRead?,
+        _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
+    ) async throws(ServiceError) -> Result {
+        do {
+            return try await readers.run(turn) { [store] interruption in
+                if let pinned { return try pinned.read(until: interruption, body) }
+                return try store.read(until: interruption, body)
+            }
+        } catch let refusal as ServiceError {
+            throw refusal
+        } catch {
+            throw failure(ofRead: error)
+        }
+    }
+
+    func readIfIdle<Result: Sendable>(
+        _ body: @Sendable (StoreReader) throws(StoreError) -> Result
+    ) throws(ServiceError) -> Result? {
+        do throws(StoreError) { return try store.readIfIdle(body) } catch { throw failure(ofRead: error) }
+    }
+
+    func readHintIfIdle<Result: Sendable>(
+        _ body: @Sendable (StoreReader) throws(StoreError) -> Result
+    ) throws(ServiceError) -> Result? {
+        do throws(StoreError) { return try store.readHintIfIdle(body) } catch { throw failure(ofRead: error) }
+    }
+
+    private func failure(ofRead error: any Error) -> ServiceError {
+        guard let error = error as? StoreError else { return .storage("\(error)") }
+        // Stop instead of serving reads from a corrupt database. The other nodes still have the data.
+        if error.isCorruption {
+            context.stopSignal.exitImmediately(
+                "the database is damaged: \(error). mneme recover --from-peers rebuilds this node")
+        }
+        guard error.isDiskFull else { return .storage("\(error)") }
+        return .unavailable(
+            reason:
+                "this node's disk is full, so it cannot store the latest writes that a read must see; try another node")
+    }
+
+    // MARK: Helpers
+
+    /// Fails fast on a removed node. The other members ignore its messages, so a request would only time out.
+    private func requireMembership() throws(ServiceError) {
+        guard !context.stopSignal.isRemoved else {
+            throw .unavailable(reason: "this node was removed from the cluster and is stopping; try another node")
+        }
+    }
+
+    private func propose(_ command: [UInt8], timeoutNanoseconds: UInt64) async -> ProposalResult {
+        await withCheckedContinuation { continuation in
+            node.propose(command, timeoutNanoseconds: timeoutNanoseconds) { continuation.resume(returning: $0) }
+        }
+    }
+
+    private func barrier(isLease: Bool, timeoutNanoseconds: UInt64) async -> ReadResult {
+        await withCheckedContinuation { continuation in
+            if isLease {
+                node.leaderLeaseRead(timeoutNanoseconds: timeoutNanoseconds) { continuation.resume(returning: $0) }
+            } else {
+                node.readBarrier(timeoutNanoseconds: timeoutNanoseconds) { continuation.resume(returning: $0) }
+            }
+        }
+    }
+
+    private func decode(_ outcome: [UInt8]) throws(ServiceError) -> Outcome {
+        do throws(CodecError) { return try OutcomeCodec.decode(outcome) } catch {
+            throw .storage("cannot decode the outcome of an applied command: \(error)")
+        }
+    }
+
+    private func deadline(_ timeoutMilliseconds: Int) -> UInt64 {
+        context.clock.monotonicNanoseconds() + UInt64(max(timeoutMilliseconds, 0)) * 1_000_000
+    }
+
+    /// Sleeps before a retry. Cancellation only shortens the sleep, because the callers check their own deadline.
+    private func pause() async {
+        do { try await Task.sleep(nanoseconds: Self.retryNanoseconds) } catch { return }
+    }
+
+    private func noLeaderReason() -> String {
+        let status = node.status
+        if status.role == .leader { return "this node is the leader but has lost contact with a majority" }
+        let configuration = status.configuration
+        guard !configuration.isNone else {
+            return "node \(context.nodeID) is joining a cluster and has not heard from the leader yet"
+        }
+        // Until the log records the incarnations of a majority, an election needs every member's vote.
+        guard configuration.hasQuorum(of: { configuration.member($0)?.incarnation != 0 }) else {
+            let initialMembers = configuration.members.map { "\($0.id.rawValue)=\($0.address)" }.joined(separator: ", ")
+            return
+                """
+                no leader is known yet: a new cluster starts only when all its initial members are running and can \
+                reach each other; a majority is not enough. The initial members are \(initialMembers)
+                """
+        }
+        let voters = configuration.voters.count
+        return
+            """
+            no leader is known in term \(status.term.rawValue): node \(context.nodeID) is \(status.role.rawValue), and \
+            an election needs \(voters / 2 + 1) of \(voters) voters that can reach each other
+            """
+    }
+
+    // MARK: Status
+
+    func status() async -> NodeStatus {
+        // Read the applied index first, so that the commit index read afterwards is never lower.
+        let applied = store.applied()
+        let core = await withCheckedContinuation { continuation in
+            node.currentStatus { continuation.resume(returning: $0) }
+        }
+        let view = MembershipState(core, tickMilliseconds: context.tickMilliseconds).view(
+            clusterName: context.clusterName, nodeID: context.nodeID)
+        let own = NodeID(context.nodeID)
+        let ownRole = view.member(context.nodeID)?.role.rawValue
+        var status = NodeStatus(
+            nodeID: context.nodeID, clusterID: context.clusterName, role: core.role.rawValue, term: core.term.rawValue,
+            leaderID: core.leader?.rawValue, commitIndex: core.commit.rawValue, appliedIndex: applied.index,
+            lastIndex: core.lastIndex.rawValue, firstIndex: core.base.index.rawValue + 1,
+            digest: hexadecimal(applied.digest), logBytes: node.gauges.current.logBytes,
+            uptimeMilliseconds: (context.clock.monotonicNanoseconds() - context.startedNanoseconds) / 1_000_000,
+            membership: ownRole ?? (core.configuration.wasRemoved(own) ? "removed" : "unknown"), members: view.members)
+        status.clusterIdentity = view.identity
+        status.storage = await context.storage.report(node.gauges)
+        status.transport = await context.certificates.report(context.transport)
+        status.leaders = context.leaders.report(leaderID: status.leaderID, digests: store.recentDigests())
+        status.models = store.modelState()
+        status.vectors = vectorReport(of: status.models.current)
+        status.nextVectors = status.models.next.flatMap(vectorReport(of:))
+        status.clock = NodeStatus.Clock(
+            errorMilliseconds: context.clock.errorNanoseconds / 1_000_000,
+            agreedSecondsAgo: context.clock.agreementAgeNanoseconds.map { $0 / 1_000_000_000 },
+            isDisputed: store.agreedTime().isDisputed)
+        return status
+    }
+
+    func metricsText() async -> String {
+        let storage = await context.storage.report(node.gauges)
+        let tls = await context.certificates.metricsText(context.transport)
+        return ClusterMetrics.text(
+            core: node.status, applied: store.applied(), gauges: node.gauges.current,
+            vectors: vectorReport(of: store.modelState().current), nodeID: context.nodeID)
+            + ClusterMetrics.text(storage, problems: node.gauges.problems.current, nodeID: context.nodeID)
+            + NodeOutput.metricsText(nodeID: context.nodeID) + tls
+            + HealthMetrics.text(await status(), featureLevel: node.featureLevel, logSyncs: context.logSyncs.current)
+    }
+}
+
+/// A node's identity, settings and shared components outside Raft. The values are fixed while the node runs.
+struct NodeContext: Sendable {
+    var nodeID: UInt64
+    var clusterName: String
+    var tickMilliseconds: UInt64
+    var commandBytesMax: Int
+    var startedNanoseconds: UInt64
+    var clock: ClusterClock
+    /// Signals that the node must stop, for example because the cluster removed it.
+    var stopSignal: StopSignal
+    var storage: NodeStorage
+    var certificates: CertificateReloader
+    var transport: TCPTransport
+    var leaders: LeaderMonitor
+    var logSyncs: SyncTimes
+}

@@ -1,0 +1,189 @@
+import Federation
+import Foundation
+import HTTPServer
+import Logging
+import RaftTCP
+import Service
+import Synchronization
+import TLS
+
+/// Reloads a node's TLS files when they change, and reports their state in the log, the status and the metrics.
+final class CertificateReloader: Sendable {
+    private static let pause = Duration.milliseconds(500)
+    private static let warningDays: Int64 = 30
+    private static let plainClientsMax = 32
+    private static let plainClientRetention = Duration.seconds(600)
+
+    let forClients: TLSContext?
+    let forNodes: PeerSecurity?
+    let forFederation: TLSContext?
+    let allowsPlainClients: Bool
+    private let watched: [(use: String, files: ReloadingContext)]
+    private let logger: Logger
+    /// The certificates in use, by purpose. They are cached because finding them verifies signatures, which is too slow
+    /// for every status request.
+    private let inUse = Mutex<[String: (own: CertificateInfo, firstToExpire: CertificateInfo)]>([:])
+    private let plain = Mutex<(requests: Int64, last: [String: ContinuousClock.Instant])>((0, [:]))
+
+    /// Reads all files for the first time.
+    init(_ configuration: ServeConfiguration, logger: Logger) throws(TLSError) {
+        let security = configuration.security
+        let node = configuration.nodeID
+        let cluster = configuration.clusterName
+        let nodes = try security?.openForNodes(as: node, of: cluster)
+        let clients = try security?.openForClients(as: node, of: cluster)
+        var federation: ReloadingContext?
+        if configuration.federation != nil {
+            let peer = configuration.peerCertificates
+            let files = [peer.certificateFile, peer.keyFile, peer.caFile].compactMap { $0 }
+            federation = try ReloadingContext(files: files) { () throws(TLSError) in try peer.context() }
+        }
+        let allowsPlainNodes = security?.allowsPlainNodes ?? false
+        forNodes = nodes.map { PeerSecurity(context: $0.context, clusterName: cluster, allowsPlain: allowsPlainNodes) }
+        forClients = clients?.context
+        forFederation = federation?.context
+        allowsPlainClients = security?.allowsPlainClients ?? false
+        let all: [(String, ReloadingContext?)] = [("nodes", nodes), ("clients", clients), ("federation", federation)]
+        watched = all.compactMap { use, files in files.map { (use, $0) } }
+        self.logger = logger
+        for (use, files) in watched { remember(files, for: use) }
+        warn(of: configuration)
+    }
+
+    private func warn(of configuration: ServeConfiguration) {
+        if allowsPlainClients || forNodes?.allowsPlain == true {
+            logger.warning(
+                """
+                --allow-plain accepts connections without TLS; remove it once `mneme cluster status` lists no such \
+                callers
+                """
+            )
+        }
+        if let security = configuration.security, security.allowlistFile == nil, !security.requiresClientCertificate {
+            logger.warning("TLS without --mtls-allowlist or --require-client-cert: clients need no certificate")
+        }
+        guard forNodes == nil, let host = configuration.listen?.host else { return }
+        guard !host.hasPrefix("127."), host != "::1", host != "localhost" else { return }
+        logger.warning(
+            """
+            any host that can reach the Raft port on \(host) can act as a node; secure it with `mneme certs create` \
+            and --certs
+            """
+        )
+    }
+
+    // MARK: Files
+
+    /// Polls the files until the task is cancelled. A warning is logged only when its text changes, so an expiry
+    /// warning appears once a day.
+    func run() async {
+        var logged: [String] = []
+        while !watched.isEmpty {
+            for (use, files) in watched where files.reloadIfChanged() {
+                remember(files, for: use)
+                logger.notice("reloaded TLS files for \(use): \(files.files.joined(separator: ", "))")
+            }
+            let problems = problems
+            for problem in problems where !logged.contains(problem) { logger.warning("\(problem)") }
+            logged = problems
+            do { try await Task.sleep(for: Self.pause) } catch { return }
+        }
+    }
+
+    private func remember(_ files: ReloadingContext, for use: String) {
+        guard let own = files.context.current.certificate, let first = files.context.current.firstToExpire else {
+            return
+        }
+        inUse.withLock { $0[use] = (own, first) }
+    }
+
+    private var problems: [String] {
+        var found: Set<String> = []
+        for (use, files) in watched {
+            if let problem = files.problem { found.insert("still using the previous TLS files: \(problem)") }
+            guard let (own, first) = inUse.withLock({ $0[use] }) else { continue }
+            let name = "TLS cert \(files.files[0])"
+            let days = Self.daysLeft(first)
+            if let lapse = own.validityProblem {
+                found.insert("\(name) \(lapse)")
+            } else if days < Self.warningDays {
+                let end = first.validityProblem ?? "expires in \(days) days, at \(CertificateInfo.date(first.notAfter))"
+                found.insert("\(first == own ? "" : "a CA certificate of ")\(name) \(end); see `mneme certs renew`")
+            }
+        }
+        return found.sorted()
+    }
+
+    private static func daysLeft(_ certificate: CertificateInfo) -> Int64 {
+        Int64(((Double(certificate.notAfter) - Date().timeIntervalSince1970) / 86_400).rounded(.down))
+    }
+
+    // MARK: Reports
+
+    /// Records a client that still connects without TLS.
+    func recordPlainClient(_ source: RequestSource) {
+        guard allowsPlainClients, !source.isEncrypted, let address = source.address else { return }
+        plain.withLock { plain in
+            plain.requests += 1
+            plain.last[address] = .now
+            if plain.last.count > Self.plainClientsMax, let oldest = plain.last.min(by: { $0.value < $1.value }) {
+                plain.last[oldest.key] = nil
+            }
+        }
+    }
+
+    /// - Returns: Nil if the node has no certificates.
+    func report(_ transport: TCPTransport) async -> TransportReport? {
+        var report = TransportReport()
+        report.certificates = inUse.withLock { $0 }.sorted { $0.key < $1.key }.map { use, facts in
+            TransportReport.Certificate(
+                use: use, fingerprint: facts.own.fingerprint,
+                expiresAt: CertificateInfo.date(facts.firstToExpire.notAfter),
+                daysLeft: Self.daysLeft(facts.firstToExpire))
+        }
+        report.problems = problems
+        guard !report.certificates.isEmpty || !report.problems.isEmpty else { return nil }
+        if let forNodes { report.nodes = forNodes.allowsPlain ? .optional : .required }
+        if forClients != nil { report.clients = allowsPlainClients ? .optional : .required }
+        let now = ContinuousClock.now
+        for (address, last) in plain.withLock({ $0.last }) where now - last < Self.plainClientRetention {
+            report.plainClients[address] = (now - last).components.seconds
+        }
+        // This fails only if the transport has stopped, and then there are no peers to report.
+        for peer in (try? await transport.statistics) ?? [] {
+            if peer.isPlain { report.plainNodes.append(peer.node.rawValue) }
+            guard forNodes != nil, !peer.isConnected else { continue }
+            report.problems.append("no connection to node \(peer.node.rawValue): \(peer.dialProblem ?? "dialling")")
+        }
+        return report
+    }
+
+    func metricsText(_ transport: TCPTransport) async -> String {
+        guard let report = await report(transport) else { return "" }
+        var text = ""
+        func family(_ name: String, _ kind: String, _ help: String, _ samples: [(use: String?, value: Int64)]) {
+            text += "# HELP mneme_tls_\(name) \(help)\n# TYPE mneme_tls_\(name) \(kind)\n"
+            for (use, value) in samples {
+                let label = use.map { ",use=\"\($0)\"" } ?? ""
+                text += "mneme_tls_\(name){node=\"\(transport.nodeID.rawValue)\"\(label)} \(value)\n"
+            }
+        }
+        family(
+            "certificate_expiry_days", "gauge",
+            "Whole days until the certificate in use, or its CA certificate, expires.",
+            report.certificates.map { ($0.use, $0.daysLeft) })
+        family(
+            "certificate_expiry_timestamp_seconds", "gauge",
+            "Unix time at which the certificate in use, or its CA certificate, expires.",
+            inUse.withLock { $0 }.sorted { $0.key < $1.key }.map { ($0.key, $0.value.firstToExpire.notAfter) })
+        family(
+            "files_refused", "gauge", "1 while changed TLS files are invalid and the previous ones remain in use.",
+            watched.map { ($0.use, $0.files.problem == nil ? 0 : 1) })
+        family("plain_nodes", "gauge", "Peers connected without TLS.", [(nil, Int64(report.plainNodes.count))])
+        let requests = plain.withLock { $0.requests }
+        family(
+            "plain_requests_total", "counter", "Requests without TLS accepted because of --allow-plain.",
+            [(nil, requests)])
+        return text
+    }
+}

@@ -1,0 +1,295 @@
+import API
+import Federation
+import Foundation
+import Logging
+import NIOCore
+import NIOPosix
+import Operations
+import Raft
+import RaftAdapter
+import RaftTCP
+import Service
+import StateMachine
+import Webhooks
+
+/// Owns the threads, event loops and sockets of a running node, and shuts them down in a fixed order.
+///
+/// None of its components may be used after `stop`.
+struct NodeRuntime {
+    let configuration: ServeConfiguration
+    let directory: DataDirectory
+    let store: MemoryStore
+    let models: NodeModels
+    let reranking: RerankingService?
+    let raftLoops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    let clientLoops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    let readers = ReadScheduler()
+    let resolvers = ResolverPool()
+    let leaders = LeaderMonitor()
+    let clock: SystemClock
+    /// The cluster-corrected clock, used by everything except Raft.
+    let clusterClock: ClusterClock
+    let transport: TCPTransport
+    let certificates: CertificateReloader
+    private let threads: Threads
+
+    /// - Parameter replicated: The configuration in the state machine, or nil if none has been applied yet.
+    init(
+        configuration: ServeConfiguration, directory: DataDirectory, store: MemoryStore,
+        models: NodeModels, reranking: RerankingService? = nil, replicated: Configuration?,
+        certificates: CertificateReloader, logger: Logger
+    ) throws {
+        self.configuration = configuration
+        self.directory = directory
+        self.store = store
+        self.models = models
+        self.reranking = reranking
+        self.certificates = certificates
+        let loop = raftLoops.next()
+        clock = SystemClock(timerLoop: loop)
+        let agreed = store.agreedTime()
+        clusterClock = ClusterClock(
+            base: clock, last: agreed.agreedRound > 0 ? agreed.nanoseconds : nil,
+            probation: ClockProbation.read(from: directory.logDisk))
+        threads = try Threads(coreLoop: loop)
+        let runs = try Self.beginRun(disk: directory.logDisk, lane: threads.marks, logger: logger)
+        let seeds = configuration.bootstrap.seeds
+        transport = TCPTransport(
+            nodeID: NodeID(configuration.nodeID), clusterID: configuration.clusterIDBytes,
+            incarnation: directory.identity.incarnation, advertised: configuration.bootstrap.address,
+            committed: replicated ?? configuration.bootstrap.configuration,
+            joinedIdentity: configuration.bootstrap.identity, peers: seeds, runs: runs, security: certificates.forNodes,
+            eventLoop: loop, options: configuration.transportOptions, logger: logger)
+        // Connect to all current members, not only the initial ones, so that each can check this directory for a
+        // rollback.
+        if let replicated {
+            transport.updatePeers(following: Self.redirected(replicated, namedPeers), seeds: seeds)
+        }
+    }
+
+    /// Records a new run in the data directory. From now on, peers can detect any other copy of it as diverged.
+    private static func beginRun(disk: PosixDisk, lane: ThreadQueue, logger: Logger) throws -> PeerRuns {
+        let met = try PeerMarks.read(disk: disk)
+        let own = try RunHistory.begin(disk: disk) { UInt64.random(in: 1 ... .max) }
+        return PeerRuns(own: own, peerMarks: met) { marks in
+            lane.submit {
+                do throws(DiskError) { try marks.write(disk: disk) } catch {
+                    logger.warning(
+                        """
+                        cannot save the peers' run history, so after a restart this node may not detect a peer that \
+                        was rolled back: \(error)
+                        """
+                    )
+                }
+            }
+        }
+    }
+
+    /// The member addresses given by `--peer`.
+    private var namedPeers: [NodeID: PeerAddress] {
+        configuration.peersWereNamed && !configuration.bootstrap.isJoining ? configuration.bootstrap.seeds : [:]
+    }
+
+    func makeNode(
+        _ started: RecoveredNode, machine: MemoryMachine, ending: StopSignal, logger: Logger
+    ) throws -> RaftNode {
+        var coreOptions = directory.storage.budget.fit(configuration.coreOptions)
+        coreOptions.incarnation = directory.identity.incarnation
+        let seeds = configuration.bootstrap.seeds
+        let applied = try NodeRecovery.configuration(of: machine.appliedPosition())?.configuration
+        let members = (applied ?? configuration.bootstrap.configuration).members
+        let named = namedPeers
+        return RaftNode(
+            started: started, nodeID: NodeID(configuration.nodeID),
+            configuration: configuration.bootstrap.configuration,
+            coreOptions: coreOptions, options: directory.storage.budget.fit(configuration.nodeOptions),
+            queues: threads.lanes, clock: clock,
+            transport: transport, machine: machine, seed: UInt64.random(in: .min ... .max),
+            run: try RunCounter.next(disk: directory.logDisk, incarnation: directory.identity.incarnation),
+            gauges: directory.storage.makeGauges(isAlone: members.count == 1, logger: logger),
+            observers: RaftNode.Observers(
+                configurationChanged: { [transport] in
+                    transport.updatePeers(following: Self.redirected($0, named), seeds: seeds)
+                },
+                configurationCommitted: { [transport] in transport.updateAdmission(committed: $0) },
+                removed: { ending.end(.removed) },
+                rollbackDetected: { ending.exitImmediately("\($0)", isFinal: true) },
+                storageChanged: { [path = directory.logDisk.path] in Self.logDiskSpace($0, of: path, logger) }),
+            fail: { ending.exitImmediately($0) })
+    }
+
+    private static func logDiskSpace(_ room: DiskSpace, of path: String, _ logger: Logger) {
+        guard room.isLow else {
+            return logger.notice("the disk of \(path) has enough free space again: new writes are accepted")
+        }
+        logger.warning("the disk of \(path) has too little free space for new writes: \(room.summary)")
+    }
+
+    /// Overrides member addresses with those from the command line, so that a cluster whose machines got new addresses
+    /// can still start. The command line never changes who is a member.
+    static func redirected(_ configuration: Configuration, _ named: [NodeID: PeerAddress]) -> Configuration {
+        guard !configuration.isNone, !named.isEmpty else { return configuration }
+        let members = configuration.members.map { member in
+            var member = member
+            if let address = named[member.id] { member.address = "\(address)" }
+            return member
+        }
+        return Configuration(
+            members: members, voters: configuration.voters, outgoing: configuration.outgoing,
+            usedThrough: configuration.usedThrough, skipped: configuration.skipped,
+            featureLevel: configuration.featureLevel, identity: configuration.identity)
+    }
+
+    func makeService(_ node: RaftNode, _ ending: StopSignal) -> ReplicatedMemoryService {
+        let facts = NodeContext(
+            nodeID: configuration.nodeID, clusterName: configuration.clusterName,
+            tickMilliseconds: configuration.tickMilliseconds, commandBytesMax: NodeOptions().commandBytesMax,
+            startedNanoseconds: clock.monotonicNanoseconds(), clock: clusterClock, stopSignal: ending,
+            storage: directory.storage, certificates: certificates, transport: transport, leaders: leaders,
+            logSyncs: directory.logSyncs)
+        return ReplicatedMemoryService(node: node, store: store, readers: readers, context: facts)
+    }
+
+    /// Starts the node's background jobs.
+    func startBackground(
+        _ service: ReplicatedMemoryService, _ node: RaftNode, _ federation: Federation?, _ clockSync: ClockSyncJob,
+        logger: Logger
+    ) -> [Task<Void, Never>] {
+        let housekeeping = makeHousekeeping(service, node, logger: logger)
+        let webhooks = makeWebhooks(service, node, logger: logger)
+        let migrator = makeRowMigrator(service, node, logger: logger)
+        let addressUpdates = AddressUpdateJob(node: node, transport: transport, logger: logger)
+        var tasks = [
+            Task { await housekeeping.run() }, Task { await webhooks.run() }, Task { await clockSync.run() },
+            Task { await migrator.run() }, Task { await addressUpdates.run() },
+        ]
+        tasks.append(Task { [certificates] in await certificates.run() })
+        tasks.append(Task { [leaders, clusterClock] in await leaders.run(node, clock: clusterClock) })
+        if let federation { tasks.append(Task { await federation.run() }) }
+        let modelSync = ModelSyncJob(
+            nodeID: configuration.nodeID, service: service, store: store, models: models, clock: clusterClock,
+            logger: logger)
+        tasks.append(Task { await modelSync.run() })
+        if let backlog = makeBacklog(service, node, logger: logger) { tasks.append(Task { await backlog.run() }) }
+        return tasks
+    }
+
+    func makeHousekeeping(_ service: ReplicatedMemoryService, _ node: RaftNode, logger: Logger) -> Housekeeping {
+        Housekeeping(
+            service: service,
+            options: Housekeeping.Options(
+                intervalSeconds: configuration.collectSeconds, archivesOnCollect: configuration.archivesOnCollect,
+                archiveDaysMax: configuration.archiveDaysMax,
+                step: RemovalStep(bytesMax: directory.storage.budget.removalStepBytes)),
+            isLeader: { node.status.role == .leader }, clock: clusterClock, logger: logger)
+    }
+
+    func makeRowMigrator(_ service: ReplicatedMemoryService, _ node: RaftNode, logger: Logger) -> RowMigrator {
+        RowMigrator(
+            service: service, store: store, clock: clusterClock, isLeader: { node.status.role == .leader },
+            logger: logger)
+    }
+
+    func makeClockSyncJob(_ service: ReplicatedMemoryService, _ node: RaftNode, logger: Logger) -> ClockSyncJob {
+        ClockSyncJob(
+            service: service, store: store, voters: { node.status.configuration.voters.map(\.rawValue).sorted() },
+            save: { [disk = directory.logDisk, lane = threads.marks] probation in
+                lane.submit {
+                    do throws(DiskError) { try probation.write(to: disk) } catch {
+                        logger.warning(
+                            "cannot save the clock probation, so it may start over after a restart: \(error)")
+                    }
+                }
+            }, logger: logger)
+    }
+
+    /// Returns nil if embeddings are off on this node.
+    func makeBacklog(_ service: ReplicatedMemoryService, _ node: RaftNode, logger: Logger) -> EmbeddingBacklog? {
+        guard !models.isOff else { return nil }
+        return EmbeddingBacklog(
+            service: service, store: store, models: models, isLeader: { node.status.role == .leader },
+            members: { node.status.configuration.members.map(\.id.rawValue) }, clock: clusterClock, logger: logger)
+    }
+
+    func makeWebhooks(_ service: ReplicatedMemoryService, _ node: RaftNode, logger: Logger) -> WebhookDispatcher {
+        WebhookDispatcher(
+            service: service, isLeader: { node.status.role == .leader }, loops: clientLoops, resolvers: resolvers,
+            clock: clusterClock, logger: logger)
+    }
+
+    /// Returns nil if no federation peers are configured.
+    func makeFederation(_ service: ReplicatedMemoryService, _ node: RaftNode, logger: Logger) -> Federation? {
+        guard let options = configuration.federation, let tls = certificates.forFederation else { return nil }
+        return Federation(
+            options: options, service: service, store: store,
+            storeID: {
+                let identity = node.status.configuration.identity
+                return identity == 0 ? nil : String(identity, radix: 16)
+            },
+            leadsSince: {
+                let status = node.status
+                return status.role == .leader ? status.lastTermStart.rawValue : nil
+            },
+            tls: tls, loops: clientLoops, clock: clusterClock,
+            logger: logger)
+    }
+
+    func makeAPI(
+        _ service: ReplicatedMemoryService, _ node: RaftNode, _ federation: Federation?, _ clockSync: ClockSyncJob,
+        logger: Logger
+    ) -> MemoryAPI {
+        let membership = MembershipService(
+            backend: NodeMembershipBackend(node: node, clock: clock, tickMilliseconds: configuration.tickMilliseconds),
+            clusterName: configuration.clusterName, nodeID: configuration.nodeID)
+        let answering: any MemoryService =
+            if let federation { federation.waitingForPeers(service) } else { service }
+        let operations = MemoryOperations(
+            service: answering, cluster: membership,
+            activeModel: { [models, store] in models.activeModel(in: store) }, reranking: reranking,
+            options: OperationOptions(
+                clockNanoseconds: { [clusterClock] in clusterClock.wallNanoseconds() },
+                clockSynchronization: clockSync,
+                timeToLive: configuration.timeToLive, archivesOnCollect: configuration.archivesOnCollect,
+                auth: configuration.effectiveAuthOptions,
+                removalStepBytes: directory.storage.budget.removalStepBytes, logger: logger),
+            peers: federation.map {
+                FederationInfo(quorumWrites: $0.options.quorumWrites, health: $0.health, storeID: $0.storeID)
+            },
+            backups: NodeBackups(
+                store: store, applyQueue: threads.lanes.apply, context: service.context, logger: logger))
+        let traces = TraceLog(logger: logger) {
+            let status = node.status
+            return (status.term.rawValue, status.leader?.rawValue)
+        }
+        return MemoryAPI(operations, browsers: configuration.browserRule, traces: traces)
+    }
+
+    /// Shuts down all components. Call it after the Raft node and the background jobs have stopped.
+    func stop() async throws {
+        await transport.stop()
+        resolvers.stop()
+        threads.stop()
+        await readers.stop()
+        store.close()
+        try await models.release(allBut: [])
+        try await reranking?.stop()
+        try await clientLoops.shutdownGracefully()
+        try await raftLoops.shutdownGracefully()
+    }
+}
+
+/// The serial queues of a real node. The Raft core runs on an event loop, and every other queue has its own thread.
+private struct Threads {
+    let lanes: RaftNode.Queues
+    /// Writes the peers' run history and the clock probation to disk.
+    let marks: ThreadQueue
+    private let threads: [ThreadQueue]
+
+    init(coreLoop: any EventLoop) throws {
+        threads = try ["log", "apply", "snapshot", "marks"].map { try ThreadQueue(name: "mneme-\($0)") }
+        lanes = RaftNode.Queues(
+            core: EventLoopQueue(eventLoop: coreLoop), log: threads[0], apply: threads[1], background: threads[2])
+        marks = threads[3]
+    }
+    func stop() { for thread in threads { thread.stop() } }
+}

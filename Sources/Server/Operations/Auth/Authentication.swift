@@ -1,0 +1,204 @@
+// Authentication: resolves the API key or client certificate of a request to a `Caller`.
+//
+// An interface calls `authenticate` once per request. Reads (`reauthenticate`) and apply check the key again against
+// the state that they use. Permissions are checked by `Caller.authorize`.
+
+/// The authentication settings in this node's local configuration.
+public struct AuthOptions: Sendable {
+    /// The SHA-256 of the single shared API key of v0.6.3. That key grants every permission under any agent id.
+    public var sharedKeyHash: [UInt8]?
+    /// Whether this node requires a key regardless of the cluster's key mode.
+    public var requiresKeys = false
+    /// The IP addresses and certificate fingerprints of federation peers that may sync without a key.
+    public var peerAddresses = Set<String>()
+    public var peerFingerprints = Set<[UInt8]>()
+    /// Whether other machines can reach the HTTP port without a client certificate.
+    public var isExposed = false
+    /// Returns whether an IP address belongs to this machine.
+    public var isOwnAddress: @Sendable (String) -> Bool = { $0 == "::1" || $0.hasPrefix("127.") }
+
+    public init() {}
+
+    public static let warning = """
+        anyone who can reach the HTTP port can read and write. To require authentication, run 'mneme keys create \
+        --agent NAME --may admin --gradually' on this node's machine and, once all clients have keys, 'mneme keys \
+        require'
+        """
+}
+
+/// The unverified API keys and client certificate that a request presents.
+///
+/// Not to be confused with `Credential`, the verified identity that is written to the log with a command.
+public struct Credentials: Sendable {
+    /// The prefix of every secret that Mneme generates. A secret with this prefix is never ignored as a placeholder
+    /// from a client that needs no key.
+    public static let secretPrefix = "mneme_"
+
+    public var secrets: [String] = []
+    public var fingerprint: [UInt8]?
+    public var subject: String?
+
+    public init() {}
+
+    /// Generates a secret from 256 random bits. It cannot be guessed, so a fast hash is sufficient for storing it.
+    public static func generateSecret() -> String {
+        secretPrefix + hexadecimal((0..<32).map { _ in UInt8.random(in: .min ... .max) })
+    }
+
+    var hasMnemeSecret: Bool { secrets.contains { $0.utf8.starts(with: Self.secretPrefix.utf8) } }
+}
+
+extension MemoryOperations {
+    /// Returns whether this node rejects callers without a key, according to its configuration and `ring`.
+    func requiresAuthentication(_ ring: KeyRing) -> Bool {
+        ring.mode == .required || options.auth.requiresKeys || options.auth.sharedKeyHash != nil
+    }
+
+    /// Returns whether `credentials` cannot affect the caller's permissions, in which case `authenticate` need not be
+    /// called.
+    public func canSkipAuthentication(for credentials: Credentials) -> Bool {
+        let ring = service.keyRing()
+        return ring.mode == .open && !requiresAuthentication(ring) && !credentials.hasMnemeSecret
+    }
+
+    /// Verifies a request's credentials, and returns the caller with its identity and permissions set.
+    ///
+    /// If a key is unknown but may have just been created, this node catches up with the leader and checks it again.
+    /// - Parameters:
+    ///   - unverified: The caller as it would be if authentication were not required.
+    ///   - credentials: The keys and the certificate that the request presented.
+    ///   - access: The permissions that the request will need.
+    /// - Throws: An authentication failure (HTTP 401), an agent id mismatch (403) or a rate limit error (429).
+    public func authenticate(
+        _ unverified: Caller, with credentials: Credentials, for access: Access
+    ) async throws(OperationError) -> Caller {
+        var ring = service.keyRing()
+        if let known = try identify(unverified, with: credentials, for: access, ring) { return known }
+        // The key may have just been created through another node.
+        let mayBeNew =
+            credentials.hasMnemeSecret
+            || (ring.mode == .required && (!credentials.secrets.isEmpty || credentials.fingerprint != nil))
+        let isRefused = requiresAuthentication(ring) || (mayBeNew && ring.mode != .open)
+        if isRefused, mayBeNew || !credentials.secrets.isEmpty {
+            try authCounters.recordWrongKey(from: unverified.address)
+        }
+        if mayBeNew, !unverified.consistency.isStale, isRefused || access != .monitor {
+            try await barrier(.linearizable, unverified)
+            ring = service.keyRing()
+            if let known = try identify(unverified, with: credentials, for: access, ring) { return known }
+        }
+        if requiresAuthentication(ring) || (credentials.hasMnemeSecret && ring.mode != .open) {
+            throw authenticationFailure()
+        }
+        if ring.mode == .optional { authCounters.recordKeyless(unverified, at: now().nanoseconds) }
+        return unverified
+    }
+
+    /// Looks up the credentials in `ring`. Returns nil if none is known, and throws if they are revoked or expired.
+    private func identify(
+        _ unverified: Caller, with credentials: Credentials, for access: Access, _ ring: KeyRing
+    ) throws(OperationError) -> Caller? {
+        var caller = unverified
+        var found = [Permit]()
+        for secret in credentials.secrets {
+            let hash = SHA256Digest.of(Array(secret.utf8))
+            if let shared = options.auth.sharedKeyHash, SHA256Digest.areEqual(shared, hash) {
+                caller.identity = .shared
+                return caller
+            }
+            if let permit = ring.permit(.secret, hash: hash) { found.append(permit) }
+        }
+        // A request that sends a key acts as that key's agent. It never falls back to the connection's address or
+        // certificate.
+        if found.isEmpty, !credentials.hasMnemeSecret {
+            if access == .sync, isPeer(unverified.address, credentials.fingerprint) {
+                caller.identity = .peer
+                caller.permissions = .sync
+                return caller
+            }
+            let byFingerprint = credentials.fingerprint.flatMap { ring.permit(.certificate, hash: $0) }
+            if let permit = byFingerprint
+                ?? credentials.subject.flatMap({ ring.permit(.subject, hash: AccessKey.hash(subject: $0)) })
+            {
+                found = [permit]
+            }
+        }
+        guard !found.isEmpty else { return nil }
+        let now = now().nanoseconds
+        guard let permit = found.first(where: { $0.key.isActive(at: now) }) else { throw authenticationFailure() }
+        caller.identity = .key(permit)
+        caller.permissions = unverified.permissions.intersection(permit.permissions)
+        // In a sync request the name selects a sync clock. It is not a claim of authorship.
+        if access != .sync {
+            // The CLI and `mneme mcp` generate a name for each process. The key's agent id replaces such a name.
+            if let name = unverified.name, name != permit.key.agentID, !name.contains(":pid-") {
+                try caller.claiming(name).checkClaim()
+            }
+            caller.name = permit.key.agentID
+        }
+        caller.ticket = try rateLimiter.ticket(for: permit)
+        return caller
+    }
+
+    private func isPeer(_ address: String?, _ fingerprint: [UInt8]?) -> Bool {
+        if let fingerprint, options.auth.peerFingerprints.contains(fingerprint) { return true }
+        return address.map(options.auth.peerAddresses.contains) ?? false
+    }
+
+    /// Checks the caller against this node's latest keys, and throws if it would no longer be authenticated.
+    func reauthenticate(_ caller: Caller) throws(OperationError) {
+        switch caller.identity {
+        case .keyless: if service.keyRing().mode == .required { throw authenticationFailure() }
+        case .shared, .peer: break
+        case .key(let permit):
+            guard let current = service.keyRing().permits[permit.id], current.key.isActive(at: now().nanoseconds),
+                current.key.createdNanoseconds == permit.key.createdNanoseconds
+            else { throw authenticationFailure() }
+        }
+    }
+
+    /// Waits on a linearizable read barrier, then reauthenticates the caller. Used for requests that apply does not
+    /// check.
+    func reauthenticateAfterBarrier(_ caller: Caller) async throws(OperationError) {
+        try await barrier(.linearizable, caller)
+        try reauthenticate(caller)
+    }
+
+    /// Returns whether the command must carry a `Credential`. A cluster without keys encodes client commands as
+    /// releases without key support did.
+    func needsCredential(_ command: Command, _ caller: Caller) -> Bool {
+        !caller.isKeyless || command.isProposedByNodes || service.keyRing().mode != .open
+    }
+
+    func credential(of caller: Caller) async throws(OperationError) -> Credential? {
+        if caller.permit == nil, try await !hasLevel(FeatureLevel.accessKeys, caller) { return nil }
+        return verifiedCredential(of: caller)
+    }
+
+    func recallCaller(_ caller: Caller) -> RecallCaller {
+        guard service.featureLevel() >= FeatureLevel.mergeAndAuthFixes else { return RecallCaller() }
+        let isOpen = caller.isKeyless && service.keyRing().mode == .open
+        return RecallCaller(agentID: caller.effectiveAgentID, credential: isOpen ? nil : verifiedCredential(of: caller))
+    }
+
+    private func verifiedCredential(of caller: Caller) -> Credential {
+        switch caller.identity {
+        case .key(let permit): return Credential(.key(permit.id), address: caller.address)
+        case .shared: return Credential(.shared, address: caller.address)
+        case .peer: return Credential(.peer, address: caller.address)
+        case .keyless:
+            return Credential(.keyless, address: service.keyRing().mode == .open ? nil : caller.address)
+        }
+    }
+
+    /// Counts a failed authentication and returns the error for it.
+    func authenticationFailure() -> OperationError {
+        authCounters.recordRefusal()
+        return OperationError(.notAdmitted)
+    }
+}
+
+extension AccessKey {
+    /// Returns the hash under which a key that is bound to a certificate subject is stored.
+    public static func hash(subject: String) -> [UInt8] { SHA256Digest.of(Array("subject\n\(subject)".utf8)) }
+}

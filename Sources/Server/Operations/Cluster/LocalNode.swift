@@ -1,0 +1,71 @@
+import Embedding
+
+/// Operations that report on the local node. They need no leader, so they work while the cluster is unavailable.
+extension MemoryOperations {
+    /// The active embedding model, or nil if this node computes no embeddings.
+    public var vectorModel: VectorModel? { embedding?.model }
+
+    /// The repository of the active embedding model, or its tag if it is not a known model. Nil without a model.
+    public var embedderName: String? {
+        vectorModel.map { KnownModel.named(String($0.tag.prefix { $0 != "@" }))?.repository ?? $0.tag }
+    }
+
+    /// The name of the reranker currently used for English queries, or nil if this node has no reranker.
+    public var rerankerName: String? { (hasMultilingualModel ? reranking?.multilingualName : nil) ?? reranking?.name }
+
+    /// Probes one row and the full-text index. The cost does not depend on the size of the store, so the probe runs as
+    /// a brief read instead of queueing behind others.
+    public func isHealthy(_ caller: Caller) async -> Bool {
+        // The node performs this read on its own behalf, so the caller needs no key.
+        var node = caller
+        node.identity = .shared
+        return await readIfPossible("health", node, isBrief: true) { (reader) throws(StoreError) in
+            try reader.integrityProbe()
+        } != nil
+    }
+
+    /// Counts policies, subscriptions and pending actions. Returns zeros if the read fails or the caller cannot read
+    /// all namespaces.
+    public func governanceCounts(_ caller: Caller) async -> (policies: Int, subscriptions: Int, pending: Int) {
+        guard caller.readableNamespaces == nil else { return (0, 0, 0) }
+        return await readIfPossible("capabilities", caller) { (reader) throws(StoreError) in
+            (try reader.policyCount(), try reader.subscriptionCount(), try reader.pendingCount())
+        } ?? (0, 0, 0)
+    }
+
+    /// Returns the number of memories, or nil if the read fails.
+    public func memoryCount(_ caller: Caller) async -> Int? {
+        await readIfPossible("count", caller) { (reader) throws(StoreError) in try reader.count() }
+    }
+
+    public func status(_ caller: Caller) async -> NodeStatus { await service.status() }
+
+    /// Returns the Raft and storage metrics in Prometheus text format.
+    public func metricsText(_ caller: Caller) async -> String { await service.metricsText() }
+
+    // MARK: Digests, for comparing replicas without exposing their content
+
+    public func recentDigests(_ caller: Caller) throws(OperationError) -> [RecentDigests.Entry] {
+        try caller.authorize(.admin)
+        return service.recentDigests()
+    }
+
+    public func tableDigests(_ caller: Caller) async throws(OperationError) -> Stamped<[TableDigest]> {
+        try caller.authorize(.admin)
+        return try await read("digests", caller) { (reader) throws(StoreError) in try reader.tableDigests() }
+    }
+
+    public func rowDigests(
+        of table: String, offset: Int, limit: Int?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<[RowDigest]> {
+        try caller.authorize(.admin)
+        let limit = min(limit ?? PageLimits.rowsMax, StoreReader.rowDigestsMax)
+        let found = try await read("row digests", caller) { (reader) throws(StoreError) in
+            try reader.rowDigests(of: table, offset: offset, limit: limit)
+        }
+        guard let rows = found.value else {
+            throw OperationError(.notFound("unknown table '\(Validation.shortened(table))'"))
+        }
+        return found.with(rows)
+    }
+}

@@ -1,0 +1,144 @@
+// List, search and recall. The store does the ranking; these operations apply limits and embed the query.
+
+/// The stored memory that is most similar to a text, and the threshold at which it counts as a duplicate.
+public struct DuplicateCheck: Sendable {
+    public var nearest: NearestResult.Found?
+    /// The minimum cosine similarity of a duplicate. Single precision, to match the responses of v0.6.3.
+    public var threshold: Float
+    public var isDuplicate: Bool { nearest.map { Float($0.cosine) >= threshold } ?? false }
+}
+
+extension MemoryOperations {
+    private static let recallLimitMax = 50
+    private static let duplicateThresholdDefault = 0.85
+    private static let duplicateThresholdMin = 0.5
+
+    public func list(_ requested: ListQuery, _ caller: Caller) async throws(OperationError) -> Stamped<Page<Memory>> {
+        try check(requested.agentID.flatMap(Validation.agentID), of: "agent_id filter")
+        var query = requested
+        query.limit = min(query.limit, PageLimits.rowsMax)
+        return try await pagedQuery("list", caller) { [query] (reader, now) throws(StoreError) in
+            try reader.page(reader.select(query, now: now.text), limit: query.limit)
+        }
+    }
+
+    /// Returns one page of the memories that contain all words of the query.
+    public func search(_ requested: SearchQuery, _ caller: Caller) async throws(OperationError) -> Stamped<Page<Memory>>
+    {
+        if Validation.isBlank(requested.text) { throw .invalid("query is required") }
+        try check(requested.agentID.flatMap(Validation.agentID), of: "agent_id filter")
+        try check(requested.asAgent.flatMap(Validation.namespace), of: "as_agent")
+        var query = requested
+        query.limit = min(query.limit, PageLimits.rowsMax)
+        return try await pagedQuery("search", caller) { [query] (reader, now) throws(StoreError) in
+            try reader.page(reader.select(query, now: now.text), limit: query.limit)
+        }
+    }
+
+    /// Returns the memories most relevant to a query.
+    /// - Parameters:
+    ///   - touches: Whether to count the recall as an access of each hit. That update is proposed asynchronously and
+    ///     never delays the response.
+    ///   - recentContext: Recent conversation text. Its vector is blended into the query vector.
+    ///   - reranks: Whether to rerank the best candidates, if a reranker is loaded. Nil uses the node's default.
+    public func recall(
+        _ requested: RecallQuery, touches: Bool, recentContext: String? = nil, reranks: Bool? = nil, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<RecallResponse> {
+        try caller.authorize(.read)
+        if Validation.isBlank(requested.context) { throw .invalid("context is required") }
+        try check(requested.asAgent.flatMap(Validation.namespace), of: "as_agent")
+        if requested.budgetTokens == 0 { throw .invalid("budget_tokens must be >= 1") }
+        if requested.tags.count > Validation.tagsMax { throw .invalid("tags are limited to \(Validation.tagsMax)") }
+        if requested.reach == .subtree, requested.namespace == nil { throw .invalid("subtree requires a namespace") }
+        var query = requested
+        query.limit = min(query.limit, Self.recallLimitMax)
+        let reranker = try reranker(for: query, requested: reranks)
+        var wide = query
+        if let reranker {
+            wide.limit = max(query.limit, reranker.options.candidatesMax + Self.spareCandidates)
+            wide.budgetTokens = nil
+            wide.wantsSequence = true
+            wide.wantsPassages = true
+        }
+        let found = try await withModel { (embedding) throws(OperationError) in
+            try await candidates(wide, recentContext: recentContext, by: embedding, caller)
+        }
+        var result = RecallResponse(found.value)
+        if let reranker { result = try await rerank(found.value, for: query, by: reranker, caller) }
+        // Recalling a message marks it as read, so only its recipient's recall may count as an access.
+        let inbox = caller.viewing(from: requested.asAgent).ownInbox(naming: requested.namespace)
+        let used = result.hits.map(\.memory).filter { !MessageRow.isInbox($0.namespace) || $0.namespace == inbox }
+        if touches, !used.isEmpty { service.enqueueTouch(ids: used.map(\.id), by: recallCaller(caller)) }
+        return found.with(result)
+    }
+
+    private func candidates(
+        _ requested: RecallQuery, recentContext: String?, by embedding: EmbeddingService?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<RecallResult> {
+        var query = requested
+        query.isMultilingual = embedding?.model.tag.contains("multilingual") ?? false
+        query.vector = query.ranking == .keyword ? nil : await embedding?.query(query.context)
+        if let question = query.vector, let text = recentContext?.nonBlank, let recent = await embedding?.query(text) {
+            query.vector = Self.blend(question, recent)
+        }
+        if query.vector == nil, query.ranking == .vector {
+            let reason = embedding == nil ? "no embedder is loaded" : "too many queries are waiting for the embedder"
+            throw OperationError(.noEmbedder("ranking=vector needs an embedder: \(reason)"))
+        }
+        return try await semanticQuery("recall", by: embedding, caller) {
+            [query] (reader, late, now) throws(StoreError) in
+            var query = query
+            query.late = late
+            return try reader.recall(query, now: now.text)
+        }
+    }
+
+    /// Returns the normalized weighted sum of two unit vectors. The weights differ, so the sum is never zero.
+    static func blend(_ question: [Float], _ recent: [Float]) -> [Float] {
+        let sum: [Float] = zip(question, recent).map { (own: Float, other: Float) in 0.7 * own + 0.3 * other }
+        let squares: Float = sum.reduce(0) { $0 + $1 * $1 }
+        return sum.map { $0 / squares.squareRoot() }
+    }
+
+    /// Finds the memory that is semantically closest to a text that has not been stored yet.
+    public func checkDuplicate(
+        title: String, content: String, namespace: String?, threshold: Double?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<DuplicateCheck> {
+        try caller.authorize(.read)
+        let namespace = namespace?.nonBlank
+        try check(Validation.title(title), of: "title")
+        try check(Validation.content(content), of: "content")
+        try check(namespace.flatMap(Validation.namespace), of: "namespace")
+        let text = EmbeddedText.of(title: title, content: content)
+        let found = try await withModel { (embedding) throws(OperationError) in
+            try await nearest(to: text, in: namespace, by: embedding, caller)
+        }
+        let threshold = max(threshold ?? Self.duplicateThresholdDefault, Self.duplicateThresholdMin)
+        var best = found.value.found
+        // Identical texts score exactly 1. The stored vector may come from different CPU kernels, whose results differ
+        // in the third digit.
+        if best?.memory.title == title, best?.memory.content == content { best?.cosine = 1 }
+        return found.with(DuplicateCheck(nearest: best, threshold: Float(threshold)))
+    }
+
+    private func nearest(
+        to text: String, in namespace: String?, by embedding: EmbeddingService?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<NearestResult> {
+        guard let embedding else {
+            throw OperationError(
+                .noEmbedder("memory_check_duplicate needs an embedder, and none is loaded"), cause: .embedderNotLoaded)
+        }
+        guard let vector = await embedding.query(text, isQuestion: false) else {
+            throw OperationError(
+                .noEmbedder("memory_check_duplicate: embedder failed to encode input: too many queries are waiting"))
+        }
+        return try await semanticQuery("check_duplicate", by: embedding, caller) {
+            (reader, late, now) throws(StoreError) in
+            try reader.nearest(vector, late: late, namespace: namespace, now: now.text)
+        }
+    }
+
+    public func stats(_ caller: Caller) async throws(OperationError) -> Stamped<StoreStats> {
+        try await query("stats", caller) { (reader, now) throws(StoreError) in try reader.stats(now: now.text) }
+    }
+}

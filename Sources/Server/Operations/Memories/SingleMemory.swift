@@ -1,0 +1,147 @@
+/// Operations that read, update, promote or delete a single memory, identified by its id or a unique id prefix.
+extension MemoryOperations {
+    /// The link count at which a lookup becomes too expensive to run as a brief read.
+    private static let briefLinksMax = 64
+
+    /// Returns a memory and its links, read from the same snapshot.
+    public func memory(
+        id: String, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<(memory: Memory, links: [Link])> {
+        try check(Validation.id(id))
+        @Sendable func look(_ reader: StoreReader, isFirst: Bool) throws(StoreError) -> (MemoryLookup, links: [Link]?) {
+            let found = try reader.lookup(id)
+            guard case .found(let memory) = found else { return (found, []) }
+            if isFirst { return (found, try reader.fewLinks(of: memory.id, limit: Self.briefLinksMax)) }
+            return (found, try reader.links(of: memory.id))
+        }
+        // A prefix lookup is not brief for a restricted key, because it may skip any number of unreadable rows.
+        let isBrief = caller.readableNamespaces == nil || IDGenerator.isFullID(id)
+        var found = try await query("lookup", caller, isBrief: isBrief) { (reader, _) throws(StoreError) in
+            try look(reader, isFirst: true)
+        }
+        if found.value.links == nil {
+            found = try await read("links", caller, after: found.stamp) { (reader) throws(StoreError) in
+                try look(reader, isFirst: false)
+            }
+        }
+        return found.with((try Self.single(found.value.0, id, at: found.stamp), found.value.links ?? []))
+    }
+
+    /// Changes the given fields of a memory.
+    /// - Parameter expectedVersion: The required current version. Any other version is a conflict. Nil skips the check.
+    public func update(
+        id: String, _ input: UpdateInput, expectedVersion: UInt64?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Memory> {
+        try check(Validation.id(id) ?? input.validationError)
+        let (target, now) = (try await target(id, caller), try await synchronizedNow())
+        let command = input.command(id: target.id, at: now.text, expectedVersion: expectedVersion, caller)
+        if input.signature != nil { try await requireSignatures(caller) }
+        var commandOptions = CommandOptions()
+        if input.tier == .mid, let seconds = options.timeToLive.midSeconds {
+            commandOptions.tierDefaultExpiry = Timestamp.text(
+                nanoseconds: Timestamp.adding(seconds: seconds, to: now.ttlStartNanoseconds))
+        }
+        let committed = try await submit(.update(command), caller, at: now, commandOptions: commandOptions)
+        try target.checkOutcome(committed, expectedVersion: expectedVersion)
+        guard case .updated(let memory) = committed.outcome else { throw refusal(committed) }
+        return committed.with(memory)
+    }
+
+    public func delete(
+        id: String, expectedVersion: UInt64?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Governed<Void>> {
+        try check(Validation.id(id))
+        try caller.authorize(.write)
+        let agentID: String
+        do { agentID = try self.agentID(of: caller) } catch {
+            // v0.6.3 looks up the memory before it validates the agent id, so "not found" takes precedence.
+            _ = try Self.single(try await lookup(id, caller), id)
+            throw error
+        }
+        let (target, now) = (try await target(id, caller), now())
+        let command = DeleteCommand(id: target.id, expectedVersion: expectedVersion)
+        let committed = try await submit(
+            try await governed(.delete(command), by: agentID, caller, at: now), caller, at: now)
+        try target.checkOutcome(committed, expectedVersion: expectedVersion)
+        guard case .deleted = committed.outcome else { return try pendingResult(committed, .delete) }
+        return committed.with(.done(()))
+    }
+
+    /// Promotes a memory to the long tier, and returns its full id.
+    /// - Parameter toNamespace: An ancestor of the memory's namespace. If set, the memory is copied there instead, and
+    ///   the id of the copy is returned.
+    public func promote(
+        id: String, toNamespace: String? = nil, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Governed<String>> {
+        try check(Validation.id(id) ?? toNamespace.flatMap(Validation.namespace))
+        let (target, now) = (try await target(id, caller), now())
+        let promotion = PromoteCommand(
+            id: target.id, at: now.text, toNamespace: toNamespace, cloneID: toNamespace == nil ? "" : freshID())
+        let command = GovernedCommand(
+            action: .promote(promotion), caller: try agentID(of: caller), pendingID: freshID(), at: now.text)
+        let committed = try await submit(.governed(command), caller, at: now)
+        try target.checkOutcome(committed, expectedVersion: nil)
+        if let toNamespace, case .refused(.notAnAncestor, let own) = committed.outcome {
+            let text =
+                toNamespace == own
+                ? "to_namespace must be a proper ancestor of the memory's namespace (got self: \(own))"
+                : "to_namespace '\(toNamespace)' is not an ancestor of '\(own)'"
+            throw OperationError(.invalid(text), at: committed.stamp)
+        }
+        guard case .promoted(let id) = committed.outcome else { return try pendingResult(committed, .promote) }
+        return committed.with(.done(id))
+    }
+
+    /// The row that an id or id prefix in a write resolved to.
+    private struct WriteTarget {
+        var id: String
+        /// The error from resolving the prefix. It is returned to the caller unless the write turns out to be a retry.
+        var failure: OperationError?
+
+        func checkOutcome(_ committed: Committed, expectedVersion: UInt64?) throws(OperationError) {
+            switch committed.outcome {
+            case .notFound: throw failure ?? .notFound(at: committed.stamp)
+            case .versionConflict(let current):
+                throw OperationError(
+                    .versionConflict(current: current, expected: expectedVersion ?? 0), at: committed.stamp)
+            default: break
+            }
+        }
+    }
+
+    /// Resolves the id of a write. A full id is not looked up, because apply checks whether the row exists. An
+    /// unmatched prefix may be the retry of a delete, so with an idempotency key the command is still submitted to
+    /// retrieve its original outcome.
+    private func target(_ id: String, _ caller: Caller) async throws(OperationError) -> WriteTarget {
+        try caller.authorize(.write)
+        if IDGenerator.isFullID(id) { return WriteTarget(id: id) }
+        let found = try await lookup(id, caller)
+        do { return WriteTarget(id: try Self.single(found, id).id) } catch {
+            guard caller.idempotency != nil else { throw error }
+            return WriteTarget(id: id, failure: error)
+        }
+    }
+
+    /// Looks up an id prefix for a write. The read is always linearizable, regardless of the caller's consistency
+    /// level.
+    private func lookup(_ id: String, _ caller: Caller) async throws(OperationError) -> MemoryLookup {
+        try await barrier(.linearizable, caller)
+        let viewer = caller.detached.viewing(from: caller.asAgent)
+        return try await read("lookup", viewer, isBrief: caller.readableNamespaces == nil) {
+            (reader) throws(StoreError) in
+            try reader.lookup(id)
+        }.value
+    }
+
+    private static func single(
+        _ found: MemoryLookup, _ id: String, at stamp: StateStamp? = nil
+    ) throws(OperationError) -> Memory {
+        switch found {
+        case .found(let memory): return memory
+        case .notFound: throw .notFound(at: stamp)
+        case .ambiguous(let ids):
+            let text = "ambiguous ID prefix '\(id)': \(ids.count) matches\n\(ids.joined(separator: "\n"))"
+            throw OperationError(.invalid(text), at: stamp)
+        }
+    }
+}

@@ -1,0 +1,27 @@
+import StateMachine
+
+/// The caller of a recall. Apply uses its permissions to decide whether the recall may promote a memory. Empty below
+/// feature level 8.
+public struct RecallCaller: Hashable, Sendable {
+    /// How far ahead a recall sets the expiry of a short-tier and a mid-tier memory. The values are those of v0.6.3.
+    private static let shortStepSeconds: Int64 = 3_600
+    private static let midStepSeconds: Int64 = 86_400
+
+    private let agentID: String?
+    private let credential: Credential?
+
+    public init(agentID: String? = nil, credential: Credential? = nil) {
+        self.agentID = agentID
+        self.credential = credential
+    }
+
+    /// Builds the command that records one access to each memory on behalf of this caller.
+    public func touch(_ ids: [String], atNanoseconds now: Int64) -> CommandEnvelope {
+        let command = TouchCommand(
+            ids: ids, at: Timestamp.text(nanoseconds: now), atNanoseconds: now,
+            shortStepSeconds: Self.shortStepSeconds, midStepSeconds: Self.midStepSeconds)
+        var envelope = CommandEnvelope(timeNanoseconds: now, command: .touch(command), caller: agentID)
+        envelope.credential = credential
+        return envelope
+    }
+}

@@ -1,0 +1,143 @@
+// Authenticates a command's credential and checks its key's permissions, using the keys at the command's log index. A
+// revocation therefore affects every later entry, however far behind the node that received the request was.
+//
+// A key restricts the two existing checks: namespaces that it cannot read are not visible, and policy evaluation denies
+// writes where it cannot write. This file adds the checks that those two do not cover.
+
+/// The result of authenticating the command being applied.
+struct AuthContext {
+    var credential: Credential?
+    /// The permissions of the caller's key, or nil if no key restricts the command.
+    var permit: Permit?
+    /// The namespaces that are visible to the command, or nil for all.
+    var namespaces: NamespaceSet?
+    /// Whether the command only adds rows, in which case the `notify` permission is enough to write to an inbox.
+    var isSending = false
+}
+
+extension Command {
+    /// Whether nodes propose this command themselves, without a credential.
+    public var isProposedByNodes: Bool {
+        switch self {
+        case .touch, .collect, .settleDeliveries, .setVectors, .push, .recordProgress, .requestTime, .reportTime,
+            .migrateRows:
+            true
+        case .setPassages, .modelStep: true
+        case .purge(let purge): purge.countMax != nil
+        default: false
+        }
+    }
+}
+
+extension ApplyContext {
+    /// Checks the envelope's credential against the current keys, and sets `auth` and `caller` from it.
+    /// - Returns: false if authentication fails.
+    func authenticate(_ envelope: CommandEnvelope) -> Bool {
+        auth = AuthContext(credential: envelope.credential)
+        switch envelope.credential?.kind {
+        case nil: return keys.mode != .required || envelope.command.isProposedByNodes
+        case .keyless: return keys.mode != .required
+        case .shared: return true
+        case .peer: if case .push = envelope.command { return true } else { return false }
+        case .key(let id):
+            guard let permit = keys.permits[id], permit.key.isActive(at: entryTime) else { return false }
+            auth.permit = permit
+            auth.namespaces = permit.namespaces(for: .read)
+            caller = permit.key.agentID
+            switch envelope.command {
+            case .push where permit.permissions.contains(.sync):
+                auth.permit = nil
+                auth.namespaces = nil
+            case .forget, .purge: auth.namespaces = permit.namespaces(for: .write)
+            case .decide: auth.namespaces = permit.namespaces(for: .approve)
+            case .storeBatch: auth.isSending = true
+            default: break
+            }
+            return true
+        }
+    }
+
+    func denialReason(forWritingIn namespace: String) -> String? {
+        auth.permit?.denialReason(
+            for: auth.isSending && MessageRow.isInbox(namespace) ? .notify : .write, in: namespace)
+    }
+
+    /// Checks the key's permission for a command. The switch has no default case, so a new command cannot be added
+    /// without deciding which permission it needs.
+    func denialReason(of permit: Permit, for command: Command) throws(StoreError) -> String? {
+        func everywhere(_ role: Access) -> String? { permit.denialReason(for: role, in: Grant.everywhere) }
+        switch command {
+        case .link(let link): return try denialReason(forChanging: link.key.sourceID)
+        case .signedLink(let signed): return try denialReason(forChanging: signed.link.key.sourceID)
+        case .unlink(let link): return try denialReason(forChanging: link.sourceID)
+        case .invalidate(let invalidation): return try denialReason(forChanging: invalidation.key.sourceID)
+        case .registerEntity(let entity): return denialReason(forWritingIn: entity.namespace)
+        case .forget(let forget): return forget.namespace.flatMap(denialReason(forWritingIn:))
+        case .purge(let purge):
+            return purge.countMax == nil ? options.namespace.flatMap(denialReason(forWritingIn:)) : everywhere(.admin)
+        case .setRegister(let register): return denialReason(forWritingIn: Permit.namespace(ofRegister: register.key))
+        case .setStandard(let standard): return try denialReason(of: permit, forSetting: standard)
+        case .clearStandard(let clear): return permit.denialReason(for: .admin, in: clear.namespace)
+        case .subscribe(let hook): return permit.denialReason(for: .read, in: hook.namespaceFilter ?? Grant.everywhere)
+        case .registerAgent(let agent): return denialReason(forActingAs: agent.agentID)
+        case .signer(let signer): return denialReason(forActingAs: MemorySignature.agent(ofSigner: signer.name))
+        case .collect: return everywhere(.write)
+        case .push: return everywhere(.sync)
+        case .useModel, .modelStep, .setPassages: return everywhere(.admin)
+        // Only a node proposes a touch, for memories that the key has read.
+        case .touch: return meta.hasLevel8Rules ? nil : everywhere(.admin)
+        case .key, .recordProgress, .importRows, .settleDeliveries, .requestTime, .reportTime, .migrateRows:
+            return everywhere(.admin)
+        // These commands check the permission for each row that they access.
+        case .store, .storeBatch, .update, .delete, .governed, .decide, .archive, .restore, .consolidate, .mergeRows,
+            .fullImport, .signedImport, .unsubscribe:
+            return nil
+        // Clients cannot request this command. A node proposes it after a write that was allowed.
+        case .setVectors: return nil
+        }
+    }
+
+    func denialReason(forActingAs agent: String) -> String? {
+        guard let permit = auth.permit, !permit.permissions.contains(.admin),
+            !agent.hasSameBytes(as: permit.key.agentID)
+        else { return nil }
+        return "\(Permit.denialPrefix)it belongs to '\(permit.key.agentID)', not to '\(agent)'"
+    }
+
+    /// Checks the permission to change a memory. An invisible memory is not denied here, so that it is reported as not
+    /// found.
+    func denialReason(forChanging id: String) throws(StoreError) -> String? {
+        try visibleMemory(id: id).flatMap { denialReason(forWritingIn: $0.memory.namespace) }
+    }
+
+    /// Refuses to adopt another agent's memory as the standard. Any writer can give a memory the tag or title of a
+    /// standard, and as its author would then own the namespace.
+    func refusal(ofAdopting memory: Memory) -> Outcome? {
+        guard auth.permit != nil else { return nil }
+        let isOwn = [callerName, StandardRow.owner].contains { Authorship.isSameAgent(memory.author, $0) }
+        let writer = memory.metadataObject[Authorship.writerKey]?.stringValue ?? callerName
+        if isOwn, Authorship.isSameAgent(writer, callerName) { return nil }
+        return .denied(
+            reason: "memory \(memory.id), by somebody else, would become the standard: give an id, or delete it"
+        )
+    }
+
+    private func denialReason(of permit: Permit, forSetting command: StandardCommand) throws(StoreError) -> String? {
+        if let reason = permit.denialReason(for: .admin, in: command.namespace) { return reason }
+        if let parent = command.parent,
+            let reason = try denialReason(forParent: parent, of: storedSpelling(command.namespace))
+        {
+            return reason
+        }
+        if let id = command.memoryID {
+            // Making a memory a standard stops ordinary writers in its namespace from changing it, so it needs `admin`
+            // there.
+            return try visibleMemory(id: id).flatMap { permit.denialReason(for: .admin, in: $0.memory.namespace) }
+        }
+        guard let id = try standard(of: storedSpelling(command.namespace))?.memoryID,
+            let held = try memory(id: id)?.memory,
+            !permit.may(.write, in: held.namespace)
+        else { return nil }
+        return Permit.denialPrefix + "it has no right 'write' where the memory of this standard is"
+    }
+}

@@ -1,0 +1,61 @@
+/// Request options that accompany a command, from feature level 4 on. They are separate because the encodings of
+/// existing commands cannot change.
+public struct CommandOptions: CommandBody {
+    /// The namespace that the caller views the store from (`as_agent`). The command cannot affect memories that are not
+    /// visible from it.
+    public var viewingNamespace: String?
+    /// The ids of the store commands whose expiry the client set explicitly, instead of using the tier's default TTL.
+    public var explicitExpiryIDs: [String] = []
+    /// The default expiry of the tier that an update raises a memory to.
+    public var tierDefaultExpiry: String?
+    /// Whether a store over an existing title replaces priority and confidence, and keeps the existing source.
+    public var replacesRank = false
+    /// Whether a forget, archive or purge only reports its result without changing anything.
+    public var isDryRun = false
+    /// Limits how much one removal command removes. It is nil for a dry run.
+    public var step: RemovalStep?
+    /// Restricts a forget to memories that have all of these tags.
+    public var tags: [String] = []
+    /// Restricts a purge to this namespace.
+    public var namespace: String?
+    /// Restricts an unlink to this relation.
+    public var relation: String?
+
+    public init() {}
+
+    /// Whether dropping these options would make the command affect more than was requested. If so, it cannot be
+    /// proposed below feature level 4.
+    public var areMandatory: Bool {
+        viewingNamespace != nil || isDryRun || step?.cursor != nil || !tags.isEmpty || namespace != nil
+    }
+
+    func hasExplicitExpiry(of id: String) -> Bool { explicitExpiryIDs.contains { $0.hasSameBytes(as: id) } }
+
+    func write(to writer: inout ByteWriter) {
+        writer.optionalText(viewingNamespace)
+        writer.texts(explicitExpiryIDs)
+        writer.optionalText(tierDefaultExpiry)
+        writer.byte(replacesRank ? 1 : 0)
+        // One byte encodes the mode: 0 for all at once, 1 for a dry run, 2 for stepwise.
+        writer.byte(isDryRun ? 1 : step == nil ? 0 : 2)
+        if !isDryRun { step?.write(to: &writer) }
+        writer.texts(tags)
+        writer.optionalText(namespace)
+        writer.optionalText(relation)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        viewingNamespace = try reader.optionalText("viewing namespace")
+        explicitExpiryIDs = try reader.ids("explicit expiries")
+        tierDefaultExpiry = try reader.optionalText("default expiry of the tier")
+        replacesRank = try reader.bool("replaces rank")
+        switch try reader.byte("mode") {
+        case 0: break
+        case 1: isDryRun = true
+        case 2: step = try RemovalStep(from: &reader)
+        case let other: throw reader.failure("mode: \(other) is unknown")
+        }
+        tags = try reader.tags()
+        namespace = try reader.optionalText("namespace")
+        relation = try reader.optionalText("relation")
+    }
+}

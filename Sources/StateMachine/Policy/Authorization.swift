@@ -1,0 +1,132 @@
+/// Authorizes commands: checks key permissions, visibility and namespace policy before a command is applied.
+///
+/// The switch has no default case, so a new command cannot be added without deciding how it is authorized. Key checks
+/// are in `Auth/KeyAuthorization.swift`, and policy rules in `PolicyEvaluation.swift`.
+extension ApplyContext {
+    /// - Returns: the outcome with which the command is refused, or nil if it is authorized.
+    func authorize(_ command: Command) throws(StoreError) -> Outcome? {
+        guard needsAuthorization else { return nil }
+        if let permit = auth.permit, let reason = try denialReason(of: permit, for: command) {
+            return .denied(reason: reason)
+        }
+        switch command {
+        case .update(let update):
+            guard let memory = try visibleMemory(id: update.id)?.memory else { return .notFound }
+            return try evaluate(update, of: memory).refusal
+        case .delete(let delete):
+            guard let memory = try visibleMemory(id: delete.id)?.memory else { return .notFound }
+            return try evaluate(removing: memory, by: callerName).refusal
+        case .archive(let archive): return try evaluate(removing: archive.ids, by: callerName).refusal
+        case .restore(let restore):
+            guard let memory = try archivedRow(restore.id)?.memory, try canSee(memory) else { return .notFound }
+            if let refusal = try evaluateWithOwnerOverride(.store, in: memory.namespace, target: nil).refusal {
+                return refusal
+            }
+            guard memory.attestedBy == nil else { return nil }
+            return try denialReason(forUnsigned: memory, over: nil).map { .denied(reason: $0) }
+        case .consolidate(let merge):
+            if let missing = try refusal(ofMissing: merge.ids) { return missing }
+            let storing = try evaluate(.store, in: storedSpelling(merge.namespace), caller: merge.agentID, target: nil)
+            return try storing.and(evaluate(removing: merge.ids, by: merge.agentID)).refusal
+        case .link(let link): return try refusal(ofMissing: [link.key.sourceID, link.key.targetID])
+        case .signedLink(let signed): return try authorize(.link(signed.link))
+        case .unlink(let link): return try refusal(ofMissing: [link.sourceID, link.targetID]).map { _ in .counted(0) }
+        case .invalidate(let invalidation):
+            return try refusal(ofMissing: [invalidation.key.sourceID, invalidation.key.targetID]).map { _ in .notFound }
+        case .registerEntity(let entity):
+            let namespace = try storedSpelling(entity.namespace)
+            let held = try titleHolder(namespace, entity.name, at: entity.at)
+            return try evaluate(accessing: held, by: callerName)
+                .and(evaluate(.store, in: namespace, caller: callerName, target: nil)).refusal
+        case .setStandard(let standard): return try refusal(of: standard)
+        case .clearStandard(let clear):
+            return try evaluate(changingPolicyOf: storedSpelling(clear.namespace), by: callerName).refusal
+        case .decide(let decision): return try refusal(of: decision)
+        // These commands evaluate the same policies themselves, because they work row by row or can be queued.
+        case .store, .storeBatch, .governed, .forget, .purge, .mergeRows, .fullImport, .signedImport: return nil
+        // A peer has already authorized the items that it pushes, and `importRows` is no longer proposed at this level.
+        case .push, .importRows: return nil
+        // These commands do not access a memory that the caller chooses.
+        case .touch, .collect, .setRegister, .registerAgent, .subscribe, .unsubscribe, .settleDeliveries, .setVectors,
+            .recordProgress,
+            .requestTime, .reportTime, .migrateRows, .key, .signer, .setPassages, .useModel, .modelStep:
+            return nil
+        }
+    }
+
+    private func refusal(ofMissing ids: [String]) throws(StoreError) -> Outcome? {
+        for id in ids where try visibleMemory(id: id) == nil { return .refused(.memoryMissing, detail: id) }
+        return nil
+    }
+
+    private func evaluate(removing ids: [String], by agent: String) throws(StoreError) -> PolicyDecision {
+        var all = PolicyDecision.allow
+        for id in ids {
+            guard let memory = try visibleMemory(id: id)?.memory else { continue }
+            all = try all.and(evaluate(bulkRemoving: memory, by: agent))
+        }
+        return all
+    }
+
+    /// Evaluates an update as every action whose effect it has: a store, and possibly a promotion, a deletion or a
+    /// move.
+    private func evaluate(_ update: UpdateCommand, of memory: Memory) throws(StoreError) -> PolicyDecision {
+        var all = try evaluate(changing: memory)
+        let clearsExpiry = update.expiresAt?.isEmpty == true && memory.expiresAt != nil
+        if clearsExpiry || (update.tier == .long && memory.tier != .long) {
+            all = try all.and(evaluate(effect: .promote, on: memory, by: callerName))
+        }
+        if let expiry = update.expiresAt, !expiry.isEmpty, memory.expiresAfter(expiry) {
+            all = try all.and(evaluate(effect: .delete, on: memory, by: callerName))
+        }
+        let target = try storedSpelling(update.namespace ?? memory.namespace)
+        guard !target.hasSameBytes(as: memory.namespace) else { return all }
+        all = try all.and(evaluateWithOwnerOverride(.delete, in: memory.namespace, target: memory))
+        return try all.and(evaluate(.store, in: target, caller: callerName, target: nil))
+    }
+
+    /// Evaluates a change to an existing memory. Under an owner-only write policy, the memory's own author may still
+    /// change it.
+    private func evaluate(changing memory: Memory) throws(StoreError) -> PolicyDecision {
+        let writing =
+            try Authorship.isSameAgent(memory.author, callerName)
+            ? evaluate(effect: .store, on: memory, by: callerName)
+            : evaluate(.store, in: memory.namespace, caller: callerName, target: nil)
+        return try writing.and(evaluate(overwriting: memory, by: callerName))
+    }
+
+    private func refusal(of command: StandardCommand) throws(StoreError) -> Outcome? {
+        if try repeatsUnownedPolicy(command) { return nil }
+        let namespace = try storedSpelling(command.namespace)
+        if let refusal = try evaluate(changingPolicyOf: namespace, by: callerName).refusal { return refusal }
+        if let id = command.memoryID, let missing = try refusal(ofMissing: [id]) { return missing }
+        return nil
+    }
+
+    /// Authorizes making a memory a standard. This makes it permanent and may change its policy, which other namespaces
+    /// may also use.
+    func refusal(ofMaking memory: Memory, standardBy command: StandardCommand) throws(StoreError) -> Outcome? {
+        guard needsAuthorization, command.policy != nil || memory.tier != .long || memory.expiresAt != nil else {
+            return nil
+        }
+        if try repeatsUnownedPolicy(command) { return nil }
+        let isBound = try standard(of: command.namespace)?.memoryID.hasSameBytes(as: memory.id) ?? false
+        guard isBound || memory.namespace.hasSameBytes(as: command.namespace) else {
+            return try evaluate(changing: memory).refusal
+        }
+        return try evaluate(changingPoliciesIn: memory, by: callerName).refusal
+    }
+
+    private func refusal(of decision: DecideCommand) throws(StoreError) -> Outcome? {
+        var scope = VisibilityScope(namespaces: auth.namespaces)
+        if let position = options.viewingNamespace { scope.viewingNamespace = try storedSpelling(position) }
+        guard scope.isRestricted else { return nil }
+        var parts = QueryParts()
+        parts.require("pending.id = ?", .text(decision.pendingID))
+        parts.requireVisible(from: scope, in: .pending)
+        let statement = try database.statement("SELECT 1 FROM pending \(parts.whereClause)")
+        defer { statement.reset() }
+        try statement.bind(parts.arguments)
+        return try statement.step() ? nil : .refused(.pendingMissing, detail: decision.pendingID)
+    }
+}

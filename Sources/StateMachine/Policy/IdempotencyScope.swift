@@ -1,0 +1,70 @@
+/// Scopes an idempotency key to its caller, and includes a write's expected version in its request digest.
+///
+/// A request and its retry may be proposed on opposite sides of the entry that raises the feature level to 4, in either
+/// order. Each therefore also looks up the other form of the key, so that the write still happens only once.
+extension Idempotency {
+    /// Appends a line feed and the owner to the key. Client keys cannot contain a line feed, so scoped and unscoped
+    /// keys never collide.
+    func owned(by envelope: CommandEnvelope) -> Idempotency {
+        var owned = Idempotency(key: "\(key)\n\(Self.owner(envelope.caller ?? ""))", requestDigest: requestDigest)
+        if let version = envelope.command.expectedVersion {
+            owned.requestDigest = SHA256Digest.of(requestDigest + Array(String(version).utf8))
+        }
+        return owned
+    }
+
+    /// Returns the owner for a caller name. The CLI's per-process names map to the empty owner, because
+    /// `--idempotency-key` is meant for retrying from another process.
+    private static func owner(_ name: String) -> String {
+        let stable = Authorship.withoutProcessID(of: name)
+        return stable.hasSameBytes(as: name) || name.utf8.starts(with: "ai:".utf8) ? stable : ""
+    }
+}
+
+extension Command {
+    fileprivate var expectedVersion: UInt64? {
+        switch self {
+        case .update(let command): return command.expectedVersion
+        case .delete(let command): return command.expectedVersion
+        case .setRegister(let command): return command.expectedVersion
+        case .governed(let governed):
+            guard case .delete(let command) = governed.action else { return nil }
+            return command.expectedVersion
+        default: return nil
+        }
+    }
+}
+
+extension ApplyContext {
+    /// - Parameter knowsOwner: false if the proposer was below feature level 4 and may have omitted the caller.
+    /// - Returns: the encoded outcome to return for a key that was used before, or nil for a new key.
+    func earlierOutcome(_ bare: Idempotency, owned: Idempotency, knowsOwner: Bool) throws(StoreError) -> [UInt8]? {
+        if knowsOwner, let earlier = try replayedOutcome(for: owned) { return earlier }
+        if let earlier = try replayedOutcome(for: bare) { return earlier }
+        guard meta.hasLevel4Rules, !knowsOwner else { return nil }
+        let key = try row(
+            "SELECT key FROM sessions WHERE key >= ?1 AND key < ?2 AND request_digest = ?3 ORDER BY key LIMIT 1",
+            [.text(bare.key + "\n"), .text(bare.key + "\u{B}"), .blob(owned.requestDigest)]
+        ) { $0.text(0) }
+        guard let key else { return nil }
+        return try storedOutcome(key)?.outcome
+    }
+
+    private func replayedOutcome(for request: Idempotency) throws(StoreError) -> [UInt8]? {
+        guard let earlier = try storedOutcome(request.key) else { return nil }
+        let isSame = earlier.requestDigest == request.requestDigest
+        return isSame ? earlier.outcome : OutcomeCodec.encode(.idempotencyMismatch)
+    }
+}
+
+extension StoreReader {
+    /// The index of the entry that first carried this request; nil if it has no idempotency key, or that has expired.
+    public func firstIndex(of envelope: CommandEnvelope) throws(StoreError) -> UInt64? {
+        guard let bare = envelope.idempotency else { return nil }
+        let number = try database.row(
+            "SELECT number FROM sessions WHERE key IN (?1, ?2) ORDER BY number LIMIT 1",
+            [.text(bare.owned(by: envelope).key), .text(bare.key)]
+        ) { $0.int64(0) }
+        return number.map { UInt64(bitPattern: $0) }
+    }
+}

@@ -1,0 +1,211 @@
+/// Policy evaluation. A request is evaluated by its effect on a memory, regardless of the API route that it used.
+extension PolicyDecision {
+    /// Returns the stricter of two decisions.
+    func and(_ other: PolicyDecision) -> PolicyDecision {
+        if case .deny = self { return self }
+        return other == .allow ? self : other
+    }
+
+    /// The denial reason for a request that cannot be queued for approval, or nil if it is allowed.
+    var denialReason: String? {
+        switch self {
+        case .allow: nil
+        case .deny(let reason): reason
+        case .queue: "governance: this needs approval, and only a single store, delete or promote can wait for it"
+        }
+    }
+
+    var refusal: Outcome? { denialReason.map { .denied(reason: $0) } }
+}
+
+extension ApplyContext {
+    /// Whether any standard, viewing namespace or key could restrict the command. If not, authorization costs no query.
+    var needsAuthorization: Bool {
+        meta.hasLevel4Rules && (standardsCount > 0 || options.viewingNamespace != nil || auth.permit != nil)
+    }
+    var callerName: String { caller ?? "" }
+
+    func evaluate(
+        storing title: String, in namespace: String, by agent: String, at: String
+    ) throws(StoreError) -> PolicyDecision {
+        let writing = try evaluate(.store, in: namespace, caller: agent, target: nil)
+        guard needsAuthorization, standardsCount > 0 || options.viewingNamespace != nil, !MessageRow.isInbox(namespace),
+            let held = try titleHolder(namespace, title, at: at)
+        else {
+            return writing
+        }
+        return try writing.and(evaluate(accessing: held, by: agent)).and(evaluate(overwriting: held, by: agent))
+    }
+
+    /// Evaluates a store. Storing over an existing title can make that memory permanent or shorten its TTL, so it is
+    /// also checked as a promotion or deletion.
+    func evaluate(_ store: StoreCommand, in namespace: String, by agent: String) throws(StoreError) -> PolicyDecision {
+        var all = try evaluate(storing: store.title, in: namespace, by: agent, at: store.at)
+        guard needsAuthorization, store.tier == .long || options.hasExplicitExpiry(of: store.id),
+            !MessageRow.isInbox(namespace),
+            let held = try titleHolder(namespace, store.title, at: store.at)
+        else { return all }
+        if store.tier == .long, held.tier != .long {
+            all = try all.and(evaluate(effect: .promote, on: held, by: agent))
+        }
+        if let expiry = try expiryAfterStore(store, over: held), held.expiresAfter(expiry) {
+            all = try all.and(evaluate(effect: .delete, on: held, by: agent))
+        }
+        return all
+    }
+
+    /// Evaluates a request that has the effect of `action`, but that v0.6.3 did not check against the policy.
+    ///
+    /// To keep v0.6.3 clients working, the `owner` level is relaxed: a later run of the author's client counts as the
+    /// author, and a memory without an author is open to anonymous callers and to the policy's owners.
+    func evaluate(effect action: ActionKind, on memory: Memory, by agent: String) throws(StoreError) -> PolicyDecision {
+        let decision = try evaluate(action, in: memory.namespace, caller: agent, target: memory)
+        // Ownership does not substitute for a permission that the key lacks.
+        guard case .deny(let reason) = decision, denialReason(forWritingIn: memory.namespace) == nil else {
+            return decision
+        }
+        if try policy(of: memory.namespace)?.policy.level(action) == .owner {
+            let ownersOfPolicy = try policyOwners(of: memory.namespace)
+            let owners = memory.author.map { [$0] } ?? ownersOfPolicy
+            if owners.contains(where: { Authorship.isSameAgent($0, agent) }) { return .allow }
+            if memory.author == nil, !Authorship.isNamed(agent) { return .allow }
+        }
+        return .deny("\(reason), for memory \(memory.id) in '\(memory.namespace)'")
+    }
+
+    /// Evaluates the removal of a memory by a forget, archive or consolidate.
+    func evaluate(bulkRemoving memory: Memory, by agent: String) throws(StoreError) -> PolicyDecision {
+        try evaluate(effect: .delete, on: memory, by: agent).and(evaluate(changingPoliciesIn: memory, by: agent))
+    }
+
+    /// Denies access by title to a memory that the caller cannot see and did not write, just as access by id is denied.
+    func evaluate(accessing memory: Memory?, by agent: String) throws(StoreError) -> PolicyDecision {
+        guard let memory, try !canSee(memory), !Authorship.isSameAgent(memory.author, agent) else { return .allow }
+        return .deny("the title belongs to a memory that is not visible from as_agent")
+    }
+
+    /// Evaluates an overwrite. Overwriting another agent's memory counts as deleting it.
+    func evaluate(overwriting memory: Memory, by agent: String) throws(StoreError) -> PolicyDecision {
+        guard let author = memory.author, !Authorship.isSameAgent(author, agent) else {
+            return try evaluate(changingPoliciesIn: memory, by: agent)
+        }
+        return try evaluate(removing: memory, by: agent)
+    }
+
+    func evaluate(removing memory: Memory, by agent: String) throws(StoreError) -> PolicyDecision {
+        try evaluate(.delete, in: memory.namespace, caller: agent, target: memory)
+            .and(evaluate(changingPoliciesIn: memory, by: agent))
+    }
+
+    /// Evaluates a promotion. A clone counts as a promotion in the source namespace and as a store in the target
+    /// namespace.
+    /// - Returns: the decision, and the namespace whose approver decides if the action is queued.
+    func evaluate(
+        _ promotion: PromoteCommand, of memory: Memory, by agent: String
+    ) throws(StoreError) -> (PolicyDecision, namespace: String) {
+        let own = try evaluate(.promote, in: memory.namespace, caller: agent, target: memory)
+        guard meta.hasLevel4Rules, let target = promotion.toNamespace,
+            NamespacePath.ancestors(memory.namespace).dropFirst().contains(where: { $0.hasSameBytes(as: target) })
+        else { return (own, memory.namespace) }
+        let there = try evaluate(storing: memory.title, in: target, by: agent, at: promotion.at)
+        if own == .queue, there == .queue,
+            try policy(of: target)?.policy.approver != policy(of: memory.namespace)?.policy.approver
+        {
+            return (.deny("governance: the two namespaces have different approvers; store the copy by itself"), target)
+        }
+        return (own.and(there), there == .queue ? target : memory.namespace)
+    }
+
+    /// - Parameter existing: the memory that the imported row would replace.
+    func denialReason(forImporting memory: Memory, over existing: Memory?) throws(StoreError) -> String? {
+        guard needsAuthorization else { return nil }
+        if let reason = try denialReason(forUnsigned: memory, over: existing) { return reason }
+        var all = try evaluateWithOwnerOverride(.store, in: memory.namespace, target: nil)
+        guard let existing else { return all.denialReason }
+        all = try all.and(evaluate(accessing: existing, by: callerName)).and(
+            evaluate(changingPoliciesIn: existing, by: callerName))
+        let isOthers = existing.author.map { !Authorship.isSameAgent($0, callerName) } ?? false
+        if isOthers || !existing.namespace.hasSameBytes(as: memory.namespace) {
+            all = try all.and(evaluateWithOwnerOverride(.delete, in: existing.namespace, target: existing))
+        }
+        return all.denialReason
+    }
+
+    // MARK: Who may change a policy
+
+    /// Evaluates an action that cannot be queued for approval: a restore, purge, import or move to another namespace.
+    /// Some policies would make these impossible, so the policy's owners, who could lift it anyway, may always perform
+    /// them.
+    func evaluateWithOwnerOverride(
+        _ action: ActionKind, in namespace: String, target: Memory?
+    ) throws(StoreError) -> PolicyDecision {
+        let decision = try evaluate(action, in: namespace, caller: callerName, target: target)
+        guard decision != .allow, denialReason(forWritingIn: namespace) == nil else { return decision }
+        if let target, try evaluate(effect: action, on: target, by: callerName) == .allow { return .allow }
+        return try policyOwners(of: namespace).contains { Authorship.isSameAgent($0, callerName) } ? .allow : decision
+    }
+
+    /// Returns the owners of a policy: the agent that set it, the author of the memory that holds it, and the approver
+    /// that it names.
+    private func policyOwners(of namespace: String) throws(StoreError) -> [String] {
+        guard let (policy, standard) = try policy(of: namespace) else { return [] }
+        var names = [try policySetter(of: namespace), standard.author].compactMap { $0 }
+        if case .agent(let approver) = policy.approver, !approver.isEmpty { names.append(approver) }
+        return names.reduce(into: []) { all, name in
+            if !all.contains(where: { $0.hasSameBytes(as: name) }) { all.append(name) }
+        }
+    }
+
+    func policySetter(of namespace: String) throws(StoreError) -> String? {
+        try row("SELECT agent_id FROM stewards WHERE namespace = ?1", [.text(namespace)]) { $0.text(0) }
+    }
+
+    private func isPolicyUnowned(_ namespace: String, _ standard: Memory) throws(StoreError) -> Bool {
+        try policySetter(of: namespace) == nil && standard.author?.hasSameBytes(as: StandardRow.owner) ?? true
+    }
+
+    /// Whether the command only repeats an existing policy that has no owner. The setter of a policy from before
+    /// feature level 4 is unknown, and their setup script must be able to run again.
+    func repeatsUnownedPolicy(_ command: StandardCommand) throws(StoreError) -> Bool {
+        let namespace = try storedSpelling(command.namespace)
+        guard let (policy, memory) = try policy(of: namespace), try isPolicyUnowned(namespace, memory),
+            command.policy.hasSameBytes(as: policy.json.text), memory.id.hasSameBytes(as: command.memoryID ?? memory.id)
+        else { return false }
+        guard let parent = command.parent else { return true }
+        return try standard(of: namespace)?.parent.hasSameBytes(as: parent) ?? false
+    }
+
+    /// Evaluates a change to a namespace's policy. It is allowed for the policy's owners, and for any agent that the
+    /// policy allows every action.
+    func evaluate(changingPolicyOf namespace: String, by agent: String) throws(StoreError) -> PolicyDecision {
+        guard let (_, standard) = try policy(of: namespace) else { return .allow }
+        let owners = try policyOwners(of: namespace)
+        if owners.contains(where: { Authorship.isSameAgent($0, agent) }) { return .allow }
+        // Clients of v0.6.3 set policies anonymously, and must be able to change them again.
+        let isUnowned = try isPolicyUnowned(namespace, standard)
+        if isUnowned, !Authorship.isNamed(agent) { return .allow }
+        for action in ActionKind.allCases
+        where try evaluate(action, in: namespace, caller: agent, target: nil) != .allow {
+            let hint =
+                isUnowned
+                ? "it has no keeper: clear it without a name, then set it with yours"
+                : "its keepers: \(owners.joined(separator: ", "))"
+            return .deny("governance: caller '\(agent)' may not change the standard of '\(namespace)' (\(hint))")
+        }
+        return .allow
+    }
+
+    /// Evaluates changing or removing a memory as a policy change in every namespace that uses it as its standard.
+    func evaluate(changingPoliciesIn memory: Memory, by agent: String) throws(StoreError) -> PolicyDecision {
+        guard meta.hasLevel4Rules, standardsCount > 0 else { return .allow }
+        let namespaces = try rows(
+            "SELECT namespace FROM standards WHERE standard_id = ?1 ORDER BY namespace", [.text(memory.id)]
+        ) { $0.text(0) }
+        var all = PolicyDecision.allow
+        if let permit = auth.permit, !namespaces.allSatisfy({ permit.may(.admin, in: $0) }) {
+            return .deny(Permit.denialPrefix + "it has no right 'admin' where this memory is the standard")
+        }
+        for namespace in namespaces { all = try all.and(evaluate(changingPolicyOf: namespace, by: agent)) }
+        return all
+    }
+}

@@ -1,0 +1,104 @@
+/// Heuristics for what a model cannot see in one turn of a conversation: who is speaking, and which question the turn
+/// replies to.
+///
+/// To the reranker, *Ana: I moved* and *Ben: You moved, Ana?* are equally about Ana, and the second is more similar to
+/// the query.
+public enum ConversationTurns {
+    /// The speaker's name must appear within this many bytes of the start.
+    private static let headingBytes = 80
+    /// A turn counts as a question if it has a question mark within this many bytes of its end.
+    private static let endingBytes = 160
+    /// A memory stored more than this many seconds after a turn is not a reply to it.
+    private static let replySecondsMax: Int64 = 3_600
+
+    /// Returns, for each memory, whether its speaker is named in the query.
+    ///
+    /// Speakers are taken from the start of the content. Titles are used only if no content matches, because the title
+    /// of a turn may name both participants.
+    public static func areByNamedSpeaker(_ memories: [Memory], in question: String) -> [Bool] {
+        let queryWords = words(of: question.prefix(1_000))
+        let lowered = Set(queryWords.map(folded))
+        // Chinese and Japanese have no space after a name, so match it as a substring.
+        func isAsked(_ name: String) -> Bool {
+            lowered.contains(name)
+                || (name.unicodeScalars.allSatisfy { $0.value >= 0x3000 } && queryWords.contains { $0.contains(name) })
+        }
+        let byContent = memories.map { speaker(of: $0.content).map(isAsked) ?? false }
+        if byContent.contains(true) { return byContent }
+        let names = Set(queryWords.indices.dropFirst().filter { isName(at: $0, of: queryWords) }.map { queryWords[$0] })
+        return memories.map { !names.isDisjoint(with: words(of: $0.title.prefix { $0 != ":" })) }
+    }
+
+    /// Whether `reply`, which was stored just after `turn`, may answer it.
+    public static func isReply(_ reply: Memory, to turn: Memory) -> Bool {
+        guard containsQuestion(turn), let asked = Timestamp.instant(turn.createdAt),
+            let replied = Timestamp.instant(reply.createdAt)
+        else { return false }
+        return abs(replied.seconds - asked.seconds) <= replySecondsMax
+    }
+
+    /// A stricter `isReply`, for a memory that has no other evidence of relevance. A note that continues after its
+    /// question usually answers it itself, so that case counts only if the two speakers differ.
+    static func isLikelyReply(_ reply: Memory, to turn: Memory) -> Bool {
+        guard isReply(reply, to: turn) else { return false }
+        if endsWithQuestion(turn) { return true }
+        guard let asking = speaker(of: turn.content), let replying = speaker(of: reply.content) else { return false }
+        return asking != replying
+    }
+
+    static func containsQuestion(_ turn: Memory) -> Bool {
+        let ending = withASCIIPunctuation(turn.content.utf8.suffix(endingBytes))
+        // Require whitespace, `!` or a quote after the question mark, to exclude the one in a URL.
+        return zip(ending, ending.dropFirst()).contains { $0 == UInt8(ascii: "?") && $1 <= UInt8(ascii: "\"") }
+            || endsWithQuestion(turn)
+    }
+
+    /// Whether the turn ends with a question mark, ignoring trailing quotes, brackets, markup and emoji.
+    private static func endsWithQuestion(_ turn: Memory) -> Bool {
+        turn.content.unicodeScalars.reversed().prefix(endingBytes).prefix { !SearchText.isTokenCharacter($0) }
+            .contains { "?？؟".unicodeScalars.contains($0) }
+    }
+
+    /// Returns the speaker's lowercased first name: *ana* for `Ana: …`, `[8 May] Ana Lee: …`, `Ana (10:30): …` and `8
+    /// May 2023, Ana: …`.
+    private static func speaker(of content: String) -> String? {
+        let start = withASCIIPunctuation(content.utf8.prefix(headingBytes))
+        var heading = [UInt8]()
+        var depth = 0
+        for (byte, next) in zip(start, start.dropFirst()) {
+            if "[(".utf8.contains(byte) { depth += 1 }
+            if depth == 0, byte == UInt8(ascii: ":"), next <= UInt8(ascii: " ") {
+                let last = heading.split { ",|-".utf8.contains($0) }.last ?? []
+                let name = words(of: String(decoding: last, as: UTF8.self)[...]).drop { $0.allSatisfy(\.isNumber) }
+                let isName = name.count == 1 || (name.count <= 3 && name.allSatisfy { $0.first?.isUppercase == true })
+                return isName ? name.first.map(folded) : nil
+            }
+            if depth == 0 { heading.append(byte) }
+            if "])".utf8.contains(byte) { depth = max(0, depth - 1) }
+        }
+        return nil
+    }
+
+    /// Replaces the full-width colon and the full-width and Arabic question marks with their ASCII forms followed by a
+    /// space.
+    private static func withASCIIPunctuation(_ bytes: some Collection<UInt8>) -> [UInt8] {
+        guard bytes.contains(where: { $0 >= 0x80 }) else { return Array(bytes) }
+        return Array(bytes).replacing("：".utf8, with: ": ".utf8).replacing("？".utf8, with: "? ".utf8)
+            .replacing("؟".utf8, with: "? ".utf8)
+    }
+
+    /// Lowercases a name and maps the four Turkish variants of *i* to one.
+    private static func folded(_ name: Substring) -> String {
+        let scalars = name.lowercased().unicodeScalars.filter { $0 != "\u{307}" }.map { $0 == "ı" ? "i" : $0 }
+        return String(String.UnicodeScalarView(scalars))
+    }
+
+    /// Whether the word is capitalized and not next to a number, which would suggest a month.
+    private static func isName(at position: Int, of words: [Substring]) -> Bool {
+        let around = words[(position - 1)...].prefix(3)
+        return words[position].count > 1 && words[position].first?.isUppercase == true
+            && !around.contains { $0.first?.isNumber == true }
+    }
+
+    private static func words(of text: Substring) -> [Substring] { text.split { !$0.isLetter && !$0.isNumber } }
+}

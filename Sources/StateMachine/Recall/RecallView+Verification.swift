@@ -1,0 +1,32 @@
+/// Compares the in-memory recall index with one freshly loaded from the database.
+///
+/// The comparison is for tests and drills, and must not run while serving requests.
+extension RecallView {
+    /// Describes the first few differences. The result is empty if both views are equal.
+    func differences(from other: RecallView) -> [String] {
+        var found: [String] = []
+        if directory.count != other.directory.count {
+            found.append("the recall index has \(directory.count) rows, but the database has \(other.directory.count)")
+        }
+        let last = max(directory.rowLast, other.directory.rowLast)
+        for row in 0...max(0, last) where found.count < 5 {
+            if described(row) != other.described(row) {
+                found.append("recall has row \(row) as \(described(row)), but the database has \(other.described(row))")
+            }
+            // An unknown length is not a difference.
+            if let length = directory.packed(row)?.length, length != other.directory.packed(row)?.length {
+                found.append(
+                    "the recall index counts \(length) tokens in row \(row), which differs from the full-text index")
+            }
+        }
+        return found
+    }
+
+    private func described(_ row: Int64) -> String {
+        guard let packed = directory.packed(row) else { return "missing" }
+        let namespace = directory.namespaces[Int(packed.namespace) - 1].name
+        let vector = vectors?.passages(row) ?? []
+        return "\(namespace) \(packed.tier) \(packed.scope) \(packed.created) \(packed.expires) \(packed.tagBits) "
+            + "\(packed.version) \(packed.previous) \(packed.next) \(packed.scoreBound) vector \(vector)"
+    }
+}

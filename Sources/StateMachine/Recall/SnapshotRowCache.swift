@@ -1,0 +1,27 @@
+/// The entries of `RowDirectory` that are valid for one reader's SQLite snapshot.
+///
+/// The directory may be slightly ahead of or behind a snapshot, so an entry can replace a SQLite lookup only if the
+/// snapshot has the same version of the row. Only a touch changes a row without changing its version. The tier, expiry
+/// and score bound may therefore be slightly newer than the snapshot, in which case the bound is higher.
+struct SnapshotRowCache {
+    let directory: RowDirectory
+    private let appliedIndex: UInt64
+
+    /// - Returns: nil while the directory is behind the snapshot at `appliedIndex`.
+    init?(_ index: RecallIndex, appliedIndex: UInt64) {
+        let (directory, directoryIndex) = index.state.withLock { ($0.directory, $0.appliedIndex) }
+        guard directoryIndex >= appliedIndex else { return nil }
+        self.directory = directory
+        self.appliedIndex = appliedIndex
+    }
+
+    /// Returns nil if the row has changed since the snapshot, in which case it must be read from SQLite.
+    subscript(row: Int64) -> RowDirectory.Packed? {
+        guard let packed = directory.packed(row), packed.version <= appliedIndex else { return nil }
+        return packed
+    }
+}
+
+extension StoreReader {
+    var snapshotRowCache: SnapshotRowCache? { SnapshotRowCache(index, appliedIndex: appliedIndex) }
+}

@@ -1,0 +1,53 @@
+/// The replicated tables of feature level 4, and the migration that creates them.
+extension Table {
+    /// The expiries that clients set explicitly. A row applies only while its memory has exactly this expiry.
+    static let explicitExpiries = Table(19, "set_lives", key: ["memory_id"], ["expires_at"])
+    /// The agent that set each namespace's policy, if the caller was known.
+    static let policySetters = Table(20, "stewards", key: ["namespace"], ["agent_id"])
+    /// Links with an archived endpoint, kept until that endpoint is restored.
+    static let archivedLinks = Table(
+        21, "archived_links", key: ["source_id", "target_id", "relation"],
+        ["created_at", "valid_from", "valid_until", "observed_by"])
+    /// The earlier validity intervals of links that were invalidated and created again. The columns are in the order of
+    /// `links`.
+    static let linkHistory = Table(
+        22, "link_history", key: ["source_id", "target_id", "relation", "created_at"],
+        ["valid_from", "valid_until", "observed_by"])
+    /// The imported ids of removed memories. They must never be resolved as a prefix of another id.
+    static let removedIDs = Table(23, "former_ids", key: ["id"], [])
+
+    static let ofLevel4 = [explicitExpiries, policySetters, archivedLinks, linkHistory, removedIDs]
+
+    fileprivate static let level4Definitions = [
+        "CREATE TABLE set_lives (memory_id TEXT PRIMARY KEY, expires_at TEXT NOT NULL) WITHOUT ROWID",
+        "CREATE TABLE stewards (namespace TEXT PRIMARY KEY, agent_id TEXT NOT NULL) WITHOUT ROWID",
+        """
+        CREATE TABLE archived_links (
+            source_id TEXT NOT NULL, target_id TEXT NOT NULL, relation TEXT NOT NULL, created_at TEXT NOT NULL,
+            valid_from TEXT, valid_until TEXT, observed_by TEXT,
+            PRIMARY KEY (source_id, target_id, relation)) WITHOUT ROWID
+        """,
+        "CREATE INDEX archived_links_target ON archived_links (target_id)",
+        """
+        CREATE TABLE link_history (
+            source_id TEXT NOT NULL, target_id TEXT NOT NULL, relation TEXT NOT NULL, created_at TEXT NOT NULL,
+            valid_from TEXT, valid_until TEXT, observed_by TEXT,
+            PRIMARY KEY (source_id, target_id, relation, created_at)) WITHOUT ROWID
+        """,
+        "CREATE TABLE former_ids (id TEXT PRIMARY KEY COLLATE NOCASE) WITHOUT ROWID",
+    ]
+}
+
+extension ApplyContext {
+    func addLevel4Tables() throws(StoreError) {
+        for definition in Table.level4Definitions { try database.execute(definition) }
+        try setSchemaVersion(meta.hasWordIndex ? Schema.level4AndWordsVersion : Schema.level4Version)
+    }
+
+    func setSchemaVersion(_ version: Int64) throws(StoreError) {
+        try database.execute("UPDATE meta SET schema_version = \(version) WHERE one = 1")
+        meta.schemaVersion = version
+        database.schemaVersion = version
+        digest.migrated(to: version)
+    }
+}

@@ -1,0 +1,201 @@
+import Foundation
+import JSON
+import Testing
+
+@testable import API
+@testable import HTTPServer
+@testable import MCP
+@testable import StateMachine
+@testable import TestSupport
+
+/// Calls every route, tool and stream in the table of docs/reference/permissions.md with every kind of key.
+struct PermissionTableTests {
+    struct Entry: CustomTestStringConvertible {
+        var name: String
+        var needs: String
+        var role: String? { Access.all.names.first { needs.contains("`\($0)`") } }
+        var testDescription: String { name }
+    }
+
+    static func entries() throws -> [Entry] {
+        let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path
+        let page = try String(contentsOfFile: folder + "/../../../docs/reference/permissions.md", encoding: .utf8)
+        return (page.splitOnce("| route | MCP |")?.after ?? "").split(separator: "\n").dropFirst(2).flatMap {
+            line -> [Entry] in
+            let cells = line.components(separatedBy: "|")
+            let names = (cells[1] + cells[2]).components(separatedBy: "`").filter { $0.contains(where: \.isLetter) }
+            return names.map { Entry(name: $0, needs: cells[3]) }
+        }
+    }
+
+    @Test func `the table lists every route and tool exactly once`() throws {
+        let all: [String] = Route.all.map(\.label) + Tool.all.map(\.name) + Array(Self.methods.keys) + ["POST /mcp"]
+        expectSame(try Self.entries().map(\.name).sorted(), all.sorted())
+    }
+
+    @Test(arguments: try entries())
+    func `each entry requires its role and reveals nothing to a key of another namespace`(entry: Entry) async throws {
+        let (node, without) = (try await Self.makeNode(hasVault: true), try await Self.makeNode(hasVault: false))
+        let before = await Self.protectedRows(node)
+        for key in [nil, "unknown", "revoked", "expired"] {
+            let response = await Self.call(entry, node, by: key)
+            #expect(
+                entry.needs.contains("nothing")
+                    ? response.status == 200 : response.text == #"{"error":"missing or invalid API key"}"#)
+        }
+        for isAimed in [true, false] {
+            let seen = await Self.call(entry, node, by: "other", isAimed: isAimed)
+            let baseline = await Self.call(entry, without, by: "other", isAimed: isAimed)
+            expectSame("\(seen.status) \(seen.text)", "\(baseline.status) \(baseline.text)")
+        }
+        guard let role = entry.role else { return expectSame(await Self.call(entry, node, by: "other").status, 200) }
+        let others = Access.roles.filter { !$0.value.implied.names.contains(role) }.map { "\($0.key):**" }
+        await node.grant("lacking", others.joined(separator: " "))
+        let refused = await Self.call(entry, node, by: "lacking")
+        #expect(refused.reportsMissingPermission, "\(refused.text)")
+        if entry.needs.contains("**") {
+            expectSame(await Self.call(entry, node, by: "other").reportsMissingPermission, true)
+        }
+        expectSame(await Self.protectedRows(node), before)
+
+        // Success with the right key proves that the requests above were refused for their keys, not for being
+        // malformed.
+        let patterns =
+            entry.needs.contains("**")
+            ? ["**"] : role == "notify" ? ["_messages/owner"] : ["vault/**", "_registers/vault"]
+        await node.grant("owner", patterns.map { "\(role):\($0)" }.joined(separator: " "))
+        let served = await Self.call(entry, node, by: "owner")
+        let lacksPart =
+            ["not available on this node", "embedder"].contains { served.text.contains($0) }
+            || (entry.name.hasSuffix("peers") && served.status == 404)
+        let hasFailed = ["\"isError\"", "\"error\"", "\"errors\":[\""].contains { served.text.contains($0) }
+        #expect(lacksPart || (served.status < 300 && !hasFailed), "\(served.status) \(served.text)")
+    }
+
+    // MARK: Two stores that differ only in the namespace "vault"
+
+    private static func makeNode(hasVault: Bool) async throws -> KeyedNode {
+        let (node, day) = (try await KeyedNode.withRootKey(), KeyedNode.day)
+        await node.grant("other", "admin:vaul/**")
+        await node.grant("revoked", "admin:**")
+        await node.grant("expired", "admin:**", ",'ttl_secs':1")
+        await node.expect(200, "DELETE " + KeyedNode.path("revoked"), by: "root")
+        node.clock.advance(seconds: 1)
+        for agent in ["lacking", "owner"] {
+            await node.expect(201, "POST agents", "{'agent_id':'\(agent)','agent_type':'human'}", by: "root")
+        }
+        await node.expect(201, "POST /api/v2/signers", signer, by: "root")
+        await node.expect(200, "PUT /cluster/v1/registers/\(hasVault ? "vault" : "else")", "1", by: "root")
+        let rows = ["m1", "m2", "m3"].map { KeyedNode.row($0, in: "vault", ",'metadata':{'scope':'collective'}") }
+        let links = [("m1", "m2"), ("m0", "m1"), ("m2", "m0")].map {
+            "{'source_id':'\($0.0)','target_id':'\($0.1)','relation':'related_to','created_at':\(day)}"
+        }
+        let vault = """
+            ,\(rows.joined(separator: ","))],'links':[\(links.joined(separator: ","))],
+            'archived':[\(KeyedNode.row("gone", in: "vault", ",'archived_at':\(day),'archive_reason':'r'"))],
+            'aliases':[{'entity_id':'m1','alias':'lantern','created_at':\(day)}],
+            'standards':[{'namespace':'vault','standard_id':'m3','parent_namespace':'above','updated_at':\(day)}],
+            'subscriptions':[{'id':'hook','url':'http://localhost/_ns/x','events':'*','created_by':'owner',
+            'namespace_filter':'vault','created_at':\(day)}],
+            'pending':[{'id':'wish','action_type':'delete','memory_id':'m2','namespace':'vault','payload':{},
+            'requested_by':'x','requested_at':\(day),'status':'pending','approvals':[]}
+            """
+        let made = await node.expect(
+            200, "POST import", "{'memories':[\(KeyedNode.row("m0", in: "vaul"))\(hasVault ? vault : "")]}", by: "root")
+        expectSame(made["errors"], [])
+        // A key may see the position of the change stream, so both stores must end at the same position.
+        await node.grant("spare", "read:**")
+        return node
+    }
+
+    /// Returns all exported rows except those that the key `other` may change.
+    private static func protectedRows(_ node: KeyedNode) async -> [String] {
+        let lists = await node.expect(200, "GET export", by: "root").objectValue?.members ?? []
+        let rows: [String] = lists.flatMap { $0.value.arrayValue ?? [] }.map(\.text)
+        return rows.filter { !$0.contains("\"m0\"") && !$0.contains("\"vaul\"") }
+    }
+
+    // MARK: Requests
+
+    private static let signer = "{'agent_id':'owner','public_key':'\(KeyedNode.hash("any"))'}"
+    private static let link = "{'source_id':'m1','target_id':'m2','relation':'related_to'}"
+    private static let memory = "{'title':'title m1','content':'new','namespace':'vault'}"
+    private static let uris = "['memory://namespaces/vault','memory://standards/vault','memory://memories/m1']"
+
+    private static let methods: [String: String] = [
+        "resources/list": "", "resources/read": "'uri':'memory://memories/m1'",
+        "completion/complete": "'argument':{'name':'namespace','value':'v'}",
+        "subscriptions/listen": "'notifications':{'resourceSubscriptions':\(uris)}",
+        "mneme/updated": "'uris':\(uris),'after':0",
+    ]
+
+    /// Request bodies, keyed by the last segment of the path.
+    private static let bodies: [String: String] = [
+        "memories": memory, "bulk": "[\(memory)]", "check_duplicate": memory, "m1": "{'content':'new'}", "links": link,
+        "invalidate": link, "query": link,
+        "recall": "{'context':'lantern vault'}",
+        "consolidate": "{'ids':['m1','m2'],'title':'s','summary':'s','namespace':'vault'}",
+        "forget": "{'pattern':'m1'}", "archive": "{'ids':['m1']}",
+        "entities": "{'canonical_name':'e','namespace':'vault'}",
+        "import": "{'memories':[\(KeyedNode.row("m1", in: "vault"))]}",
+        "agents": "{'agent_id':'owner','agent_type':'system'}", "signers": signer,
+        "subscriptions": "{'namespace':'vault'}", "namespaces": "{'namespace':'vault'}",
+        "start": "{'namespace':'vault'}",
+        "notify": "{'target_agent_id':'owner','title':'t','payload':'p'}",
+        "push": "{'sender_agent_id':'p','memories':[],'deletions':['m1']}",
+        "keys": KeyedNode.body("new", "read:**"), "access": "{'required':true}", "members": "{'address':'127.0.0.1:1'}",
+        "model": "{'name':'e5-small-v2','force':true}", "mcp": "{'jsonrpc':'2.0','id':1,'method':'ping'}",
+    ]
+
+    private static let arguments: [String: String] = [
+        "source_id": "'m1'", "target_id": "'m2'", "ids": "['m1','m2']", "relation": "'related_to'",
+        "namespace": "'vault'", "namespace_filter": "'vault'",
+        "agent_id": "'owner'", "target_agent_id": "'owner'", "agent_type": "'system'", "url": "'http://127.0.0.1:1/'",
+        "pattern": "'m1'",
+    ]
+
+    private static func id(for name: String) -> String {
+        let ids: KeyValuePairs<String, String> = [
+            "pending": "wish", "restore": "gone", "subscri": "hook", "webhooks": "hook", "{ns}": "vault",
+            "registers": "vault",
+            "signers": "owner", "members": "2", "digests": "links", "keys": String(KeyedNode.hash("spare").prefix(16)),
+        ]
+        return ids.first { name.contains($0.key) }?.value ?? "m1"
+    }
+
+    /// - Parameter isAimed: Whether the request targets the namespace `vault`. Otherwise it targets nothing, or the
+    ///   caller's own memory, which is linked to `vault` and shares an id prefix with its memories.
+    private static func call(
+        _ entry: Entry, _ node: KeyedNode, by agent: String?, isAimed: Bool = true
+    ) async -> APIResponse {
+        func aimed(_ text: String) -> String {
+            isAimed ? text : text.replacing("memories/m1", with: "memories/m").replacing("m1", with: "m0")
+        }
+        if let parameters = methods[entry.name] { return await node.rpc(entry.name, aimed(parameters), by: agent) }
+        if let tool = Tool.named[entry.name] {
+            let given = tool.properties.filter {
+                $0.isRequired || ["pattern", "summary"].contains($0.name) || (isAimed && $0.name.hasPrefix("namespace"))
+            }
+            let members = given.map {
+                "'\($0.name)':" + (arguments[$0.name] ?? "'\($0.name == "id" ? id(for: entry.name) : "lantern")'")
+            }
+            return await node.rpc(
+                "tools/call", aimed("'name':'\(tool.name)','arguments':{\(members.joined(separator: ","))}"), by: agent)
+        }
+        let segments: [String] = entry.name.split(separator: "/").map {
+            $0.hasPrefix("{") ? id(for: entry.name) : String($0)
+        }
+        let (line, last) = (segments.joined(separator: "/"), segments.last ?? "")
+        let namespace = isAimed ? "namespace=vault" : ""
+        if line.hasPrefix("GET") {
+            let rest =
+                last == "audit" ? "" : "&q=lantern&context=lantern+vault&alias=lantern&source_id=m1&topic=title+m2"
+            return await node.call(aimed("\(line)?\(namespace)\(rest)"), by: agent)
+        }
+        guard line.hasPrefix("DELETE"), last != "links" else {
+            return await node.call(aimed(line), aimed(bodies[last] ?? "{}"), by: agent)
+        }
+        let query = last == "peers" ? "address=x" : entry.name.contains("{") ? "" : namespace
+        return await node.call(aimed("\(line)?\(query)"), by: agent)
+    }
+}

@@ -1,0 +1,48 @@
+import Testing
+
+@testable import StateMachine
+
+/// The default ranking discounts the direction that the nearest memories have in common (centroid correction).
+@Suite struct CentroidCorrectionTests {
+    /// The first axis is common to all the filler memories (`chatter`). The second axis is the subject of the query.
+    private static let question: [Float] = [0.8, 0.6, 0, 0]
+
+    private static func hits(
+        chatter count: Int, in namespace: String = "ns", isAllAlike: Bool = false, other: [Float],
+        ranking: RecallQuery.Ranking = .default
+    ) throws -> [RecallHit] {
+        let test = try DefaultRecallTests.store()
+        // In a separate namespace, so that it gets no neighbour score from the filler memories.
+        var stores = [DefaultRecallTests.storing(storing("other", namespace: "asked/apart"), other)]
+        for number in 0..<count {
+            let chatter = storing("chatter \(number)", namespace: namespace == "ns" ? "asked/\(number)" : namespace)
+            let away: Float = isAllAlike || number % 3 == 0 ? 0 : -0.4
+            stores.append(DefaultRecallTests.storing(chatter, [1, away, number % 2 == 0 ? 0.2 : -0.2, 0]))
+        }
+        try test.apply(stores)
+        var query = RecallQuery(context: "zzz", limit: 50)
+        (query.vector, query.ranking, query.namespace, query.reach) = (question, ranking, "asked", .subtree)
+        return try test.read { [query] reader throws(StoreError) in try reader.recall(query, now: time(0)) }.hits
+    }
+
+    private static let answer: [Float] = [0.2, 1, 0, 0]
+
+    @Test func `a relevant memory outranks many that only resemble the query`() throws {
+        let hits = try Self.hits(chatter: 30, other: Self.answer)
+        #expect(hits.first?.memory.id == "other")
+        #expect(hits[0].parts.cosine ?? 1 < hits[1].parts.cosine ?? 0, "the reported cosine is not corrected")
+        #expect(try Self.hits(chatter: 30, other: Self.answer, ranking: .vector)[10].memory.id == "other")
+    }
+
+    @Test func `no correction is applied with too few neighbours, and filtered rows do not count`() throws {
+        let few = try Self.hits(chatter: CentroidCorrection.neighboursMin - 2, other: Self.answer)
+        let hidden = try Self.hits(chatter: 30, in: "elsewhere", other: Self.answer)
+        for hit in few + hidden { #expect(abs(hit.parts.meaning - 0.5 * (hit.parts.cosine ?? 0)) < 1e-9) }
+        #expect(few[6].memory.id == "other" && hidden.count == 1)
+    }
+
+    @Test func `an unrelated memory does not outrank relevant near duplicates by being different`() throws {
+        let hits = try Self.hits(chatter: 30, isAllAlike: true, other: [0, 1, 0, 0])
+        #expect(hits.count == 31 && hits.last?.memory.id == "other")
+    }
+}

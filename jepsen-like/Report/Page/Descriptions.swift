@@ -1,0 +1,129 @@
+// Plain-language descriptions of the faults and checkers for the report.
+//
+// A fault or checker that is not listed here is still shown, by its name alone.
+
+/// The description of one kind of fault.
+struct FaultDescription {
+    /// A clause that completes "while …" in the run's summary.
+    let clause: String
+    let explanation: String
+
+    private init(_ clause: String, _ explanation: String) {
+        self.clause = clause
+        self.explanation = explanation
+    }
+
+    private static let known: [String: FaultDescription] = [
+        "kill": FaultDescription(
+            "nodes were killed", "Nodes were killed with SIGKILL and restarted."),
+        "stop": FaultDescription(
+            "nodes were stopped", "Nodes were stopped gracefully, as for an upgrade, and restarted."),
+        "pause": FaultDescription(
+            "nodes were frozen", "Nodes were paused with SIGSTOP and later resumed."),
+        "stranger": FaultDescription(
+            "another cluster interfered",
+            "A cluster with the same name took over one node's port and connected to another node."),
+        "silent-log": FaultDescription("log output was blocked", "A node ran with its output on a full pipe."),
+        "partition": FaultDescription(
+            "the network was partitioned", "Some nodes could not reach others, although all were running."),
+        "slow": FaultDescription(
+            "the network was made unreliable",
+            "Messages between nodes were delayed, duplicated, reordered or dropped."),
+        "late-cut": FaultDescription(
+            "the leader was isolated after delayed responses",
+            "Responses to the leader were delayed, and then the leader was isolated."),
+        "stale-leader": FaultDescription(
+            "a leader became stale",
+            "A leader kept receiving delayed responses and acted as leader while the others elected a new one."),
+        "lame-handover": FaultDescription(
+            "a leader died on a slow network", "All messages were delayed, and the leader was killed."),
+        "isolate": FaultDescription(
+            "one node was isolated", "One node could not reach any other, although all were running."),
+        "transfer": FaultDescription(
+            "another node was made the leader", "The leader was asked to transfer leadership."),
+        "members": FaultDescription(
+            "a node was replaced", "A node was removed from the cluster, and an empty one took its place."),
+        "clock": FaultDescription("clocks were changed", "The clocks of nodes jumped or ran too fast."),
+        "crowded-disk": FaultDescription(
+            "another program filled a disk", "Another program temporarily used up the free space of a disk."),
+        "disk-full": FaultDescription("a disk was full", "A node could not write to its disk."),
+        "disk-stall": FaultDescription("a disk was slow", "Disk syncs on a node stalled for up to a few seconds."),
+        "sync-error": FaultDescription(
+            "a disk sync failed", "A disk sync returned an error, and the unsynced data was lost."),
+        "power": FaultDescription("the power failed", "Nodes lost power, and with it their unsynced data."),
+        "blackout": FaultDescription(
+            "the power failed for all nodes", "All nodes lost power at once, and with it their unsynced data."),
+        "cut-election": FaultDescription(
+            "the power failed in the middle of an election",
+            "Nodes held an election while no disk sync completed, and then all of them lost power."),
+        "last-copies": FaultDescription(
+            "the last up-to-date node lost power",
+            "Some nodes fell behind. Only one node with the latest writes stayed reachable, and it lost power."),
+        "install-cut": FaultDescription(
+            "a node crashed during a snapshot installation",
+            "A lagging node was sent a snapshot and was killed while installing it."),
+        "failpoint": FaultDescription(
+            "nodes crashed at a failpoint", "Nodes were killed at a chosen point in their code."),
+        "corruption": FaultDescription(
+            "a file was damaged", "Some bytes on the disk of a node were changed or cut off."),
+    ]
+
+    static func of(_ kind: String) -> FaultDescription? { known[kind] }
+
+    /// Returns a clause with a count, such as `the network was partitioned 3 times`.
+    static func clause(_ kind: String, count: Int) -> String {
+        let times =
+            switch count {
+            case 1: "once"
+            case 2: "twice"
+            default: "\(Format.count(count)) times"
+            }
+        return (of(kind)?.clause ?? "the fault “\(kind)” was injected") + " " + times
+    }
+}
+
+/// Describes the guarantee that each checker verifies.
+enum CheckerDescription {
+    static func guarantee(_ name: String) -> Markup? { service(name) ?? cluster(name) }
+
+    /// Describes the guarantees to clients.
+    private static func service(_ name: String) -> Markup? {
+        let linearizable: Markup = Glossary.button(.linearizable)
+        let serializable: Markup = Glossary.button(.serializable)
+        return switch name {
+        case "registers": "Every read returns the most recently written value (\(linearizable))."
+        case "list-append": "Transactions take effect atomically and in a single order (\(serializable))."
+        case "set": "An added element is never lost, and every later read contains it."
+        case "counter": "The counter includes every increment exactly once."
+        case "bank": "Transfers preserve the total balance, and no account falls below zero."
+        case "repeats": "A write that is retried with the same idempotency key applies once and gets the same response."
+        case "governance": "A proposal is executed at most once, and only after enough different agents approved it."
+        case "claims": "A task has one owner at a time."
+        case "expiry": "A memory with a TTL is visible until it expires, and no longer."
+        case "memories": "Stored memories are found, and deleted memories never reappear."
+        case "restore": "A backup taken during faults restores all data."
+        case "sessions": "Clients see their own writes and never read an older state, on any node."
+        case "watch": "Watchers receive changes in order."
+        case "watch-complete": "Watchers receive every change."
+        case "availability": "After a fault, operations succeed again within the time limit."
+        default: nil
+        }
+    }
+
+    /// Describes the invariants between nodes and the checks of the run itself.
+    private static func cluster(_ name: String) -> Markup? {
+        switch name {
+        case "convergence": "After all faults are healed, all nodes hold the same data."
+        case "states": "Nodes at the same applied index hold the same state."
+        case "index-order": "The order that nodes report (\(Glossary.button(.logIndex))) explains every response."
+        case "wire": "Messages between nodes never contradict each other."
+        case "processes": "No node crashes by itself."
+        case "orderly-end": "A node that is asked to stop exits cleanly."
+        case "faults": "The requested faults took effect, so the other results are meaningful."
+        case "statistics": "Enough operations succeeded for the other results to be meaningful."
+        case "harness": "The harness itself worked correctly."
+        case "history": "The history is complete and well-formed."
+        default: nil
+        }
+    }
+}
