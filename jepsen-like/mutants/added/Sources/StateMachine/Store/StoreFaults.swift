@@ -44,8 +44,8 @@ enum StoreFaults {
         try writer.database.statement("BEGIN IMMEDIATE").run()
         // A node that had applied almost nothing would otherwise stop at the first command that needs the newer tables.
         try Migration.run(to: Schema.version, from: writer.context.meta.schemaVersion, in: writer.database)
-        if !writer.context.meta.hasRules {
-            for definition in Table.ruleDefinitions { try writer.database.execute(definition) }
+        if !writer.context.meta.hasLevel4Rules {
+            for definition in Table.level4Definitions { try writer.database.execute(definition) }
         }
         if !writer.context.meta.hasKeys {
             for definition in Table.keyDefinitions { try writer.database.execute(definition) }
@@ -53,8 +53,8 @@ enum StoreFaults {
         if !writer.context.meta.hasModels {
             for definition in Table.modelDefinitions { try writer.database.execute(definition) }
         }
-        if !writer.context.meta.hasIntegrityRules {
-            for definition in Table.integrityDefinitions { try writer.database.execute(definition) }
+        if !writer.context.meta.hasLevel8Rules {
+            for definition in Table.level8Definitions { try writer.database.execute(definition) }
         }
         try writer.context.meta.write(writer.context.statements.updateMeta)
         try writer.database.statement("COMMIT").run()
