@@ -3,7 +3,7 @@ import Foundation
 import PackageDescription
 
 // Each group of targets below is one folder. docs/internals/architecture.md shows which folder may import which.
-// A target lists every module that it imports; `scripts/swift` makes an undeclared import an error.
+// A target lists every module that its `import` lines name; `scripts/swift` makes an undeclared import an error.
 
 /// `MNEME_MUTANTS=1` compiles in the failpoints and the options that select an injected bug. `scripts/mutants build`
 /// sets it for its patched copy of the tree. The tree itself contains no injected bugs.
@@ -18,7 +18,7 @@ let nioPosix = Target.Dependency.product(name: "NIOPosix", package: "swift-nio")
 
 // MARK: Targets
 
-/// Libraries that know nothing about memories or consensus.
+/// Libraries and data formats that the other folders share.
 let support: [Target] = [
     .systemLibrary(
         name: "CSQLite", path: "Sources/Support/CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"])]),
@@ -343,6 +343,7 @@ let tests: [Target] = [
 
 let package = Package(
     name: "mneme",
+    // For `MnemeClient`. The server and the tools build on Linux only.
     platforms: [.macOS(.v15)],
     products: [
         .executable(name: "mneme", targets: ["mneme"]),

@@ -11,7 +11,7 @@ struct OutcomeTextTests {
         let code = try FileManager.default.subpathsOfDirectory(atPath: folder).filter { $0.hasSuffix(".swift") }
             .flatMap { try String(contentsOfFile: folder + "/" + $0, encoding: .utf8).split(separator: "\n") }
             .filter { $0.contains("\"") && !$0.drop { $0 == " " }.hasPrefix("//") }.joined()
-        for phrase in OutcomeText.phrases {
+        for phrase in OutcomeText.phrases + OutcomeText.notePhrases {
             #expect(code.contains(phrase.stored), "changing '\(phrase.stored)' changes the state digest")
         }
     }
@@ -28,16 +28,15 @@ struct OutcomeTextTests {
         #expect(Refusal.allCases.map { "\($0)" }.joined(separator: " ").hasPrefix(released))
     }
 
-    @Test(arguments: [
-        ("the key: it has no right 'write' in 'hr'", "the key: it lacks the permission 'write' in 'hr'"),
-        (
-            "skipped 'Ada's cat is here' in a (1): memory 2 is here and newer",
-            "skipped 'Ada's cat is here' in a (1): memory 2 already exists and is newer"
-        ),
-        ("'k' is no key of 'its life ended at '", "'k' is not a signing key of 'its life ended at '"),
-        ("governance: caller 'x' is not the owner ('y')", "governance: caller 'x' is not the owner ('y')"),
-    ])
-    func `a response rewords stored phrases and leaves quoted text alone`(stored: String, shown: String) {
-        #expect(OutcomeText.shown(stored) == shown)
+    @Test func `a response rewords a stored denial reason, and keeps those of the legacy API`() {
+        #expect(OutcomeText.shown("it has no right 'write' in 'hr'") == "it lacks the permission 'write' in 'hr'")
+        let legacy = "governance: caller 'x' is not the owner ('y')"
+        #expect(OutcomeText.shown(legacy) == legacy)
+    }
+
+    @Test(arguments: ["Notes", "the dogs' bowl is here", "'Winter' is here", "a' in b (c): it was deleted here"])
+    func `an import note is reworded, and the title in it is unchanged`(title: String) {
+        let subject = "skipped '\(title)' in a (1): memory 2"
+        #expect(OutcomeText.shownNote(subject + " is here and newer") == subject + " already exists and is newer")
     }
 }

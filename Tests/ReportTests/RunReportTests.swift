@@ -89,7 +89,7 @@ import Testing
         #expect(summary([CheckResult("a"), CheckResult("b")]).result == "All 2 guarantees held.")
         #expect(summary([CheckResult("a"), inconclusive]).result.hasPrefix("No violation was found, but 1 of 2"))
         #expect(summary([CheckResult("a"), inconclusive, broken]).result == "1 of 3 guarantees was violated.")
-        #expect(summary([broken]).events.hasSuffix("for 3 operations, while nodes were killed once."))
+        #expect(summary([broken]).events.hasSuffix("3 operations to a cluster, while nodes were killed once."))
         #expect([CheckResult("a"), inconclusive].overallValidity == .unknown)
         #expect([inconclusive, broken].overallValidity == .invalid)
         #expect([CheckResult]().overallValidity == .unknown)

@@ -260,7 +260,7 @@ extension APIResponse {
     var errorText: String? { json["error"]?.stringValue }
     /// Whether the body reports a missing permission, in the wording of either the request check or apply.
     var reportsMissingPermission: Bool {
-        ["permission denied", "lacks the permission", "lacks permission", "no longer has permission"].contains {
+        ["permission denied: ", "lacks the permission", "lacks permission", "no longer has permission"].contains {
             text.contains($0)
         }
     }

@@ -1,7 +1,7 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// In a package of your own, name mneme by its git URL and a version, as docs/guide/swift-client.md shows.
+// In a package of your own, name mneme by its git URL, as docs/guide/swift-client.md shows.
 let package = Package(
     name: "remember",
     platforms: [.macOS(.v15)],

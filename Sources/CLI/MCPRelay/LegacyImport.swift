@@ -92,8 +92,8 @@ package struct LegacyImport {
         if !report.leftOut.isEmpty { Console.error("mneme: not imported: \(report.leftOut.joined(separator: ", "))") }
         Console.error(
             """
-            mneme: imported \(report.memories) memories and \(report.links) links from \(path) into \(destinationName), with \
-            \(report.errors.count) errors; the file was not modified and is no longer used
+            mneme: imported \(report.memories) memories and \(report.links) links from \(path) into \
+            \(destinationName), with \(report.errors.count) errors; the file was not modified and is no longer used
             """
         )
         let missed = report.errors.count + (report.counts.map { $0.skipped + $0.replaced } ?? 0)

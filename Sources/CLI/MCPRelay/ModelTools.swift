@@ -157,14 +157,14 @@ struct ModelTools {
         let marked = arguments.adding("auto_summary", true)
         var sources: [JSONValue] = []
         for id in ids.prefix(Validation.consolidationMax) {
-            let missing = "memory not found: \(id)"
-            do { sources.append(try await memory(id, missing: missing)) } catch {
-                guard "\(error)" == missing, arguments["idempotency_key"] != nil else { throw error }
+            guard let source = try await memory(id) else {
+                guard arguments["idempotency_key"] != nil else { throw CallFailure("memory not found: \(id)") }
                 // A missing source may mean that this is a retry. The node returns the original outcome for a repeated
                 // key, and otherwise rejects the call because of the missing memory.
                 return try await call("consolidate", marked.adding("summary", "see the archived sources")).adding(
                     "auto_summary", true)
             }
+            sources.append(source)
         }
         let summary = try await model.summary(of: sources)
         return try await call("consolidate", marked.adding("summary", .string(summary))).adding("auto_summary", true)
@@ -184,8 +184,15 @@ struct ModelTools {
     }
 
     private func memory(_ id: String, missing: String) async throws -> JSONValue {
+        guard let memory = try await memory(id) else { throw CallFailure(missing) }
+        return memory
+    }
+
+    /// Returns nil if the memory does not exist. A tool result carries only text, so that error is decoded here.
+    private func memory(_ id: String) async throws -> JSONValue? {
         do { return try await call("get", ["id": .string(id)]) } catch {
-            throw "\(error)" == CallFailure.memoryNotFound.description ? CallFailure(missing) : error
+            guard "\(error)" == CallFailure.memoryNotFound.description else { throw error }
+            return nil
         }
     }
 

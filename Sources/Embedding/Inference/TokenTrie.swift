@@ -58,9 +58,9 @@ struct TokenTrie: Sendable {
         var node = root.rawValue
         for index in start..<word.count {
             let edge = TokenTrie.edge(node, word[index])
-            let index = slot(of: edge)
-            guard edges[index] == edge else { break }
-            node = targets[index]
+            let slot = self.slot(of: edge)
+            guard edges[slot] == edge else { break }
+            node = targets[slot]
             let token = tokens[Int(node)]
             if token >= 0 { body(token, index + 1) }
         }

@@ -67,7 +67,8 @@ public struct RaftCore: Sendable {
     package internal(set) var refused: [NodeID] = []
 
     // Leader.
-    /// The term that this node won. New entries always get this term (catalogue bug 5).
+    /// The term that this node won. New entries get this term, even if the current term has risen since
+    /// (bug 5 in docs/internals/bug-catalogue.md).
     package internal(set) var leaderTerm: Term = .zero
     package internal(set) var peers: [Progress] = []
     package internal(set) var commitCheckNeeded = false

@@ -82,7 +82,7 @@ public struct Welcome: Hashable, Sendable {
         from: NodeID, incarnation: UInt64 = 0, protocolVersion: UInt16 = Hello.protocolVersion,
         knownRuns: [RunMark] = [], claim: ClusterClaim = .none
     ) {
-        precondition(knownRuns.count <= PeerMarks.runsOfDirectoryMax, "too many known runs for one directory")
+        precondition(knownRuns.count <= PeerMarks.runsOfDirectoryMax, "knownRuns lists too many starts of one directory")
         self.from = from
         self.incarnation = incarnation
         self.protocolVersion = protocolVersion

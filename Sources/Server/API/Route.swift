@@ -9,7 +9,7 @@ import Operations
 /// 2. Add a `Route` beside its handler in a `*Routes` enum, in `API/Routes` or `API/Admin`, and make sure that
 ///    `Route.all` includes its array. The arrays in `Route.compatible` are reserved for the routes of v0.6.3.
 /// 3. Add a `RouteDescription` with the same method and path in `API/OpenAPI`. `OpenAPITests` fails without one.
-/// 4. Call the route in `Tests/Integration/ExternalTools/openapi.py`.
+/// 4. List it in `docs/reference/permissions.md`, and call it in `Tests/Integration/ExternalTools/openapi.py`.
 /// 5. Run `make openapi` to regenerate `docs/openapi.json`.
 ///
 /// `MemoryAPI` authenticates the caller and checks `access` before it calls the handler.

@@ -1,10 +1,14 @@
+import Foundation
+
 /// Rewords the text that apply writes into an outcome before a caller reads it.
 ///
 /// Outcomes are part of the state digest, so apply must keep writing exactly the text of earlier releases. Otherwise a
 /// replayed log, or a follower in a mixed cluster, would reach a different digest.
 enum OutcomeText {
-    /// Each stored phrase with the wording that callers see. The first phrase that matches at a position wins.
-    static let phrases: [(stored: String, shown: String)] = [
+    typealias Phrase = (stored: String, shown: String)
+
+    /// The phrases of denial reasons and errors, with the wording that callers see. They are replaced in this order.
+    static let phrases: [Phrase] = [
         ("what needs approval has to be stored by itself", "a memory that needs approval cannot be stored in a batch"),
         (
             "what needs approval has to be stored there, not moved",
@@ -23,37 +27,30 @@ enum OutcomeText {
         ("is the last that can make others", "is the last admin key"),
         (" is no key of ", " is not a signing key of "),
         ("it does not fit the key and the texts", "it does not match the signing key and the text"),
+        ("the key has no right to them", "the API key lacks permission for them"),
+    ]
+
+    /// The phrases of import notes.
+    static let notePhrases: [Phrase] = [
         ("its life ended at ", "it expired at "),
         (" is here and newer", " already exists and is newer"),
         (" is here", " already exists"),
         ("it was deleted here", "it was deleted in this store"),
         ("it was archived here", "it was archived in this store"),
         ("what it said is in the archive under", "the previous version is archived as"),
-        ("the key has no right to them", "the API key lacks permission for them"),
     ]
 
-    /// Returns `stored` with its phrases reworded. Titles and names, which apply puts in single quotes, are unchanged.
-    static func shown(_ stored: String) -> String {
-        var result = ""
-        var rest = stored[...]
-        while let first = rest.first {
-            if let phrase = phrases.first(where: { rest.utf8.starts(with: $0.stored.utf8) }) {
-                result += phrase.shown
-                rest = Substring(rest.utf8.dropFirst(phrase.stored.utf8.count))
-                continue
-            }
-            let length = first == "'" ? quotedLength(of: rest) : 1
-            result += rest.prefix(length)
-            rest = rest.dropFirst(length)
-        }
-        return result
+    /// Rewords a denial reason or an error.
+    static func shown(_ stored: String) -> String { replacing(phrases, in: stored[...]) }
+
+    /// Rewords an import note of the form `skipped 'TITLE' in NAMESPACE (ID): REASON`. The title is the user's text, so
+    /// only the part after it is changed.
+    static func shownNote(_ stored: String) -> String {
+        guard let titleEnd = stored.range(of: "' in ", options: [.backwards, .literal])?.upperBound else { return stored }
+        return stored[..<titleEnd] + replacing(notePhrases, in: stored[titleEnd...])
     }
 
-    /// The length of the quotation that starts `text`. A quote that a letter follows is an apostrophe inside it.
-    private static func quotedLength(of text: Substring) -> Int {
-        let closing = zip(text.dropFirst(), text.dropFirst(2)).enumerated().first { _, pair in
-            pair.0 == "'" && !pair.1.isLetter
-        }
-        return closing.map { $0.offset + 2 } ?? text.count
+    private static func replacing(_ phrases: [Phrase], in text: Substring) -> String {
+        phrases.reduce(String(text)) { $0.replacingOccurrences(of: $1.stored, with: $1.shown) }
     }
 }

@@ -1,8 +1,8 @@
 // Authenticates a command's credential and checks its key's permissions, using the keys at the command's log index. A
 // revocation therefore affects every later entry, however far behind the node that received the request was.
 //
-// A key restricts the two existing checks: namespaces that it cannot read are not visible, and policy evaluation denies
-// writes where it cannot write. This file adds the checks that those two do not cover.
+// Visibility checks hide the namespaces that a key cannot read, and policy evaluation denies writes where it cannot
+// write. This file checks the remaining permissions.
 
 /// The result of authenticating the command being applied.
 struct AuthContext {

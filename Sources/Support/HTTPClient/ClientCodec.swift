@@ -6,24 +6,34 @@ import NIOHTTP1
 /// The decoder drops interim (1xx) responses. It expects no body after `HEAD`, 204 and 304, and ends a body that has
 /// no length when the connection closes.
 struct ClientCodec {
-    private let decoder: HTTPResponseDecoder
+    private static let headBytesMax = 16 * 1024
+    /// Callers that read only the head talk to third-party servers, which may send many cookies and policies.
+    private static let thirdPartyHeadBytesMax = 256 * 1024
+
+    /// Nil if only the head is read, which `LenientHeadDecoder` does.
+    private let decoder: HTTPResponseDecoder?
 
     init(limits: HTTPConnection.Limits) {
-        // Callers that read only the head talk to third-party servers, which may send many cookies and policies.
-        let headBytesMax = limits.readsBody ? 16 * 1024 : 256 * 1024
         var configuration = NIOHTTPDecoderLimitConfiguration()
-        configuration.maxHeaderFieldSize = headBytesMax
-        configuration.maxHeaderListSize = headBytesMax
-        configuration.maxHeaderFieldCount = headBytesMax / 16
-        decoder = HTTPResponseDecoder(
-            leftOverBytesStrategy: .dropBytes, informationalResponseStrategy: .drop, limitConfiguration: configuration)
+        configuration.maxHeaderFieldSize = Self.headBytesMax
+        configuration.maxHeaderListSize = Self.headBytesMax
+        configuration.maxHeaderFieldCount = Self.headBytesMax / 4
+        decoder =
+            limits.readsBody
+            ? HTTPResponseDecoder(
+                leftOverBytesStrategy: .dropBytes, informationalResponseStrategy: .drop, limitConfiguration: configuration)
+            : nil
     }
 
     func install(in pipeline: ChannelPipeline.SynchronousOperations) throws {
         var configuration = HTTPRequestEncoder.Configuration()
         configuration.automaticallySetFramingHeaders = false
         try pipeline.addHandler(HTTPRequestEncoder(configuration: configuration))
-        try pipeline.addHandler(ByteToMessageHandler(decoder))
+        if let decoder {
+            try pipeline.addHandler(ByteToMessageHandler(decoder))
+        } else {
+            try pipeline.addHandler(ByteToMessageHandler(LenientHeadDecoder(bytesMax: Self.thirdPartyHeadBytesMax)))
+        }
     }
 
     /// - Parameter context: The context of a handler that follows the codec in the pipeline.
@@ -35,7 +45,7 @@ struct ClientCodec {
         } else {
             // The encoder passes the bytes through as a body, so the decoder needs a dummy request to expect a
             // response.
-            decoder.write(data: .head(HTTPRequestHead(version: .http1_1, method: .POST, uri: "/")))
+            decoder?.write(data: .head(HTTPRequestHead(version: .http1_1, method: .POST, uri: "/")))
         }
         if request.body.readableBytes > 0 {
             context.write(NIOAny(HTTPClientRequestPart.body(.byteBuffer(request.body))), promise: nil)
@@ -72,7 +82,7 @@ struct ClientCodec {
         case .invalidEOFState: return .closed(afterSending: true)
         case .headerOverflow: return .malformed("the head is too large")
         case .invalidConstant, .invalidVersion, .invalidStatus: return .malformed("no HTTP/1.x status line")
-        default: return .malformed("\(error)")
+        default: return .malformed("a header or chunk is malformed, or a line does not end with CRLF (\(error))")
         }
     }
 }

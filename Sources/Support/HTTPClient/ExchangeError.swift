@@ -41,7 +41,7 @@ public enum ExchangeError: Error, Hashable, Sendable, CustomStringConvertible {
         case .closed(false): "the connection closed before the request was sent"
         case .malformed(let reason): "the response is not valid HTTP: \(reason)"
         case .bodyTooLarge(let bytesMax): "the response is larger than \(bytesMax) bytes"
-        case .queueFull(let requestsMax): "more than \(requestsMax) requests are queued on one connection"
+        case .queueFull(let requestsMax): "the connection already has \(requestsMax) queued requests"
         }
     }
 }

@@ -18,8 +18,8 @@ final class ExchangeHandler: ChannelInboundHandler {
 
     let codec: ClientCodec
     private let limits: HTTPConnection.Limits
-    /// The response that is being received, with the body length that it announced.
-    private var incoming: (response: HTTPResponse, declaredBytes: Int, keepsAlive: Bool)?
+    /// The response that is being received.
+    private var incoming: (response: HTTPResponse, keepsAlive: Bool)?
     private var current: Exchange?
     private var waiting = CircularBuffer<Exchange>()
     private var context: ChannelHandlerContext?
@@ -74,7 +74,7 @@ final class ExchangeHandler: ChannelInboundHandler {
             case .head(let head): try receive(head, context: context)
             case .body(let chunk): try receive(chunk)
             case .end:
-                guard let (response, _, keepsAlive) = incoming.take() else { return }
+                guard let (response, keepsAlive) = incoming.take() else { return }
                 complete(with: response, keepsAlive: keepsAlive, context: context)
             }
         } catch {
@@ -86,15 +86,18 @@ final class ExchangeHandler: ChannelInboundHandler {
         guard limits.readsBody else { return complete(with: HTTPResponse(head), keepsAlive: false, context: context) }
         try ClientCodec.checkTransferEncoding(of: head)
         let response = HTTPResponse(head)
-        let declaredBytes = response.header("content-length").flatMap { Int($0) } ?? 0
-        incoming = (response, declaredBytes, head.isKeepAlive && head.status != .switchingProtocols)
+        let hasBody = current?.request.head?.method != .HEAD && head.status.mayHaveResponseBody
+        if hasBody, response.header("content-length").flatMap({ Int($0) }) ?? 0 > limits.responseBytesMax {
+            throw .bodyTooLarge(bytesMax: limits.responseBytesMax)
+        }
+        incoming = (response, head.isKeepAlive && head.status != .switchingProtocols)
     }
 
     private func receive(_ chunk: ByteBuffer) throws(ExchangeError) {
         // Taken out of the property, so that appending does not copy the body.
         guard var partial = incoming.take() else { return }
         let receivedBytes = partial.response.body.readableBytes
-        guard max(partial.declaredBytes, receivedBytes + chunk.readableBytes) <= limits.responseBytesMax else {
+        guard receivedBytes + chunk.readableBytes <= limits.responseBytesMax else {
             throw .bodyTooLarge(bytesMax: limits.responseBytesMax)
         }
         if receivedBytes == 0 {

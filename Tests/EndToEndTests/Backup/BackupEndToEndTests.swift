@@ -50,7 +50,8 @@ import Testing
             for node in 1...3 {
                 try await fixture.expect(
                     0,
-                    "restore --from 'my backup.tar' --data-dir n\(node) --node-id \(node) \(peers) \(ProcessFixture.smallLog)"
+                    "restore --from 'my backup.tar' --data-dir n\(node) --node-id \(node) \(peers) "
+                        + ProcessFixture.smallLog
                 )
                 try await fixture.startNode(node)
             }

@@ -115,8 +115,8 @@ extension ReplaceNemesis {
             guard await mneme.hasRemoved(id) else { return nil }
             return HarnessError(
                 """
-                \(node.name) was removed from the cluster but kept running as a member for \(removalNoticeTimeout), although \
-                it could reach all other nodes
+                \(node.name) was removed from the cluster but kept running as a member for \(removalNoticeTimeout), \
+                although it could reach all other nodes
                 """,
                 isFinding: true)
         }

@@ -80,7 +80,8 @@ struct CasesCommand: AsyncParsableCommand {
 
     private static func line(_ scenario: NamedCase, _ result: CaseResult) -> String {
         "\(scenario.number.padded(5)) \(scenario.title.padded(titleWidth))  "
-            + "v0.6.3: \(scenario.legacyBehaviour.padded(legacyBehaviourWidth))  \(outcomeText(result)) \(result.milliseconds) ms"
+            + "v0.6.3: \(scenario.legacyBehaviour.padded(legacyBehaviourWidth))  "
+            + "\(outcomeText(result)) \(result.milliseconds) ms"
     }
 
     private static func outcomeText(_ result: CaseResult) -> String {
@@ -98,7 +99,10 @@ struct CasesCommand: AsyncParsableCommand {
             // Escape "|", which would end the table cell.
             let verdict = outcomeText(result).split(separator: "\n")[0].replacing("|", with: "\\|")
             lines.append(
-                "| \(scenario.number) | \(scenario.title) | \(scenario.legacyBehaviour) | \(verdict) | \(result.milliseconds) |"
+                """
+                | \(scenario.number) | \(scenario.title) | \(scenario.legacyBehaviour) | \(verdict) | \
+                \(result.milliseconds) |
+                """
             )
         }
         return lines.joined(separator: "\n")

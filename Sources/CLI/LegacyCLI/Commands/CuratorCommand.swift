@@ -18,7 +18,13 @@ enum CuratorCommand {
             .dryRun, .option("include-namespace", help: "Only this namespace; repeatable").repeatable,
             .option("exclude-namespace", help: "Skip this namespace; repeatable").repeatable,
             .option(
-                "tier", help: "Feature tier; the model is used only with smart or autonomous. Defaults to config.toml"),
+                "tier",
+                help:
+                    """
+                    keyword, semantic, smart or autonomous; the last two use a language model. Default: from \
+                    config.toml
+                    """
+            ),
             .option("rollback", help: "Undo the entry of _curator/rollback with this id").excluding("once", "daemon"),
             .option("rollback-last", nil, .unsigned, help: "Undo this many of the newest entries"),
         ]

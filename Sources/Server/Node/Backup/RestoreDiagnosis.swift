@@ -37,7 +37,8 @@ enum RestoreDiagnosis {
         case .gap(let first, let applied):
             """
             store/ ends at index \(applied.rawValue), but log/ begins at index \(first.rawValue): they were copied at \
-            different times, log/ is newer, and the entries in between are missing. \(matchingCopyAdvice("store/", to: "log/"))
+            different times, log/ is newer, and the entries in between are missing. \
+            \(matchingCopyAdvice("store/", to: "log/"))
             """
         case .termMismatch(let applied, let term):
             """

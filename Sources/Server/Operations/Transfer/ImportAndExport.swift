@@ -182,7 +182,7 @@ extension MemoryOperations {
         let committed = try await submit(command, caller, at: now)
         switch committed.outcome {
         case .merged(var report):
-            report.notes = report.notes.map(OutcomeText.shown)
+            report.notes = report.notes.map(OutcomeText.shownNote)
             report.errors = report.errors.map(OutcomeText.shown)
             return committed.with(
                 ImportResult(
