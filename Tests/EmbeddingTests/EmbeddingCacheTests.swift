@@ -1,14 +1,14 @@
-// The embedding cache: hits, eviction order and consistency under concurrent callers.
-
 import Synchronization
 import Testing
 
 @testable import Embedding
 
+/// A counter that concurrent callers can share.
 private final class Counter: Sendable {
     let value = Mutex(0)
 }
 
+/// The embedding cache: hits, eviction order and consistency under concurrent callers.
 @Suite("Embedding cache")
 struct EmbeddingCacheTests {
     @Test("computes each text once and counts hits and misses")

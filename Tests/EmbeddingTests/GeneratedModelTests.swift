@@ -1,11 +1,10 @@
-// Runs the network with generated weights, so that it is tested even when no model has been downloaded.
-
 import CTensorKernels
 import Foundation
 import Testing
 
 @testable import Embedding
 
+/// Reranker helpers for `GeneratedModelTests`.
 extension TextReranker {
     func logits(_ texts: [String], _ question: String) -> [Float] {
         var logits: [Float] = []
@@ -17,6 +16,7 @@ extension TextReranker {
     }
 }
 
+/// Runs the network with generated weights, so that it is tested even when no model has been downloaded.
 @Suite struct GeneratedModelTests {
     private static let vocabulary = ["[UNK]", "[CLS]", "[SEP]", "sea", "hill", "town", "query", "passage", ":"]
     private static let texts = ["sea", "hill town", "", "town sea sea hill"]

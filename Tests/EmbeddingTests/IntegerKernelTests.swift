@@ -1,10 +1,9 @@
-// The 8-bit integer matrix product, in every kernel variant that this CPU can run.
-
 import CTensorKernels
 import Testing
 
 @testable import Embedding
 
+/// Kernel helpers for `IntegerKernelTests`.
 extension IntegerKernels {
     /// The available kernels and their coarse variants.
     static var all: [IntegerKernels] { available + available.filter { $0.table.coarser != nil }.map(\.coarse) }
@@ -40,6 +39,7 @@ extension IntegerKernels {
     }
 }
 
+/// The 8-bit integer matrix product, in every kernel variant that this CPU can run.
 @Suite struct IntegerKernelTests {
     private static let (inputs, outputs) = (256, 64)
 

@@ -1,5 +1,3 @@
-// Runs the API key commands of docs/operations/authentication.md against real nodes.
-
 import Client
 import ClusterTools
 import Foundation
@@ -7,6 +5,7 @@ import Posix
 import TestCertificates
 import Testing
 
+/// Fixture helpers for `KeysEndToEndTests`.
 extension ProcessFixture {
     /// Runs a shell script in which `mneme` connects to node 1, and `fails TEXT COMMAND` expects the command to fail
     /// and print the text.
@@ -24,6 +23,7 @@ extension ProcessFixture {
     }
 }
 
+/// Runs the API key commands of docs/operations/authentication.md against real nodes.
 @Suite(.serialized) struct KeysEndToEndTests {
     @Test func `a running cluster can require keys, keeps them across a restart and accepts a new node`() async throws {
         try await ProcessFixture.run { fixture in

@@ -1,5 +1,3 @@
-// Tests the linearizability search and sweep directly: other models, many indeterminate operations, and cost limits.
-
 import JSON
 import Testing
 
@@ -26,6 +24,7 @@ private struct QueueModel: SequentialModel {
     func isRead(_ operation: Operation) -> Bool { operation == .dequeue(nil) }
 }
 
+/// Tests the linearizability search and sweep directly: other models, many indeterminate operations, and cost limits.
 @Suite struct LinearizabilitySearchTests {
     private typealias Timed = TimedOperation<QueueModel.Operation>
 

@@ -1,7 +1,3 @@
-// Simulates concurrent clients of a correct object, to generate histories that are valid by construction.
-//
-// Every response is one that the object returned at some point between the invocation and the completion.
-
 import HistoryCheckers
 import JSON
 
@@ -21,6 +17,9 @@ struct HistoryRandom: RandomNumberGenerator {
     mutating func happens(perThousand: Int) -> Bool { below(1_000) < perThousand }
 }
 
+/// Simulates concurrent clients of a correct object, to generate histories that are valid by construction.
+///
+/// Every response is one that the object returned at some point between the invocation and the completion.
 struct SyntheticRun {
     struct Request {
         var function: String

@@ -1,5 +1,3 @@
-// The handshake and stateless versions of MCP at `POST /mcp`: envelopes, headers, errors and tool schemas.
-
 import JSON
 import Testing
 
@@ -8,12 +6,14 @@ import Testing
 @testable import MCP
 @testable import TestSupport
 
+/// Response helpers for the MCP tests.
 extension APIResponse {
     fileprivate var summary: String {
         "\(status) \(json["error"]?["code"]?.text ?? "result") \(json["id"]?.text ?? "")"
     }
 }
 
+/// The handshake and stateless versions of MCP at `POST /mcp`: envelopes, headers, errors and tool schemas.
 struct MCPProtocolTests {
     @Test func `initialize echoes a known version, or else returns the newest handshake version`() async throws {
         let fixture = try APIFixture()

@@ -1,6 +1,3 @@
-// Argument parsing, safety checks and result formats of the MCP tools. `Tests/Integration/MCPSession` calls every tool
-// on real nodes.
-
 import Harness
 import JSON
 import Testing
@@ -9,6 +6,7 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
+/// Fixture helpers for the MCP tests.
 extension APIFixture {
     fileprivate func tool(_ name: String, _ arguments: String, headers: [(String, String)] = []) async throws -> String
     {
@@ -19,6 +17,8 @@ extension APIFixture {
     }
 }
 
+/// Argument parsing, safety checks and result formats of the MCP tools. `Tests/Integration/MCPSession` calls every tool
+/// on real nodes.
 struct MCPToolTests {
     @Test func `an argument of the wrong type counts as absent`() async throws {
         let fixture = try APIFixture()

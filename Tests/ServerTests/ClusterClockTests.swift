@@ -14,7 +14,7 @@ import Testing
         private let state = Mutex((wall: Int64(1_767_225_600_000_000_000), monotonic: UInt64(5_000_000_000)))
         func monotonicNanoseconds() -> UInt64 { state.withLock { $0.monotonic } }
         func wallNanoseconds() -> Int64 { state.withLock { $0.wall } }
-        func after(nanoseconds: UInt64, on lane: any SerialQueue, _ work: @escaping @Sendable () -> Void) {}
+        func after(nanoseconds: UInt64, on queue: any SerialQueue, _ work: @escaping @Sendable () -> Void) {}
         func advance(seconds: Int64) {
             state.withLock { state in
                 state.wall += seconds * second

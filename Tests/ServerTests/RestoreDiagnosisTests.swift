@@ -1,4 +1,6 @@
+import Foundation
 import Raft
+import StateMachine
 import Testing
 
 @testable import Server
@@ -22,5 +24,25 @@ struct RestoreDiagnosisTests {
             #expect(!text.contains("peers") && !text.contains("join"), "\(text)")
         }
         #expect(RestoreDiagnosis.text(LogError.diskFull(file: "f", neededBytes: 2, freeBytes: 1)) == nil)
+    }
+
+    @Test func `a full disk is recognized by the error's value, not by its message`() {
+        let disk = DiskError(.write, path: "f", errorNumber: EDQUOT, message: "")
+        let store = StoreError(doing: "write", message: "", isDiskFull: true)
+        var sync = StoreError(doing: "sync", message: "")
+        sync.errorNumber = ENOSPC
+        let full: [any Error] = [
+            disk, store, sync, LogError.disk(disk), LogError.diskFull(file: "f", neededBytes: 2, freeBytes: 1),
+            NodeRecoveryError.log(.disk(disk)), StateMachineError("", isDiskFull: true),
+            StateMachineError("", underlyingError: store), POSIXError(.ENOSPC), CocoaError(.fileWriteOutOfSpace),
+        ]
+        for error in full { #expect(RestoreDiagnosis.isDiskFull(error), "\(error)") }
+
+        let text = "No space left on device"
+        let others: [any Error] = [
+            DiskError(.read, path: text, errorNumber: EIO, message: ""), StoreError(doing: "read", message: text),
+            LogError.missing(path: text), StateMachineError(text), POSIXError(.EIO), CocoaError(.fileNoSuchFile),
+        ]
+        for error in others { #expect(!RestoreDiagnosis.isDiskFull(error), "\(error)") }
     }
 }

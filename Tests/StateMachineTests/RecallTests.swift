@@ -1,5 +1,3 @@
-// Checks search and recall scores against an independent implementation, plus filters, budgets and visibility.
-
 import Foundation
 import Testing
 
@@ -58,6 +56,7 @@ private struct ReferenceRanking {
     }
 }
 
+/// Checks search and recall scores against an independent implementation, plus filters, budgets and visibility.
 @Suite struct RecallTests {
     static let vocabulary = "alpha beta gamma delta epsilon zeta eta theta iota kappa lambda mu".split(separator: " ")
         .map(String.init)

@@ -1,6 +1,3 @@
-// A client and a server without sockets. The test moves the bytes between them in chunks of any size, and may modify
-// them.
-
 import COpenSSL
 import NIOCore
 import NIOEmbedded
@@ -43,6 +40,8 @@ final class InboundRecorder: ChannelInboundHandler {
     var tlsErrors: [TLSError] { errors.compactMap { $0 as? TLSError } }
 }
 
+/// A client and a server without sockets. The test moves the bytes between them in chunks of any size, and may modify
+/// them.
 final class Pair {
     enum Version: CaseIterable {
         case tls12, tls13

@@ -1,5 +1,3 @@
-// A TLS client and server over real sockets, for testing against each other and against external programs.
-
 import NIOCore
 import NIOPosix
 import TestCertificates
@@ -47,6 +45,7 @@ final class Collector: ChannelInboundHandler {
     }
 }
 
+/// A TLS client and server over real sockets, for testing against each other and against external programs.
 enum Sockets {
     static let loops = MultiThreadedEventLoopGroup.singleton
 

@@ -1,11 +1,11 @@
-// Runs external programs with a timeout, for interoperability tests.
-
 import Foundation
 
+/// A failure to run an external program.
 public struct ToolProblem: Error, CustomStringConvertible {
     public var description: String
 }
 
+/// Runs external programs with a timeout, for interoperability tests.
 public struct Tool: Sendable {
     public var status: Int32
     public var output: String

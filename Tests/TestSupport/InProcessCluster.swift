@@ -1,7 +1,3 @@
-// Runs three complete nodes in this process on loopback, with a hashing embedder instead of a model.
-//
-// All nodes stop before the test ends. They need no file that is missing from a fresh checkout.
-
 import Client
 import ClusterTools
 import Foundation
@@ -41,6 +37,9 @@ struct HashingEmbedder: TextEmbedding {
     }
 }
 
+/// Runs three complete nodes in this process on loopback, with a hashing embedder instead of a model.
+///
+/// All nodes stop before the test ends. They need no file that is missing from a fresh checkout.
 enum InProcessCluster {
     private static let nodes = 3
     private static let startLimit = Duration.seconds(30)

@@ -1,7 +1,3 @@
-// The labelled set: memories, queries, and the relevant memories of each query.
-//
-// A set has a canonical serialization, from which its fingerprint is computed.
-
 import JSON
 
 /// The retrieval difficulty that a query tests. Scores are reported separately for each kind.
@@ -111,6 +107,9 @@ struct EvalQuery: Sendable {
     }
 }
 
+/// The labelled set: memories, queries, and the relevant memories of each query.
+///
+/// A set has a canonical serialization, from which its fingerprint is computed.
 struct LabelledSet: Sendable {
     /// The memories, oldest first within each namespace.
     var memories: [EvalMemory]

@@ -1,7 +1,3 @@
-// Retrieval quality and latency metrics, and the loop that collects them for each mode.
-//
-// Averages are comparable only if they are taken over the same queries.
-
 import JSON
 
 /// Recall at k, mean reciprocal rank and latency over a group of queries.
@@ -99,6 +95,8 @@ struct ModeResult: Sendable {
 }
 
 /// Runs all queries against a node, one mode at a time.
+///
+/// Averages are comparable only if they are taken over the same queries.
 struct Measurement: Sendable {
     let node: RecallNode
     let queries: [EvalQuery]

@@ -1,7 +1,3 @@
-// A client for the node under test, which imports the set and runs queries.
-//
-// Each query is timed and sends only the fields that its mode needs. An error is never scored as an empty result.
-
 import Client
 import JSON
 
@@ -14,6 +10,9 @@ struct RecallMode: Hashable, Sendable {
     var reranks: Bool { ranking == "rerank" }
 }
 
+/// A client for the node under test, which imports the set and runs queries.
+///
+/// Each query is timed and sends only the fields that its mode needs. An error is never scored as an empty result.
 struct RecallNode: Sendable {
     /// The results and latency of one query.
     struct Reply: Sendable {

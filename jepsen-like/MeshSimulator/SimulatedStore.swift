@@ -1,5 +1,3 @@
-// The stores of a simulated mesh: Mneme's real store behind its real API, and the model of v0.6.3.
-
 import API
 import Fuzzers
 import HTTPServer
@@ -17,6 +15,7 @@ final class MeshClock: Sendable {
     func advance(milliseconds: Int) { nanoseconds.wrappingAdd(Int64(milliseconds) * 1_000_000, ordering: .relaxed) }
 }
 
+/// The stores of a simulated mesh: Mneme's real store behind its real API, and the model of v0.6.3.
 enum SimulatedStore: Sendable {
     case mneme(FuzzStore, MemoryAPI)
     case legacy(LegacyNode)

@@ -1,5 +1,3 @@
-// The result of an exploration, with coverage figures that show that it reached non-trivial states.
-
 import RaftCore
 
 /// The extremes that the explored states reached. They reveal a setting whose bounds exclude all interesting behaviour.

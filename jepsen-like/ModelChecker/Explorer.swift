@@ -1,11 +1,3 @@
-// Breadth-first exploration of every reachable state of a model setting.
-//
-// The invariants are checked in each state. A given setting always explores the same states in the same order.
-//
-// A cluster state is a row of numbers: one interned state per node, the history, the used part of each event budget,
-// and the in-flight messages as a sorted set. A message that is never delivered is lost, so loss needs no event. When
-// there are more than `messagesMax` messages, every choice of which to keep is explored.
-
 import RaftCore
 
 /// A kind of event whose count is bounded. The raw value is the bit offset of its four-bit counter in the row.
@@ -30,6 +22,12 @@ struct ClusterEvent {
 }
 
 /// An explicit-state model checker that explores all reachable states of the real Raft core within a setting's bounds.
+///
+/// The invariants are checked in each state. A given setting always explores the same states in the same order.
+///
+/// A cluster state is a row of numbers: one interned state per node, the history, the used part of each event budget,
+/// and the in-flight messages as a sorted set. A message that is never delivered is lost, so loss needs no event. When
+/// there are more than `messagesMax` messages, every choice of which to keep is explored.
 public struct Explorer {
     let setting: ModelSetting
     let renamingCount: Int

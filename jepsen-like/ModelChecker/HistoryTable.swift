@@ -1,5 +1,3 @@
-// Interns histories by number, and memoizes the effect of each step on each history.
-
 import RaftCore
 
 /// The fields of a history that the explorer reads for every state.
@@ -9,6 +7,7 @@ struct HistorySummary {
     var lastCommitted: UInt32
 }
 
+/// Interns histories by number, and memoizes the effect of each step on each history.
 struct HistoryTable {
     private let renamings: [[UInt64]]
     private var numbers: [History: UInt32] = [:]

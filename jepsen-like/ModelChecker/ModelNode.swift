@@ -1,7 +1,3 @@
-// One node of an exploration: the real Raft core as a value, its disk, and the effect of one event on them.
-//
-// A step depends only on the node's own state and the event.
-
 import RaftCore
 
 /// An event at one node. A separate numeric parameter identifies the message, proposal or membership change.
@@ -39,6 +35,9 @@ struct StepOutput {
     var violation: Violation?
 }
 
+/// One node of an exploration: the real Raft core as a value, its disk, and the effect of one event on them.
+///
+/// A step depends only on the node's own state and the event.
 struct ModelNode {
     let id: NodeID
     var core: RaftCore

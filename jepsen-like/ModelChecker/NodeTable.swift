@@ -1,8 +1,3 @@
-// Interns the states of single nodes by number, and memoizes the effect of each event on each state.
-//
-// A cluster has millions of states, but its nodes have only thousands. The core therefore runs once per node state and
-// event, and exploring the cluster needs only table lookups.
-
 import RaftCore
 
 /// The parts of a node state that histories and traces need.
@@ -66,6 +61,10 @@ struct StepSummary {
     var isViolation: Bool
 }
 
+/// Interns the states of single nodes by number, and memoizes the effect of each event on each state.
+///
+/// A cluster has millions of states, but its nodes have only thousands. The core therefore runs once per node state and
+/// event, and exploring the cluster needs only table lookups.
 struct NodeTable {
     private let setting: ModelSetting
     private let renamings: [[UInt64]]

@@ -66,7 +66,7 @@ public struct ClusterPoller: Sendable {
     /// - Parameter abort: Returns a reason to stop waiting early, such as a child process that exited.
     /// - Throws: `ToolError` with the awaited condition, the time limit and the last status of each node.
     public func wait(
-        for what: String, within limit: Duration, abort: @Sendable () -> String? = { nil },
+        for condition: String, within limit: Duration, abort: @Sendable () -> String? = { nil },
         until isReached: @Sendable ([PollResult]) -> Bool
     ) async throws(ToolError) -> [PollResult] {
         let clock = ContinuousClock()
@@ -77,7 +77,8 @@ public struct ClusterPoller: Sendable {
             if let reason = abort() { throw ToolError(reason) }
             guard clock.now < deadline else {
                 throw ToolError(
-                    "timed out after \(limit.milliseconds) ms waiting for: \(what); last status: \(summary(results))")
+                    "timed out after \(limit.milliseconds) ms waiting for: \(condition); last status: \(summary(results))"
+                )
             }
             try await pause()
         }

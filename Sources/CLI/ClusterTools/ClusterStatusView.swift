@@ -96,7 +96,7 @@ public struct ClusterStatusView: Sendable {
             table.add([
                 peer["address"]?.stringValue ?? "-", peer["owed_changes"]?.text ?? "-",
                 peer["refused_changes"]?.text ?? "-", peer["acked_at"]?.stringValue ?? "never",
-                problem ?? (isCopying ? "receiving a full copy" : wasContacted ? "answers" : "-"),
+                problem ?? (isCopying ? "receiving a full copy" : wasContacted ? "reachable" : "-"),
             ])
         }
         return "\n\n" + table.text

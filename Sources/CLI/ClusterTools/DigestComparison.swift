@@ -171,14 +171,14 @@ public struct DigestComparison: Sendable {
         var responses: [JSONValue] = []
         for index in client.endpoints.indices {
             do {
-                let answer = try await client.sendOnce(
+                let result = try await client.sendOnce(
                     ClientRequest(method: "GET", target: target), to: index, timeoutMilliseconds: 60_000)
-                guard answer.response.status == 200 else {
+                guard result.response.status == 200 else {
                     throw ToolError(
-                        "\(client.endpoints[index]) returned \(answer.response.status) for \(target): "
-                            + answer.response.bodyText)
+                        "\(client.endpoints[index]) returned \(result.response.status) for \(target): "
+                            + result.response.bodyText)
                 }
-                responses.append(try JSONValue.parse(answer.response.bodyBytes))
+                responses.append(try JSONValue.parse(result.response.bodyBytes))
             } catch {
                 throw ToolError("\(error)")
             }

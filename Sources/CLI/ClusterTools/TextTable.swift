@@ -5,6 +5,7 @@ import JSON
 /// Each column is as wide as its widest cell, so nothing is wrapped or truncated. Cells are escaped, so each row is one
 /// line.
 public struct TextTable: Sendable {
+    /// The side of its column that a cell is aligned to.
     public enum Alignment: Sendable { case left, right }
 
     private let columns: [(title: String, alignment: Alignment)]

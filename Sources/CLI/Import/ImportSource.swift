@@ -22,7 +22,7 @@ public enum ImportTable: String, Sendable, CaseIterable {
     case signers
     /// Aliases follow the archive, because their entity may be archived.
     case memories, links, archived, aliases, pending, subscriptions
-    case setLives = "set_lives"
+    case explicitExpiries = "set_lives"
     case archivedLinks = "archived_links"
     case linkHistory = "link_history"
     case linkSignatures = "link_signatures"

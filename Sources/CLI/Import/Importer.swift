@@ -141,15 +141,15 @@ public struct Importer: Sendable {
     /// Sends a request and honours `Retry-After`, because the API key's byte rate limit may be lower than the import's
     /// rate.
     private func sendWithinLimits(_ request: ClientRequest) async throws -> MemoryClient.Answer {
-        var answer = try await client.send(request)
-        for _ in 0..<Self.waitsMax where answer.response.status == 429 {
-            guard let seconds = answer.response.header("retry-after").flatMap({ Int($0) }),
+        var result = try await client.send(request)
+        for _ in 0..<Self.waitsMax where result.response.status == 429 {
+            guard let seconds = result.response.header("retry-after").flatMap({ Int($0) }),
                 (0...Self.waitSecondsMax).contains(seconds)
             else { break }
             try await Task.sleep(for: .seconds(seconds))
-            answer = try await client.send(request)
+            result = try await client.send(request)
         }
-        return answer
+        return result
     }
 
     /// Sends one batch and adds its result to `report`.
@@ -161,22 +161,22 @@ public struct Importer: Sendable {
         if let onConflict { body += Array(#","on_conflict":"#.utf8) + JSONValue.string(onConflict).encoded() }
         body += "}".utf8
         let request = ClientRequest(method: "POST", target: "/cluster/v1/import", body: body, idempotencyKey: key)
-        let answer: MemoryClient.Answer
+        let result: MemoryClient.Answer
         do {
-            answer = try await sendWithinLimits(request)
+            result = try await sendWithinLimits(request)
         } catch {
             throw ToolError("the import stopped at a batch of \(table.rawValue): \(error); run it again to continue")
         }
-        guard answer.response.status == 200 else {
+        guard result.response.status == 200 else {
             throw ToolError(
                 """
-                the import stopped: \(answer.endpoint) returned status \(answer.response.status) for a batch of \
-                \(table.rawValue): \(answer.response.bodyText)
+                the import stopped: \(result.endpoint) returned status \(result.response.status) for a batch of \
+                \(table.rawValue): \(result.response.bodyText)
                 """
             )
         }
         do {
-            let value = try JSONValue.parse(answer.response.bodyBytes)
+            let value = try JSONValue.parse(result.response.bodyBytes)
             report.memories += value["imported"]?.integerValue ?? 0
             report.links += value["links"]?.integerValue ?? 0
             report.add(value)
@@ -185,22 +185,22 @@ public struct Importer: Sendable {
             let merged = value["merged"]?.objectValue?.members ?? []
             return merged.compactMap { member in member.value.stringValue.map { (member.key, $0) } }
         } catch {
-            throw ToolError("\(answer.endpoint) returned invalid JSON: \(error)")
+            throw ToolError("\(result.endpoint) returned invalid JSON: \(error)")
         }
     }
 }
 
 extension Importer.Report {
     /// Adds the counts and notes of one response.
-    fileprivate mutating func add(_ answer: JSONValue) {
-        guard let created = answer["created"]?.integerValue else { return }
+    fileprivate mutating func add(_ result: JSONValue) {
+        guard let created = result["created"]?.integerValue else { return }
         var sum = counts ?? Importer.Counts()
         sum.created += created
-        sum.replaced += answer["replaced"]?.integerValue ?? 0
-        sum.unchanged += answer["unchanged"]?.integerValue ?? 0
-        sum.skipped += answer["skipped"]?.integerValue ?? 0
+        sum.replaced += result["replaced"]?.integerValue ?? 0
+        sum.unchanged += result["unchanged"]?.integerValue ?? 0
+        sum.skipped += result["skipped"]?.integerValue ?? 0
         counts = sum
-        let lines = answer["notes"]?.arrayValue?.compactMap(\.stringValue) ?? []
+        let lines = result["notes"]?.arrayValue?.compactMap(\.stringValue) ?? []
         notes += lines.prefix(max(0, Importer.linesMax - notes.count))
     }
 }

@@ -144,7 +144,7 @@ struct Invocation: Sendable {
     }
 
     /// Formats rows as a table if `mneme` is printing to a terminal. Returns nil for scripts and for `ai-memory`.
-    /// - Parameter whole: see `Terminal.table`.
+    /// - Parameter whole: passed on to `Terminal.table`.
     func table(_ rows: [JSONValue], _ fields: KeyValuePairs<String, String>, whole: [String] = []) -> String? {
         guard !host.isCalledAsAIMemory, let columns = Terminal.columns, !rows.isEmpty else { return nil }
         let cells = rows.map { row in

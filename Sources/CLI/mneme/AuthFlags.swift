@@ -25,22 +25,22 @@ struct AuthFlags: ParsableArguments {
 
     func sharedKey() throws -> String? {
         if let apiKeyFile { return try Self.checked(KeyFile.text(apiKeyFile), in: "--api-key-file \(apiKeyFile)") }
-        let former = LegacySettings(
+        let legacy = LegacySettings(
             ProcessInfo.processInfo.environment, isCalledByLegacyName: Mneme.isCalledAsAIMemory)
-        if let path = former.unreadablePath {
+        if let path = legacy.unreadablePath {
             throw ToolError("cannot read \(path), which may hold an api_key; AI_MEMORY_NO_CONFIG=1 starts without it")
         }
-        guard let key = former.apiKey else { return nil }
+        guard let key = legacy.apiKey else { return nil }
         guard !key.contains("\\") else {
             throw ToolError("api_key of config.toml has a backslash: put the key into a file for --api-key-file")
         }
         return try Self.checked(WrittenText.trimmed(key), in: "api_key of config.toml")
     }
 
-    private static func checked(_ key: String, in place: String) throws -> String {
-        guard !key.isEmpty else { throw ToolError("\(place) is empty; it must hold one key") }
+    private static func checked(_ key: String, in origin: String) throws -> String {
+        guard !key.isEmpty else { throw ToolError("\(origin) is empty; it must hold one key") }
         guard key.utf8.allSatisfy({ $0 == 0x20 || ASCII.isVisible($0) }) else {
-            throw ToolError("\(place) must hold one key, on one line and in visible ASCII")
+            throw ToolError("\(origin) must hold one key, on one line and in visible ASCII")
         }
         return key
     }

@@ -80,7 +80,7 @@ struct BackupCommand: ParsableCommand {
                 This compares all digests. It needs no cluster and opens no port. The temporary node needs as much \
                 disk space as the backup, in $TMPDIR or /tmp. The exit code is 0 only if the backup can be restored.
                 """)
-        /// Small, because nothing is appended to the temporary node's log.
+        /// The segment size is small, because nothing is appended to the temporary node's log.
         private static let segmentBytes = 8 << 20
 
         @Argument(help: "The backup, or - for standard input.")

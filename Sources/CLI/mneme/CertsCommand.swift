@@ -74,9 +74,9 @@ struct CertsCommand: ParsableCommand {
 
     private static func list(_ holders: [CertificateFiles]) throws {
         for files in holders {
-            let facts = try CertificateInfo(file: files.certificate)
-            let digits = facts.fingerprint.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
-            print("\(files.directory)  until \(CertificateInfo.date(facts.notAfter))  sha256:\(digits)")
+            let info = try CertificateInfo(file: files.certificate)
+            let digits = info.fingerprint.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+            print("\(files.directory)  until \(CertificateInfo.date(info.notAfter))  sha256:\(digits)")
         }
     }
 }

@@ -50,7 +50,7 @@ struct ConsoleCommand: AsyncParsableCommand {
     }
 
     private static func show(_ address: String, isJSON: Bool) {
-        let facts: JSONValue = ["url": .string(address)]
-        Console.write((isJSON ? facts.text : address) + "\n")
+        let info: JSONValue = ["url": .string(address)]
+        Console.write((isJSON ? info.text : address) + "\n")
     }
 }

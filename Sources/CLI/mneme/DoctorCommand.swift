@@ -69,8 +69,8 @@ struct DoctorCommand: AsyncParsableCommand {
 
     /// The default data directories that exist, or else the one that `mneme serve` would create.
     private static var defaultDirectories: [String] {
-        let usual: [String] = [defaultDirectory, PersonalCommand.node.directory.path + "/data"]
-        let found = usual.filter { FileManager.default.fileExists(atPath: $0) }
+        let candidates: [String] = [defaultDirectory, PersonalCommand.node.directory.path + "/data"]
+        let found = candidates.filter { FileManager.default.fileExists(atPath: $0) }
         return found.isEmpty ? [defaultDirectory] : found
     }
 }

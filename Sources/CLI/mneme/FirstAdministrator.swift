@@ -6,7 +6,7 @@ import Operations
 import PersonalNode
 import Posix
 
-/// Creates an administrator's key along with a first key that has no admin rights, which alone would lock everyone out.
+/// Creates an admin key when a cluster's first key lacks admin permission, so that the cluster can still be managed.
 enum FirstAdministrator {
     /// Creates and saves the key. Clients that this process creates afterwards use it.
     static func make(isGradual: Bool, _ client: ClientArguments) async throws {

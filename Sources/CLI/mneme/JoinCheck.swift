@@ -7,7 +7,7 @@ import Server
 /// Checks that `--join` leads to the cluster that an existing data directory belongs to.
 ///
 /// Otherwise the repaired nodes of a cluster that was restored elsewhere would elect a leader of their own, and both
-/// clusters would acknowledge writes. An address that does not answer proves nothing, so it never prevents a start.
+/// clusters would acknowledge writes. An address that does not respond proves nothing, so it never prevents a start.
 struct JoinCheck {
     struct OtherCluster {
         var endpoint: Endpoint
@@ -19,16 +19,16 @@ struct JoinCheck {
 
     let directory: ExistingDirectory
     private let path: String
-    private let founding: BootstrapRecord
+    private let bootstrap: BootstrapRecord
     private let apiKey: String?
     private let logger: Logger
-    /// The endpoints that have not answered yet.
+    /// The endpoints that have not responded yet.
     private var pending: [Endpoint]
 
-    init(path: String, founding: BootstrapRecord, endpoints: [Endpoint], apiKey: String?, logger: Logger) {
-        directory = ExistingDirectory(path: path, bootstrap: founding)
+    init(path: String, bootstrap: BootstrapRecord, endpoints: [Endpoint], apiKey: String?, logger: Logger) {
+        directory = ExistingDirectory(path: path, bootstrap: bootstrap)
         self.path = path
-        self.founding = founding
+        self.bootstrap = bootstrap
         self.apiKey = apiKey
         self.logger = logger
         pending = endpoints
@@ -61,7 +61,7 @@ struct JoinCheck {
         return other
     }
 
-    /// Keeps asking the endpoints that were down at the start, until all have answered or the task is cancelled.
+    /// Keeps polling the endpoints that were down at the start, until all have responded or the task is cancelled.
     ///
     /// Only a restored cluster is reported. An unrelated one may simply have taken over an old address, which is no
     /// reason to stop a running node.
@@ -79,8 +79,8 @@ struct JoinCheck {
     func refusal(_ other: OtherCluster) -> String {
         let problem =
             "--join \(other.endpoint) leads to another cluster, '\(other.name)': --data-dir \(path) belongs to node "
-            + "\(founding.nodeID) of a cluster named '\(founding.clusterName)'. "
-        if ExistingDirectory.isRestored(clusterName: founding.clusterName),
+            + "\(bootstrap.nodeID) of a cluster named '\(bootstrap.clusterName)'. "
+        if ExistingDirectory.isRestored(clusterName: bootstrap.clusterName),
             !ExistingDirectory.isRestored(clusterName: other.name)
         {
             return problem + "This directory was restored. If that is the cluster it was restored from, stop its nodes "
@@ -92,11 +92,11 @@ struct JoinCheck {
     }
 
     private func isOther(_ cluster: ClusterMembers) -> Bool {
-        if !founding.clusterName.isEmpty, cluster.clusterID != founding.clusterName { return true }
+        if !bootstrap.clusterName.isEmpty, cluster.clusterID != bootstrap.clusterName { return true }
         // A node that does not know the cluster's identity yet may not know all members either.
         guard cluster.identity != nil else { return false }
         let traces = ClusterJoin.ClusterEvidence(
-            identity: founding.identity, incarnations: directory.incarnations, addresses: [])
+            identity: bootstrap.identity, incarnations: directory.incarnations, addresses: [])
         return traces.mismatch(with: cluster) != nil
     }
 

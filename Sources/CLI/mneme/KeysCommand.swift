@@ -103,8 +103,8 @@ struct KeysCommand: AsyncParsableCommand {
         @OptionGroup var client: ClientArguments
 
         func run() async throws {
-            let answer = try await client.client().document("DELETE", KeysCommand.path(of: id))
-            print(client.json ? answer.text : "revoked: \(answer.cell("id"))")
+            let response = try await client.client().document("DELETE", KeysCommand.path(of: id))
+            print(client.json ? response.text : "revoked: \(response.cell("id"))")
         }
     }
 
@@ -114,11 +114,12 @@ struct KeysCommand: AsyncParsableCommand {
         @OptionGroup var client: ClientArguments
 
         func run() async throws {
-            let answer = try await client.client().document("GET", KeysCommand.path)
+            let response = try await client.client().document("GET", KeysCommand.path)
             print(
                 block: client.json
-                    ? answer.text
-                    : KeysCommand.table(answer["keys"]?.arrayValue ?? []) + "\nmode: \(answer.cell("mode").escapedLine)"
+                    ? response.text
+                    : KeysCommand.table(response["keys"]?.arrayValue ?? [])
+                        + "\nmode: \(response.cell("mode").escapedLine)"
             )
         }
     }
@@ -131,9 +132,9 @@ struct KeysCommand: AsyncParsableCommand {
         @OptionGroup var client: ClientArguments
 
         func run() async throws {
-            let answer = try await client.client().document(
+            let response = try await client.client().document(
                 "PUT", "/cluster/v1/access", body: JSONObject([("required", .bool(!off))]))
-            print(client.json ? answer.text : "keys are \(off ? "optional" : "required")")
+            print(client.json ? response.text : "keys are \(off ? "optional" : "required")")
         }
     }
 
@@ -144,12 +145,12 @@ struct KeysCommand: AsyncParsableCommand {
         @OptionGroup var client: ClientArguments
 
         func run() async throws {
-            let answer = try await client.client().document("GET", "/api/v2/whoami")
+            let response = try await client.client().document("GET", "/api/v2/whoami")
             print(
                 block: client.json
-                    ? answer.text
-                    : answer["id"]?.stringValue == nil
-                        ? "you are served without a key of your own" : KeysCommand.table([answer]))
+                    ? response.text
+                    : response["id"]?.stringValue == nil
+                        ? "you are served without a key of your own" : KeysCommand.table([response]))
         }
     }
 
@@ -161,7 +162,7 @@ struct KeysCommand: AsyncParsableCommand {
         return path + "/" + QueryString.percentEncoded(id)
     }
 
-    fileprivate static func rights(_ key: JSONValue) -> String {
+    fileprivate static func permissionsText(_ key: JSONValue) -> String {
         (key["grants"]?.arrayValue ?? []).map { grant -> String in
             let roles: [String] = grant["may"]?.arrayValue?.compactMap(\.stringValue) ?? []
             return "\(roles.joined(separator: ",")) in \(grant.cell("in"))"
@@ -170,7 +171,9 @@ struct KeysCommand: AsyncParsableCommand {
 
     private static func table(_ keys: [JSONValue]) -> String {
         var table = TextTable(["ID", "AGENT", "PROOF", "STATE", "ENDS", "MAY"].map { ($0, .left) })
-        for key in keys { table.add(["id", "agent_id", "proof", "state", "expires_at"].map(key.cell) + [rights(key)]) }
+        for key in keys {
+            table.add(["id", "agent_id", "proof", "state", "expires_at"].map(key.cell) + [permissionsText(key)])
+        }
         return table.text
     }
 }
@@ -215,7 +218,7 @@ struct CredentialArguments: ParsableArguments {
             object["secret"] = secret.map(JSONValue.string)
             return print(object.text)
         }
-        Console.error("key \(key.cell("id")) of \(key.cell("agent_id")) may \(KeysCommand.rights(key))")
+        Console.error("key \(key.cell("id")) of \(key.cell("agent_id")) may \(KeysCommand.permissionsText(key))")
         if key["mode"] == "optional" { Console.error("callers without a key are served until 'mneme keys require'") }
         guard let secret else { return }
         Console.error("its secret is shown only now; clients read it from MNEME_API_KEY")

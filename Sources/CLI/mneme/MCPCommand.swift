@@ -33,7 +33,7 @@ struct MCPCommand: ParsableCommand {
 
         func run() async throws {
             let environment = ProcessInfo.processInfo.environment
-            let former = LegacySettings(environment, isCalledByLegacyName: Mneme.isCalledAsAIMemory)
+            let legacy = LegacySettings(environment, isCalledByLegacyName: Mneme.isCalledAsAIMemory)
             var offer = ServerCapabilities()
             offer.profile = profile
             offer.tier = tier.map { ServerCapabilities.FeatureTier(rawValue: $0.lowercased()) ?? .semantic }
@@ -43,7 +43,7 @@ struct MCPCommand: ParsableCommand {
                 capabilities: offer,
                 destination: isNamed ? .cluster(try client.parsedEndpoints()) : .personal(PersonalCommand.node),
                 options: client.options(agentID: agentId ?? environment["AI_MEMORY_AGENT_ID"]),
-                legacyDatabase: former.database(flag: db), model: former.languageModel(for: offer.tier))
+                legacyDatabase: legacy.database(flag: db), model: legacy.languageModel(for: offer.tier))
             await relay.run()
         }
     }
@@ -70,7 +70,7 @@ struct MCPCommand: ParsableCommand {
             if dryRun { return }
             if !yes, SystemText.isTerminal(0) {
                 Console.write("Write this? [Y/n] ")
-                guard let answer = readLine()?.lowercased(), ["", "y", "yes"].contains(answer) else {
+                guard let response = readLine()?.lowercased(), ["", "y", "yes"].contains(response) else {
                     throw ToolError("nothing was written")
                 }
             }

@@ -17,9 +17,9 @@ struct ChangeArguments: ParsableArguments {
     var waitMilliseconds: Int64 { Int64(wait) * 1000 }
 
     /// Prints the result, and fails if the change did not finish in time.
-    func report(_ answer: MembershipAnswer, _ what: String) throws {
-        if client.json { print(answer.document.text) } else { print(MembershipText.outcome(answer, what)) }
-        if !answer.isFinished, wait > 0 { throw ExitCode(ExitStatus.failure) }
+    func report(_ response: MembershipAnswer, _ change: String) throws {
+        if client.json { print(response.document.text) } else { print(MembershipText.outcome(response, change)) }
+        if !response.isFinished, wait > 0 { throw ExitCode(ExitStatus.failure) }
     }
 }
 
@@ -66,10 +66,10 @@ struct AddMemberCommand: AsyncParsableCommand {
     @OptionGroup var change: ChangeArguments
 
     func run() async throws {
-        let answer = try await change.client.client().addMember(
+        let response = try await change.client.client().addMember(
             NewMember(id: nodeID, address: address, priority: priority, isLearner: learner),
             waitMilliseconds: change.waitMilliseconds)
-        try change.report(answer, "node \(answer.ids.first.map { "\($0)" } ?? "?") at \(address) is added")
+        try change.report(response, "node \(response.ids.first.map { "\($0)" } ?? "?") at \(address) is added")
     }
 }
 
@@ -90,12 +90,12 @@ struct RemoveMemberCommand: AsyncParsableCommand {
 
     func run() async throws {
         let client = try change.client.client()
-        let answer =
+        let response =
             nodeIDs.count == 1
             ? try await client.removeMember(nodeIDs[0], waitMilliseconds: change.waitMilliseconds)
             : try await client.changeMembers(remove: nodeIDs, waitMilliseconds: change.waitMilliseconds)
         let names = nodeIDs.map { "\($0)" }.joined(separator: ", ")
-        try change.report(answer, "node \(names) removed")
+        try change.report(response, "node \(names) removed")
     }
 }
 
@@ -121,11 +121,11 @@ struct ReplaceMemberCommand: AsyncParsableCommand {
     @OptionGroup var change: ChangeArguments
 
     func run() async throws {
-        let answer = try await change.client.client().addMember(
+        let response = try await change.client.client().addMember(
             NewMember(address: address, priority: priority, replaces: nodeID),
             waitMilliseconds: change.waitMilliseconds)
-        let new = answer.ids.first.map { "\($0)" } ?? "?"
-        try change.report(answer, "node \(new) at \(address) replaces node \(nodeID)")
+        let new = response.ids.first.map { "\($0)" } ?? "?"
+        try change.report(response, "node \(new) at \(address) replaces node \(nodeID)")
     }
 }
 
@@ -144,9 +144,9 @@ struct PromoteMemberCommand: AsyncParsableCommand {
     @OptionGroup var change: ChangeArguments
 
     func run() async throws {
-        let answer = try await change.client.client().promoteMember(
+        let response = try await change.client.client().promoteMember(
             nodeID, waitMilliseconds: change.waitMilliseconds)
-        try change.report(answer, "node \(nodeID) promoted")
+        try change.report(response, "node \(nodeID) promoted")
     }
 }
 
@@ -167,9 +167,9 @@ struct PriorityCommand: AsyncParsableCommand {
     @OptionGroup var change: ChangeArguments
 
     func run() async throws {
-        let answer = try await change.client.client().changeMembers(
+        let response = try await change.client.client().changeMembers(
             priorities: [nodeID: priority], waitMilliseconds: change.waitMilliseconds)
-        try change.report(answer, "node \(nodeID) has priority \(priority)")
+        try change.report(response, "node \(nodeID) has priority \(priority)")
     }
 }
 
@@ -195,11 +195,11 @@ struct TransferCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let answer = try await client.client().transferLeadership(to: nodeID, waitMilliseconds: Int64(wait) * 1000)
+        let response = try await client.client().transferLeadership(to: nodeID, waitMilliseconds: Int64(wait) * 1000)
         if client.json {
-            print(answer.document.text)
+            print(response.document.text)
         } else {
-            print("done: node \(answer.leaderID) leads in term \(answer.term), after \(answer.milliseconds) ms")
+            print("done: node \(response.leaderID) leads in term \(response.term), after \(response.milliseconds) ms")
         }
     }
 }

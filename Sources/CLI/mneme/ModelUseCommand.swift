@@ -23,14 +23,14 @@ struct ModelUseCommand: AsyncParsableCommand {
 
     func run() async throws {
         let client = try await change.client.memoryClient()
-        let answer = try await client.document(
+        let response = try await client.document(
             "PUT", "/cluster/v1/model", body: JSONObject([("name", .string(name)), ("force", .bool(force))]))
-        let tag = answer["model"]?.stringValue ?? name
-        if let warning = answer["warning"]?.stringValue { Console.error("warning: \(warning)") }
-        var isDone = answer["state"]?.stringValue == "done"
+        let tag = response["model"]?.stringValue ?? name
+        if let warning = response["warning"]?.stringValue { Console.error("warning: \(warning)") }
+        var isDone = response["state"]?.stringValue == "done"
         if !isDone, change.wait > 0 { isDone = try await wait(for: tag, client) }
         if change.client.json {
-            var object = answer.objectValue ?? JSONObject()
+            var object = response.objectValue ?? JSONObject()
             object["state"] = .string(isDone ? "done" : "under way")
             print(JSONValue.object(object).text)
         } else if isDone {
@@ -44,7 +44,7 @@ struct ModelUseCommand: AsyncParsableCommand {
     /// - Returns: whether the cluster has switched to the model in time.
     private func wait(for tag: String, _ client: MemoryClient) async throws -> Bool {
         let deadline = ContinuousClock.now + .seconds(change.wait)
-        // A lagging node may not know of the change yet, so it counts as cancelled only after it has been seen.
+        // A lagging node may not know of the change yet, so a missing change means cancelled only if it was seen earlier.
         var wasSeen = false
         while ContinuousClock.now < deadline {
             let model = try await client.document("GET", "/cluster/v1/status")["model"]

@@ -29,12 +29,12 @@ struct PersonalCommand: ParsableCommand {
         func run() async throws {
             let directory = node.directory
             let id = try await node.report(until: .now + .seconds(5))?.processID
-            let facts: JSONValue = [
+            let info: JSONValue = [
                 "directory": .string(directory.path), "endpoint": .string("\(directory.endpoint)"),
                 "pid": id.map { .integer(Int64($0)) } ?? .null,
             ]
             let state = id.map { "running as process \($0) at \(directory.endpoint)" } ?? "not running"
-            Console.write((json ? facts.text : "\(directory.path): \(state)") + "\n")
+            Console.write((json ? info.text : "\(directory.path): \(state)") + "\n")
         }
     }
 

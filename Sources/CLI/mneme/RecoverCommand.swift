@@ -52,16 +52,16 @@ struct RecoverCommand: AsyncParsableCommand {
                 previousAddress: replaces == nil ? found?.address?.description : nil,
                 evidence: replaces == nil ? traces : nil)
             let flags = ServeFlags(dataDirectory: directory, host: "127.0.0.1", port: 0)
-            let founding = try flags.joined(
+            let bootstrap = try flags.joined(
                 nodeID: ticket.nodeID, clusterName: ticket.clusterID, identity: ticket.identity, address: address,
                 seeds: ticket.members.map { ($0.id, $0.address) })
-            var configuration = try ServeConfiguration(flags: flags, bootstrap: founding)
+            var configuration = try ServeConfiguration(flags: flags, bootstrap: bootstrap)
             configuration.segmentBytes = segmentBytes
             let outcome = try NodeRebuild.run(configuration)
             if let old = outcome.setAside { print("the old directory is now \(old)") }
             print(
-                "node \(outcome.nodeID) takes its place; start it with: mneme serve --data-dir \(dataDirectory) "
-                    + "and the --host and --port it had")
+                "node \(outcome.nodeID) replaces the old node; start it with: "
+                    + "mneme serve --data-dir \(dataDirectory) and the --host and --port it had")
             if endpoints.contains(where: { $0.trust != nil }) {
                 print("its --certs must be for the new node id: mneme certs create --nodes \(outcome.nodeID)=HOST")
             }

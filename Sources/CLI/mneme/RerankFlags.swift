@@ -3,7 +3,7 @@ import Server
 
 /// The reranker flags of `mneme serve`.
 struct RerankFlags: ParsableArguments {
-    private static let usual = RerankerChoice().options
+    private static let defaults = RerankerChoice().options
 
     @Option(
         help: """
@@ -14,9 +14,9 @@ struct RerankFlags: ParsableArguments {
     @Option(help: "Name or directory of the reranker. (default: the one downloaded by `mneme model fetch`)")
     var rerankModel: String?
     @Option(help: "Number of top candidates to rerank, 1 to 100.")
-    var rerankCandidates = RerankFlags.usual.candidatesMax
+    var rerankCandidates = RerankFlags.defaults.candidatesMax
     @Option(help: "Time budget per recall in milliseconds, 1 to 10000; fewer candidates are reranked to meet it.")
-    var rerankBudgetMs = RerankFlags.usual.budgetMilliseconds
+    var rerankBudgetMs = RerankFlags.defaults.budgetMilliseconds
 
     func validate() throws {
         if let rerank, RerankerChoice.Use(rawValue: rerank.lowercased()) == nil {

@@ -124,11 +124,11 @@ struct ServeCommand: AsyncParsableCommand {
         try ChosenMutant.choose()
         try ChosenFailpoint.choose()
         #endif
-        let door = try keys.options()
+        let authOptions = try keys.options()
         var logger = NodeOutput.logger(label: "mneme")
         logger.logLevel = Logger.Level(rawValue: logLevel) ?? .info
         var (configuration, joinCheck) = try await identified(logger: logger)
-        configuration.auth = door
+        configuration.auth = authOptions
         configuration.leaseReads = leaseReads
         configuration.collectSeconds = gcInterval
         configuration.archivesOnCollect = !noArchiveOnGc
@@ -176,8 +176,8 @@ struct ServeCommand: AsyncParsableCommand {
         flags.raftHost = raftHost
         transport.fill(&flags)
         do {
-            var founding = try ServeConfiguration.readBootstrap(of: flags)
-            var check = founding.flatMap { joinCheck(flags, $0, logger: logger) }
+            var bootstrap = try ServeConfiguration.readBootstrap(of: flags)
+            var check = bootstrap.flatMap { joinCheck(flags, $0, logger: logger) }
             var unused: ExistingDirectory?
             if let other = await check?.findOtherCluster(), let failed = check.take() {
                 guard failed.directory.isUnusedInitialMember else {
@@ -185,15 +185,15 @@ struct ServeCommand: AsyncParsableCommand {
                 }
                 _ = try SetAsideCheck.run(dataDirectory)
                 unused = failed.directory
-                founding = nil
+                bootstrap = nil
             }
-            if founding == nil { try flags.inferNodeIDFromCertificate() }
-            if founding == nil, let join { founding = try await joined(flags, join) }
+            if bootstrap == nil { try flags.inferNodeIDFromCertificate() }
+            if bootstrap == nil, let join { bootstrap = try await joined(flags, join) }
             if let path = try unused?.setAside() {
                 logger.notice(
                     "\(dataDirectory) held an initial member that never took part in a cluster; it is now \(path)")
             }
-            return (try ServeConfiguration(flags: flags, bootstrap: founding), check)
+            return (try ServeConfiguration(flags: flags, bootstrap: bootstrap), check)
         } catch let problem as ServeConfiguration.Problem {
             if problem.isUsage { throw ValidationError(problem.description) }
             throw ServeFailure(message: problem.description)
@@ -205,12 +205,12 @@ struct ServeCommand: AsyncParsableCommand {
         return try Endpoint.list(parsing: join, trust: trust)
     }
 
-    private func joinCheck(_ flags: ServeFlags, _ founding: BootstrapRecord, logger: Logger) -> JoinCheck? {
+    private func joinCheck(_ flags: ServeFlags, _ bootstrap: BootstrapRecord, logger: Logger) -> JoinCheck? {
         guard let join else { return nil }
         do {
             let endpoints = try joinEndpoints(flags, join)
             return JoinCheck(
-                path: dataDirectory, founding: founding, endpoints: endpoints,
+                path: dataDirectory, bootstrap: bootstrap, endpoints: endpoints,
                 apiKey: try ClientOptions.environmentKey ?? keys.sharedKey(), logger: logger)
         } catch {
             logger.warning("cannot check which cluster --join leads to: \(error)")

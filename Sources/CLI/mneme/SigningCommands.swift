@@ -36,14 +36,14 @@ struct SignersCommand: AsyncParsableCommand {
             var body = JSONObject([("public_key", .string(hexadecimal(try SigningKey.publicKey(file))))])
             body["agent_id"] = agent.map(JSONValue.string)
             body["label"] = label.map(JSONValue.string)
-            let answer: JSONValue
-            do { answer = try await client.memoryClient().document("POST", SignersCommand.path, body: body) } catch {
+            let response: JSONValue
+            do { response = try await client.memoryClient().document("POST", SignersCommand.path, body: body) } catch {
                 // Keep the file, because the key may have been registered even though the response was lost.
                 if generate { Console.error("note: \(file) was made; repeat the command without --generate") }
                 throw error
             }
-            if !client.json { Console.error("registered: \(answer.cell("name"))") }
-            print(client.json ? answer.text : answer.cell("public_key"))
+            if !client.json { Console.error("registered: \(response.cell("name"))") }
+            print(client.json ? response.text : response.cell("public_key"))
         }
     }
 
@@ -53,11 +53,11 @@ struct SignersCommand: AsyncParsableCommand {
         @OptionGroup var client: ClientArguments
 
         func run() async throws {
-            let answer = try await client.memoryClient().document("GET", SignersCommand.path)
+            let response = try await client.memoryClient().document("GET", SignersCommand.path)
             let columns = ["name", "revoked", "public_key"]
             var table = TextTable(columns.map { ($0.uppercased(), .left) })
-            for signer in answer["signers"]?.arrayValue ?? [] { table.add(columns.map(signer.cell)) }
-            print(block: client.json ? answer.text : table.text)
+            for signer in response["signers"]?.arrayValue ?? [] { table.add(columns.map(signer.cell)) }
+            print(block: client.json ? response.text : table.text)
         }
     }
 
@@ -69,9 +69,9 @@ struct SignersCommand: AsyncParsableCommand {
         @OptionGroup var client: ClientArguments
 
         func run() async throws {
-            let answer = try await client.memoryClient().document(
+            let response = try await client.memoryClient().document(
                 "DELETE", "\(SignersCommand.path)/\(QueryString.percentEncoded(name))")
-            print(client.json ? answer.text : "revoked: \(name)")
+            print(client.json ? response.text : "revoked: \(name)")
         }
     }
 }
@@ -112,7 +112,8 @@ struct VerifyCommand: AsyncParsableCommand {
         ]
         // The signer's name is not signed, so it is shown only if it was used to look up the key.
         let signer = publicKey == nil ? signature.signer : hexadecimal(key)
-        print(client.json ? result.text : "\(memory.cell("id")) is \(isValid ? "" : "NOT ")what \(signer) has signed")
+        let verb = isValid ? "matches" : "does NOT match"
+        print(client.json ? result.text : "\(memory.cell("id")) \(verb) the signature of \(signer)")
         if !isValid { throw ExitCode(ExitStatus.failure) }
     }
 

@@ -1,8 +1,3 @@
-// The errors of `MemoryClient`.
-//
-// An error describes the whole call, across all nodes tried. If a write may have taken effect, the error must say so,
-// because the caller can then repeat it safely only with the same idempotency key.
-
 import JSON
 
 /// The failure of one endpoint during a call.
@@ -21,6 +16,9 @@ public struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// The reason why a `MemoryClient` call failed.
+///
+/// An error describes the whole call, across all nodes tried. If a write may have taken effect, the error must say so,
+/// because the caller can then repeat it safely only with the same idempotency key.
 public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
     /// No endpoint served the request. If it was a write with an unknown outcome, `mayHaveTakenEffect` is the
     /// idempotency key to retry it with.

@@ -1,5 +1,3 @@
-// The request and response types of `/cluster/v1/members` and the other membership routes.
-
 import JSON
 
 /// One node in the cluster's membership.

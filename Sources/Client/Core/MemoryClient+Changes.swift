@@ -64,13 +64,13 @@ extension MemoryClient {
     public func update(
         id: String, _ request: UpdateRequest, ifMatch entityTag: String? = nil, idempotencyKey: String? = nil
     ) async throws(ClientError) -> UpdateResult {
-        let answer = try await send(
+        let result = try await send(
             ClientRequest(
                 method: "PUT", target: "/api/v1/memories/" + QueryString.percentEncoded(id),
                 headers: entityTag.map { [ClientRequest.Header("If-Match", $0)] } ?? [],
                 body: JSONValue.object(request.body).encoded(),
                 idempotencyKey: idempotencyKey ?? IdempotencyKey.random()))
-        let response = answer.response
+        let response = result.response
         if response.status == 404 { return .notFound }
         // Any other 409, such as a title conflict, is thrown below with the server's message.
         if response.status == 409, let current = (try? JSONValue.parse(response.bodyBytes))?["current"],
@@ -78,8 +78,8 @@ extension MemoryClient {
         {
             return .conflict(current: memory, entityTag: response.header("ETag"))
         }
-        guard let memory = MemoryRecord(.object(try object(answer))) else {
-            throw unexpectedResponse(answer, "the memory is missing")
+        guard let memory = MemoryRecord(.object(try object(result))) else {
+            throw unexpectedResponse(result, "the memory is missing")
         }
         return .updated(memory, entityTag: response.header("ETag"))
     }

@@ -12,15 +12,15 @@ extension MemoryClient {
         let any = try clusterMembers(try await send(request, first: first))
         guard fromLeader, any.leaderID != nil, any.leaderID != any.nodeID else { return any }
         for index in endpoints.indices {
-            let answer: ClusterMembers
+            let response: ClusterMembers
             do throws(ClientError) {
-                answer = try clusterMembers(
+                response = try clusterMembers(
                     try await sendOnce(request, to: index, timeoutMilliseconds: hedgeMilliseconds))
             } catch {
                 // The membership is already known. Only the leader's replication progress would be missing.
                 continue
             }
-            if answer.leaderID == answer.nodeID { return answer }
+            if response.leaderID == response.nodeID { return response }
         }
         return any
     }
@@ -80,13 +80,13 @@ extension MemoryClient {
     ) async throws(ClientError) -> TransferAnswer {
         var body = JSONObject([("wait_ms", .integer(waitMilliseconds))])
         if let target { body["to"] = JSONValue.id(target) }
-        let answer = try await sendUnkeyed("POST", "/cluster/v1/transfer", body, waitMilliseconds, first)
-        let document = JSONValue.object(try object(answer))
+        let response = try await sendUnkeyed("POST", "/cluster/v1/transfer", body, waitMilliseconds, first)
+        let document = JSONValue.object(try object(response))
         var reader = FieldReader(value: document)
         let result = TransferAnswer(
             leaderID: reader.number("leader_id"), term: reader.number("term"),
             milliseconds: reader.number("milliseconds"), document: document)
-        if let field = reader.badField { throw unexpectedResponse(answer, "no valid '\(field)'") }
+        if let field = reader.badField { throw unexpectedResponse(response, "no valid '\(field)'") }
         return result
     }
 
@@ -95,19 +95,19 @@ extension MemoryClient {
     private func change(
         _ method: String, _ target: String, _ body: JSONObject, _ waitMilliseconds: Int64, _ first: Int?
     ) async throws(ClientError) -> MembershipAnswer {
-        let answer = try await sendUnkeyed(method, target, body, waitMilliseconds, first)
-        let document = JSONValue.object(try object(answer))
+        let response = try await sendUnkeyed(method, target, body, waitMilliseconds, first)
+        let document = JSONValue.object(try object(response))
         let (cluster, badField) = ClusterMembers.read(document["cluster"] ?? .null)
-        guard let cluster else { throw unexpectedResponse(answer, "no valid 'cluster.\(badField)'") }
+        guard let cluster else { throw unexpectedResponse(response, "no valid 'cluster.\(badField)'") }
         return MembershipAnswer(
             isFinished: document["state"]?.stringValue == "done", pending: document["pending"]?.stringValue ?? "",
             ids: (document["ids"]?.arrayValue ?? []).compactMap { FieldReader.number($0) }, cluster: cluster,
             document: document)
     }
 
-    private nonisolated func clusterMembers(_ answer: Answer) throws(ClientError) -> ClusterMembers {
-        let (members, badField) = ClusterMembers.read(.object(try object(answer)))
-        guard let members else { throw unexpectedResponse(answer, "no valid '\(badField)'") }
+    private nonisolated func clusterMembers(_ response: Answer) throws(ClientError) -> ClusterMembers {
+        let (members, badField) = ClusterMembers.read(.object(try object(response)))
+        guard let members else { throw unexpectedResponse(response, "no valid '\(badField)'") }
         return members
     }
 }

@@ -106,21 +106,21 @@ extension MemoryClient {
     /// - Parameter first: The index of the endpoint to try first.
     public func store(_ request: StoreRequest, first: Int? = nil) async throws(ClientError) -> StoreResult {
         let key = request.idempotencyKey ?? IdempotencyKey.random()
-        let answer = try await send(
+        let result = try await send(
             ClientRequest(
                 method: "POST", target: "/api/v1/memories", body: JSONValue.object(request.body).encoded(),
                 idempotencyKey: key),
             first: first)
-        let document = try object(answer)
-        if answer.response.status == 202 { return .queued(QueuedAction(document: document)) }
-        guard let id = document["id"]?.stringValue else { throw unexpectedResponse(answer, "the id is missing") }
+        let document = try object(result)
+        if result.response.status == 202 { return .queued(QueuedAction(document: document)) }
+        guard let id = document["id"]?.stringValue else { throw unexpectedResponse(result, "the id is missing") }
         return .stored(
             StoreReceipt(
                 id: id, tier: document["tier"]?.stringValue ?? "", namespace: document["namespace"]?.stringValue ?? "",
                 title: document["title"]?.stringValue ?? "", agentID: document["agent_id"]?.stringValue ?? "",
                 potentialContradictions: (document["potential_contradictions"]?.arrayValue ?? [])
                     .compactMap(\.stringValue),
-                entityTag: answer.response.header("ETag"), idempotencyKey: key, endpoint: answer.endpoint))
+                entityTag: result.response.header("ETag"), idempotencyKey: key, endpoint: result.endpoint))
     }
 
     /// Fetches a memory and its links.
@@ -135,15 +135,15 @@ extension MemoryClient {
 
     /// Decodes the response to `GET /api/v1/memories/{id}`.
     /// - Returns: The memory, or nil if it does not exist.
-    public nonisolated func memory(from answer: Answer) throws(ClientError) -> MemoryWithLinks? {
-        if answer.response.status == 404, answer.response.isFromMneme { return nil }
-        let document = try object(answer)
+    public nonisolated func memory(from result: Answer) throws(ClientError) -> MemoryWithLinks? {
+        if result.response.status == 404, result.response.isFromMneme { return nil }
+        let document = try object(result)
         guard let memory = document["memory"].flatMap(MemoryRecord.init) else {
-            throw unexpectedResponse(answer, "the memory is missing")
+            throw unexpectedResponse(result, "the memory is missing")
         }
         return MemoryWithLinks(
             memory: memory, links: (document["links"]?.arrayValue ?? []).compactMap(LinkRecord.init),
-            entityTag: answer.response.header("ETag"))
+            entityTag: result.response.header("ETag"))
     }
 
     /// Lists the memories that match a filter.
@@ -188,24 +188,24 @@ extension MemoryClient {
     /// Deletes a memory, or queues the deletion if a policy requires approval.
     /// - Parameter idempotencyKey: If nil, the client generates a key.
     public func delete(id: String, idempotencyKey: String? = nil) async throws(ClientError) -> DeleteResult {
-        let answer = try await send(
+        let result = try await send(
             ClientRequest(
                 method: "DELETE", target: "/api/v1/memories/" + QueryString.percentEncoded(id),
                 idempotencyKey: idempotencyKey ?? IdempotencyKey.random()))
-        if answer.response.status == 404 { return .notFound }
-        let document = try object(answer)
-        return answer.response.status == 202 ? .queued(QueuedAction(document: document)) : .deleted
+        if result.response.status == 404 { return .notFound }
+        let document = try object(result)
+        return result.response.status == 202 ? .queued(QueuedAction(document: document)) : .deleted
     }
 
     /// Returns the status of the node at `endpoints[index]`, without failing over to another node.
     public func status(
         of index: Int, timeoutMilliseconds: Int64 = 2000
     ) async throws(ClientError) -> NodeReport {
-        let answer = try await sendOnce(
+        let result = try await sendOnce(
             ClientRequest(method: "GET", target: "/cluster/v1/status"), to: index,
             timeoutMilliseconds: timeoutMilliseconds)
-        let (report, badField) = NodeReport.read(.object(try object(answer)))
-        guard let report else { throw unexpectedResponse(answer, "the status has no valid '\(badField)'") }
+        let (report, badField) = NodeReport.read(.object(try object(result)))
+        guard let report else { throw unexpectedResponse(result, "the status has no valid '\(badField)'") }
         return report
     }
 
@@ -216,35 +216,35 @@ extension MemoryClient {
     }
 
     /// Decodes the response to a list, search or recall. `member` is the JSON key that holds the rows.
-    public nonisolated func page(from answer: Answer, member: String) throws(ClientError) -> MemoryPage {
-        let document = try object(answer)
+    public nonisolated func page(from result: Answer, member: String) throws(ClientError) -> MemoryPage {
+        let document = try object(result)
         guard let rows = document[member]?.arrayValue else {
-            throw unexpectedResponse(answer, "the field '\(member)' is missing")
+            throw unexpectedResponse(result, "the field '\(member)' is missing")
         }
         let memories = rows.compactMap(MemoryRecord.init)
-        guard memories.count == rows.count else { throw unexpectedResponse(answer, "a row is not a memory") }
+        guard memories.count == rows.count else { throw unexpectedResponse(result, "a row is not a memory") }
         return MemoryPage(memories: memories, document: document)
     }
 
     /// Returns the JSON object of a successful response, and throws for any other response.
-    nonisolated func object(_ answer: Answer) throws(ClientError) -> JSONObject {
-        let response = answer.response
+    nonisolated func object(_ result: Answer) throws(ClientError) -> JSONObject {
+        let response = result.response
         guard (200..<300).contains(response.status) else {
-            guard response.isFromMneme else { throw unexpectedResponse(answer, response.nonMnemeMessage) }
+            guard response.isFromMneme else { throw unexpectedResponse(result, response.nonMnemeMessage) }
             throw .refused(
-                endpoint: answer.endpoint, status: response.status, message: ErrorText.message(of: response))
+                endpoint: result.endpoint, status: response.status, message: ErrorText.message(of: response))
         }
         let value: JSONValue
         do throws(JSONError) {
             value = try JSONValue.parse(response.bodyBytes)
         } catch {
-            throw unexpectedResponse(answer, error.description)
+            throw unexpectedResponse(result, error.description)
         }
-        guard let object = value.objectValue else { throw unexpectedResponse(answer, "not a JSON object") }
+        guard let object = value.objectValue else { throw unexpectedResponse(result, "not a JSON object") }
         return object
     }
 
-    nonisolated func unexpectedResponse(_ answer: Answer, _ reason: String) -> ClientError {
-        .unexpectedAnswer(endpoint: answer.endpoint, reason: reason)
+    nonisolated func unexpectedResponse(_ result: Answer, _ reason: String) -> ClientError {
+        .unexpectedAnswer(endpoint: result.endpoint, reason: reason)
     }
 }

@@ -36,7 +36,7 @@ final class MappedFile: @unchecked Sendable {
         if let start = bytes.baseAddress { munmap(UnsafeMutableRawPointer(mutating: start), bytes.count) }
     }
 
-    private static func systemError(_ path: String, _ what: String) -> EmbeddingError {
-        EmbeddingError(file: path, message: "\(what): \(String(cString: strerror(errno)))")
+    private static func systemError(_ path: String, _ action: String) -> EmbeddingError {
+        EmbeddingError(file: path, message: "\(action): \(String(cString: strerror(errno)))")
     }
 }

@@ -104,7 +104,7 @@ struct ModelFile: Sendable {
         return UnsafeRawBufferPointer(rebasing: file.bytes[tensor.offset..<tensor.offset + byteCount])
     }
 
-    private func fault(_ name: String, _ what: String) -> EmbeddingError {
-        EmbeddingError(file: file.path, message: "tensor `\(name)` \(what)")
+    private func fault(_ name: String, _ problem: String) -> EmbeddingError {
+        EmbeddingError(file: file.path, message: "tensor `\(name)` \(problem)")
     }
 }

@@ -155,7 +155,7 @@ public struct ModelHub: Sendable {
         return descriptor
     }
 
-    private static func systemError(_ what: String) -> HubError {
-        HubError("\(what): \(String(cString: strerror(errno)))")
+    private static func systemError(_ action: String) -> HubError {
+        HubError("\(action): \(String(cString: strerror(errno)))")
     }
 }

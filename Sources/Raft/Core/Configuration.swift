@@ -77,10 +77,12 @@ public struct Configuration: Hashable, Sendable {
     /// The ids of the non-voting members, in ascending order.
     public var learners: [NodeID] { members.map(\.id).filter { !isVoter($0) } }
 
+    /// Returns the member with this ID, or nil if there is none.
     public func member(_ id: NodeID) -> Member? {
         for member in members where member.id == id { return member }
         return nil
     }
+    /// Whether the node belongs to this configuration, as a voter or not.
     public func isMember(_ id: NodeID) -> Bool { incarnation(of: id) != nil }
     /// Returns the incarnation (data directory id) recorded for `id`: zero if not known yet, nil if `id` is not a
     /// member. This is called for every message, so it avoids copying the member.

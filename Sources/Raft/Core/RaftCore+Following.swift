@@ -7,7 +7,7 @@ extension RaftCore {
     mutating func receiveHeartbeat(_ message: Message, _ heartbeat: Heartbeat) {
         guard acceptsLeader(message.from) else { return }
         if heartbeat.commit <= log.lastIndex {
-            // The leader caps this commit index at what this node has acknowledged in this term.
+            // The leader caps this commit index at the last index that this node acknowledged in this term.
             verified = max(verified, heartbeat.commit)
             raiseCommit(to: heartbeat.commit)
         } else if log.lastIndex > .zero {

@@ -80,7 +80,7 @@ extension RaftCore {
         }
     }
 
-    /// Turns what the step staged into at most one request.
+    /// Combines the writes that the step staged into at most one request.
     mutating func flushWrites() {
         guard !staged.isEmpty else { return }
         let entries = staged.firstEntry.map { log.entries(from: $0) } ?? []

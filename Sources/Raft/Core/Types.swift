@@ -70,7 +70,7 @@ public struct ProposalID: Hashable, Sendable, CustomStringConvertible {
     public var description: String { "\(origin)/\(nonce)" }
 }
 
-/// What an entry is for. Raw values are part of the disk and wire formats.
+/// The purpose of an entry. Raw values are part of the disk and wire formats.
 public enum EntryKind: UInt8, Sendable, CaseIterable {
     /// The empty entry a leader commits first in its term (thesis §6.4).
     case noop = 0
@@ -100,7 +100,7 @@ public struct Entry: Hashable, Sendable {
     public var costBytes: Int { payload.count + 48 }
 }
 
-/// What a proposal asks the leader to append. Raw values are part of the wire format.
+/// The kind of entry that a proposal asks the leader to append. Raw values are part of the wire format.
 public enum ProposalKind: UInt8, Sendable, CaseIterable {
     /// The payload becomes a `command` entry unchanged.
     case command = 0

@@ -6,6 +6,7 @@
 
 /// A failed file system operation, with its path and system error.
 public struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The file system operation that failed.
     public enum Operation: String, Sendable {
         case open, read, write, sync, allocate, truncate, rename, remove, list, size, lock, createDirectory
     }

@@ -1,9 +1,3 @@
-// A serial queue with a dedicated POSIX thread, for blocking work (fsync, SQLite) that must not stall an event loop.
-//
-// The thread takes work in batches, with one lock acquisition and at most one wakeup per batch. The queue never runs
-// work inline, blocks in `submit`, or drops work submitted before `stop`. It is unbounded, so callers must limit the
-// bytes they have in flight (see `Node`).
-
 import Dispatch
 import Glibc
 import Synchronization
@@ -11,14 +5,19 @@ import Synchronization
 /// The thread could not be started.
 public struct ThreadQueueError: Error, Hashable, Sendable, CustomStringConvertible {
     public var name: String
-    /// What `pthread_create` returned.
+    /// The error number that `pthread_create` returned.
     public var errorNumber: Int32
     public var description: String { "cannot start the thread \(name): error \(errorNumber) (\(reason))" }
     private var reason: String { String(cString: strerror(errorNumber)) }
 }
 
 /// A `SerialQueue` that runs its work on a dedicated thread.
+///
+/// The thread takes work in batches, with one lock acquisition and at most one wakeup per batch. The queue never runs
+/// work inline, blocks in `submit`, or drops work submitted before `stop`. It is unbounded, so callers must limit the
+/// bytes they have in flight (see `Node`).
 public final class ThreadQueue: SerialQueue {
+    /// A closure that runs on the queue's thread.
     public typealias Work = @Sendable () -> Void
 
     private struct Queue {

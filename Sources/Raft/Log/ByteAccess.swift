@@ -53,9 +53,11 @@ extension UnsafeMutableRawBufferPointer {
 
 /// CRC32C for tests and other modules. The portable variant always uses a lookup table instead of CPU instructions.
 public enum Checksum {
+    /// Returns the CRC-32C of `bytes`, continuing from the checksum `seed`.
     public static func crc32c(_ bytes: [UInt8], seed: UInt32 = 0) -> UInt32 {
         bytes.withUnsafeBytes { mneme_crc32c(seed, $0.baseAddress, $0.count) }
     }
+    /// Computes the same checksum as `crc32c` without hardware acceleration.
     public static func crc32cPortable(_ bytes: [UInt8], seed: UInt32 = 0) -> UInt32 {
         bytes.withUnsafeBytes { mneme_crc32c_portable(seed, $0.baseAddress, $0.count) }
     }

@@ -1,9 +1,3 @@
-// The compression envelope around a command: LZ4 if that saves space, otherwise raw. It is created once at proposal,
-// and is stored and replicated without being decompressed.
-//
-// Layout in bytes: codec 1 · raw length 4 (little-endian) · data. A length must be checked against a limit before it is
-// used for allocation.
-
 import CLZ4
 
 /// The reason why a compression envelope cannot be decoded.
@@ -26,6 +20,12 @@ public enum EntryCompressionError: Error, Hashable, Sendable, CustomStringConver
 }
 
 /// Compresses and decompresses the payloads of command entries.
+///
+/// The compression envelope around a command: LZ4 if that saves space, otherwise raw. It is created once at proposal,
+/// and is stored and replicated without being decompressed.
+///
+/// Layout in bytes: codec 1 · raw length 4 (little-endian) · data. A length must be checked against a limit before it
+/// is used for allocation.
 public enum EntryCompression {
     public static let headerBytes = 5
     /// Smaller inputs are stored raw, because LZ4 cannot compress them usefully.

@@ -28,7 +28,7 @@ public enum LogError: Error, Hashable, Sendable, CustomStringConvertible {
             return "\(error)"
         case .diskFull(let file, let needed, let free):
             let available = free.map { "\($0) bytes are free" } ?? "the free space is unknown"
-            return "no room for log file \(file): \(needed) bytes are needed, \(available)"
+            return "not enough disk space for log file \(file): \(needed) bytes are needed, \(available)"
         case .missing(let path):
             return
                 """

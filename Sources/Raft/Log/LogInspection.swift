@@ -81,6 +81,7 @@ public struct LogInspection: Codable, Hashable, Sendable {
 
     /// The result of checking the log, and the location of any damage.
     public struct CheckResult: Codable, Hashable, Sendable {
+        /// The overall condition of the inspected log.
         public enum Kind: String, Codable, Sendable {
             /// The log is intact.
             case clean

@@ -26,7 +26,7 @@ public enum LogInspector {
         do throws(LogError) {
             if let identity = try LogIdentity.read(disk: disk) { inspection.identity = report(identity) }
         } catch {
-            inspection.verdict = verdict(error)
+            inspection.verdict = checkResult(error)
             return inspection
         }
         var headerProblem: LogError?
@@ -39,12 +39,12 @@ public enum LogInspector {
                 }
             }
         } catch {
-            inspection.verdict = verdict(error)
+            inspection.verdict = checkResult(error)
             return inspection
         }
         inspection.segments.sort { $0.sequence < $1.sequence }
         guard headerProblem == nil else {
-            if let headerProblem { inspection.verdict = verdict(headerProblem) }
+            if let headerProblem { inspection.verdict = checkResult(headerProblem) }
             return inspection
         }
         guard !inspection.segments.isEmpty else { return inspection }
@@ -60,19 +60,19 @@ public enum LogInspector {
                 if let recorded { try replay.checkIdentity(recorded) }
                 try replay.run(knownDurable: .zero)
                 if recorded == nil { try LogOpening.requireUnused(replay) }
-                inspection.verdict = verdict(replay)
+                inspection.verdict = checkResult(replay)
             } catch {
-                inspection.verdict = verdict(error)
+                inspection.verdict = checkResult(error)
             }
             inspection.base = report(replay.state.base)
             inspection.last = report(replay.state.last)
             inspection.hardState = report(replay.state.hardState)
         } catch {
-            inspection.verdict = verdict(error)
+            inspection.verdict = checkResult(error)
         }
     }
 
-    private static func verdict(_ replay: LogReplay) -> LogInspection.CheckResult {
+    private static func checkResult(_ replay: LogReplay) -> LogInspection.CheckResult {
         guard replay.lastDecision == .torn, let scan = replay.lastScan else {
             return .init(kind: .clean, message: "all \(replay.segments.count) segments are intact")
         }
@@ -84,7 +84,7 @@ public enum LogInspector {
             file: file, offset: scan.endOffset, index: replay.state.lastIndex.next.rawValue)
     }
 
-    private static func verdict(_ error: LogError) -> LogInspection.CheckResult {
+    private static func checkResult(_ error: LogError) -> LogInspection.CheckResult {
         guard case .corrupt(let file, let offset, let index, _) = error else {
             return .init(kind: .unreadable, message: "\(error)")
         }

@@ -62,7 +62,7 @@ enum LogRecord: Sendable {
         if case .entries(let entries) = self { entries.count } else { 0 }
     }
 
-    /// What the record does to the log's state.
+    /// The record's effect on the log's state.
     var effect: RecordEffect {
         switch self {
         case .entries(let entries):

@@ -5,7 +5,7 @@
 // program could have caused it (Protocol-Aware Recovery, FAST'18, §3.3). A wrong "torn" drops an acknowledged entry,
 // while a wrong "corrupt" only requires manual recovery.
 
-/// What the scan observed where a segment's valid records end.
+/// The scan's findings at the offset where a segment's valid records end.
 struct RecoveryObservations: Hashable, Sendable {
     /// No segment follows this one.
     var isLastSegment: Bool

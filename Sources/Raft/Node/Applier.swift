@@ -170,7 +170,7 @@ final class Applier: @unchecked Sendable {
             return false
         }
         let urgency = waiters.urgency
-        guard !urgency.hasParkedRead, gathered.count < min(urgency.proposals, options.applyLingerCountMax) else {
+        guard !urgency.hasWaitingRead, gathered.count < min(urgency.proposals, options.applyLingerCountMax) else {
             return false
         }
         let linger = min(
@@ -281,7 +281,7 @@ final class Applier: @unchecked Sendable {
         callbacks.checkpointed(durable)
     }
 
-    /// A snapshot that is not newer than what is applied is refused, never installed (catalogue bugs 55, 56).
+    /// A snapshot that is not newer than the applied index is refused, never installed (catalogue bugs 55, 56).
     private func install(
         identifier: UInt64, totalBytes: UInt64, digest: [UInt8], position: LogPosition
     ) throws(StateMachineError) {

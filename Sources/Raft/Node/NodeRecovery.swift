@@ -14,13 +14,13 @@ public struct RecoveredNode {
 /// The reason why a node cannot start from its data directory.
 public enum NodeRecoveryError: Error, Sendable, CustomStringConvertible {
     case log(LogError)
-    /// The log ends before what the state machine has applied, and no snapshot explains it.
+    /// The log ends before the state machine's applied index, and no snapshot explains it.
     case logBehindState(logLast: LogIndex, applied: LogIndex)
-    /// The log begins after what the state machine has applied: entries in between are gone (catalogue bug 52).
+    /// The log begins after the state machine's applied index: entries in between are gone (catalogue bug 52).
     case gap(logFirst: LogIndex, applied: LogIndex)
     /// The log's entry at the applied index has another term than the one that was applied.
     case termMismatch(applied: LogPosition, logTerm: Term)
-    /// The configuration that the state machine holds cannot be read, or is later than what it has applied.
+    /// The configuration that the state machine holds cannot be read, or is later than its applied index.
     case configuration(index: LogIndex, problem: String)
 
     /// The recovery advice. It never suggests restoring an older copy, which would lack votes and acknowledged entries.

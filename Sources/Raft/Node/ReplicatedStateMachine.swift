@@ -115,10 +115,16 @@ public struct StateMachineError: Error, Sendable, CustomStringConvertible {
     public var leavesStateInDoubt: Bool
     /// Whether the disk was full. Nothing was changed, and the call may be retried.
     public var isDiskFull: Bool
-    public init(_ description: String, leavesStateInDoubt: Bool = false, isDiskFull: Bool = false) {
+    /// The state machine's own error, for callers that need the cause of a failure that cannot be retried.
+    public var underlyingError: (any Error)?
+    public init(
+        _ description: String, leavesStateInDoubt: Bool = false, isDiskFull: Bool = false,
+        underlyingError: (any Error)? = nil
+    ) {
         self.description = description
         self.leavesStateInDoubt = leavesStateInDoubt
         self.isDiskFull = isDiskFull
+        self.underlyingError = underlyingError
     }
 }
 

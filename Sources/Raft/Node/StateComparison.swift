@@ -20,7 +20,7 @@ struct StateComparison {
     /// On a follower: the index and time at which it first differed from the leader.
     var dispute: (index: LogIndex, sinceNanoseconds: UInt64)?
 
-    /// Discards what was learned in earlier terms.
+    /// Discards the information from earlier terms.
     /// - Returns: false if `term` is stale.
     mutating func enter(_ term: Term) -> Bool {
         if term > self.term {

@@ -14,6 +14,7 @@ public final class StorageProblems: Sendable {
         public var kind: Kind
         public var text: String
     }
+    /// Receives a log message about storage, and whether it is a warning.
     public typealias Listener = @Sendable (_ text: String, _ isWarning: Bool) -> Void
 
     private struct State {

@@ -188,7 +188,7 @@ final class Waiters: Sendable {
     }
 
     /// The number of waiting local proposals, and whether a confirmed read is waiting for apply.
-    var urgency: (proposals: Int, hasParkedRead: Bool) {
+    var urgency: (proposals: Int, hasWaitingRead: Bool) {
         state.withLock { ($0.proposals.count, !$0.awaitingApply.isEmpty) }
     }
 

@@ -239,8 +239,8 @@ final class PeerLink {
     /// Handles the peer's response to the hello.
     ///
     /// - Throws: if the frame is not a valid handshake response.
-    func handleResponse(_ control: ControlFrame, generation answering: UInt64) throws(WireError) {
-        guard answering == generation, case .greeting(let channel, let timeout) = phase else {
+    func handleResponse(_ control: ControlFrame, generation responseGeneration: UInt64) throws(WireError) {
+        guard responseGeneration == generation, case .greeting(let channel, let timeout) = phase else {
             throw .notAHandshake
         }
         switch control {

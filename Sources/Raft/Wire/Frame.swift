@@ -13,6 +13,7 @@ public enum Frame {
     /// The highest allowed body limit.
     public static let largestBodyBytesMax = 256 << 20
 
+    /// Returns the CRC-32C of a frame's body.
     public static func checksum(_ body: UnsafeRawBufferPointer) -> UInt32 {
         mneme_crc32c(0, body.baseAddress, body.count)
     }

@@ -25,18 +25,22 @@ public struct WireReader {
         return Value(littleEndian: value)
     }
 
+    /// Reads one byte. `field` names the value in errors.
     public mutating func uint8(_ field: StaticString) throws(WireError) -> UInt8 {
         try integer(field, as: UInt8.self)
     }
 
+    /// Reads a two-byte integer. `field` names the value in errors.
     public mutating func uint16(_ field: StaticString) throws(WireError) -> UInt16 {
         try integer(field, as: UInt16.self)
     }
 
+    /// Reads a four-byte integer. `field` names the value in errors.
     public mutating func uint32(_ field: StaticString) throws(WireError) -> UInt32 {
         try integer(field, as: UInt32.self)
     }
 
+    /// Reads an eight-byte integer. `field` names the value in errors.
     public mutating func uint64(_ field: StaticString) throws(WireError) -> UInt64 {
         try integer(field, as: UInt64.self)
     }

@@ -16,12 +16,18 @@ public struct WireWriter {
         offset += width
     }
 
+    /// Appends one byte.
     public mutating func uint8(_ value: UInt8) { integer(value) }
+    /// Appends a two-byte integer.
     public mutating func uint16(_ value: UInt16) { integer(value) }
+    /// Appends a four-byte integer.
     public mutating func uint32(_ value: UInt32) { integer(value) }
+    /// Appends an eight-byte integer.
     public mutating func uint64(_ value: UInt64) { integer(value) }
+    /// Appends one byte: 1 for true, 0 for false.
     public mutating func boolean(_ value: Bool) { integer(value ? 1 as UInt8 : 0) }
 
+    /// Appends raw bytes without a length prefix.
     public mutating func bytes(_ value: [UInt8]) {
         value.withUnsafeBytes { source in
             precondition(target.count - offset >= source.count, "encoded size was computed too small")

@@ -32,6 +32,7 @@ public struct MemoryAPI: Sendable {
         counters = RequestCounters(labels: (Route.all + [mcp]).map(\.label))
     }
 
+    /// Authenticates the request, dispatches it to its route, and records a trace if one was requested.
     public func respond(to request: APIRequest) async -> APIResponse {
         let trace = TracedRequest(request.headers)
         var response = await authenticateAndDispatch(request, tracedIndexes: trace?.tracedIndexes)

@@ -20,6 +20,7 @@ public struct APIFailure: Error {
         writer.endObject()
         return APIFailure(response: .json(status, writer.bytes))
     }
+    /// Returns a 400 error with `text` as its message.
     public static func badRequest(_ text: String) -> APIFailure { error(400, text) }
     public static var storage: APIFailure { error(500, "internal server error") }
 
@@ -28,6 +29,7 @@ public struct APIFailure: Error {
     public static func query(_ reason: String) -> APIFailure {
         APIFailure(response: .text(400, "Failed to deserialize query string: \(reason)"))
     }
+    /// Returns a plain-text 400 response for a malformed URL.
     public static func invalidURL(_ reason: String) -> APIFailure {
         APIFailure(response: .text(400, "Invalid URL: \(reason)"))
     }
@@ -43,6 +45,7 @@ public struct APIFailure: Error {
                 "Failed to buffer the request body: length limit exceeded (\(bytesMax) bytes)"
                     + (hint.map { "; \($0)" } ?? "")))
     }
+    /// Returns the failure for a body that is not valid JSON. A duplicate key is reported as a shape error.
     public static func syntax(_ error: JSONError) -> APIFailure {
         if case .duplicateKey = error.kind { return shape(error.description) }
         return APIFailure(response: .text(400, "Failed to parse the request body as JSON: \(error.description)"))

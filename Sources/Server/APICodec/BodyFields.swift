@@ -64,15 +64,18 @@ public struct BodyFields {
     /// Returns the raw value of a field, distinguishing an absent field (nil) from JSON null.
     public func value(_ key: String) -> JSONValue? { object[key] }
 
+    /// Returns a string field, or throws if it is missing or has another type.
     public func requiredText(_ key: String) throws(APIFailure) -> String {
         guard let value = object[key] else {
             throw .shape((location.isEmpty ? "" : "\(location): ") + "missing field `\(key)`")
         }
         return try text(value, key)
     }
+    /// Returns a string field, or `fallback` if it is absent.
     public func text(_ key: String, default fallback: String) throws(APIFailure) -> String {
         try optionalText(key) ?? fallback
     }
+    /// Returns a string field, or nil if it is absent.
     public func optionalText(_ key: String) throws(APIFailure) -> String? {
         guard let value = present(key) else { return nil }
         return try text(value, key)
@@ -83,6 +86,7 @@ public struct BodyFields {
     public func storedTime(_ key: String) throws(APIFailure) -> String? {
         try optionalText(key).map { WrittenTime($0)?.text ?? $0 }
     }
+    /// Returns a required time field, normalized if it can be parsed and unchanged otherwise.
     public func requiredStoredTime(_ key: String) throws(APIFailure) -> String {
         let text = try requiredText(key)
         return WrittenTime(text)?.text ?? text
@@ -95,31 +99,38 @@ public struct BodyFields {
         return try QueryParameters.time(text, key, isEnd: isEnd)
     }
 
+    /// Returns a tier field, or `fallback` if it is absent.
     public func tier(_ key: String, default fallback: Tier) throws(APIFailure) -> Tier {
         try optionalTier(key) ?? fallback
     }
+    /// Returns a tier field, or nil if it is absent.
     public func optionalTier(_ key: String) throws(APIFailure) -> Tier? {
         guard let value = present(key) else { return nil }
         return try tier(value, key)
     }
 
+    /// Returns an integer field that must fit in 32 bits, or `fallback` if it is absent.
     public func integer32(_ key: String, default fallback: Int) throws(APIFailure) -> Int {
         try optionalInteger32(key) ?? fallback
     }
+    /// Returns an integer field that must fit in 32 bits, or nil if it is absent.
     public func optionalInteger32(_ key: String) throws(APIFailure) -> Int? {
         guard let value = present(key) else { return nil }
         return try integer32(value, key)
     }
+    /// Returns an integer field that must fit in 64 bits, or nil if it is absent.
     public func optionalInteger64(_ key: String) throws(APIFailure) -> Int64? {
         guard let value = present(key) else { return nil }
         guard case .integer(let number) = value else { throw mismatch(value, key, expected: "i64") }
         return number
     }
+    /// Returns a Boolean field, or nil if it is absent.
     public func optionalBool(_ key: String) throws(APIFailure) -> Bool? {
         guard let value = present(key) else { return nil }
         guard case .bool(let flag) = value else { throw mismatch(value, key, expected: "a boolean") }
         return flag
     }
+    /// Returns a non-negative integer field clamped to `Int.max`, or nil if it is absent.
     public func optionalUnsigned(_ key: String) throws(APIFailure) -> Int? {
         guard let value = present(key) else { return nil }
         switch value {
@@ -130,15 +141,18 @@ public struct BodyFields {
         }
     }
 
+    /// Returns a numeric field, or `fallback` if it is absent.
     public func double(_ key: String, default fallback: Double) throws(APIFailure) -> Double {
         try optionalDouble(key) ?? fallback
     }
+    /// Returns a numeric field, or nil if it is absent.
     public func optionalDouble(_ key: String) throws(APIFailure) -> Double? {
         guard let value = present(key) else { return nil }
         guard let number = value.doubleValue else { throw mismatch(value, key, expected: "f64") }
         return number
     }
 
+    /// Returns the failure that reports a required field as missing.
     public func missing(_ key: String) -> APIFailure {
         .shape((location.isEmpty ? "" : "\(location): ") + "missing field `\(key)`")
     }
@@ -150,6 +164,7 @@ public struct BodyFields {
         throw missing(key)
     }
 
+    /// Returns an array of strings, or throws if the field is missing or has another type.
     public func requiredTexts(_ key: String) throws(APIFailure) -> [String] {
         guard let value = object[key] else { throw missing(key) }
         return try texts(value, key)
@@ -165,9 +180,11 @@ public struct BodyFields {
         return elements
     }
 
+    /// Returns an array of strings, which is empty if the field is absent.
     public func texts(_ key: String) throws(APIFailure) -> [String] {
         try optionalTexts(key) ?? []
     }
+    /// Returns an array of strings, or nil if the field is absent.
     public func optionalTexts(_ key: String) throws(APIFailure) -> [String]? {
         guard let value = present(key) else { return nil }
         return try texts(value, key)
@@ -220,6 +237,7 @@ public struct BodyFields {
         .shape("\(path(key)): \(BodyFields.mismatch(value, expected: expected))")
     }
 
+    /// Describes a type mismatch for an error message, without echoing string values.
     public static func mismatch(_ value: JSONValue, expected: String) -> String {
         let found: String =
             switch value {

@@ -101,6 +101,7 @@ extension Memory {
 }
 
 extension JSONWriter {
+    /// Writes an action that requires approval as a JSON object.
     public mutating func pendingAction(_ action: PendingAction) {
         beginObject()
         key("action_type")

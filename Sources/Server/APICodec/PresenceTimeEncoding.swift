@@ -11,6 +11,7 @@ extension [PresenceTime] {
 }
 
 extension BodyFields {
+    /// Parses an object whose values are times. The result is empty if the field is absent.
     public func presenceTimes(_ key: String) throws(APIFailure) -> [PresenceTime] {
         guard let value = present(key) else { return [] }
         guard let members = value.objectValue?.members else { throw APIFailure.badRequest("\(key) must be an object") }

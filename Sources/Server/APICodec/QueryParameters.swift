@@ -25,6 +25,7 @@ public struct QueryParameters: Sendable {
 
     public var keys: [String] { pairs.map(\.key) }
 
+    /// Returns a parameter's value, or nil if it is absent. A repeated parameter is an error.
     public func text(_ key: String) throws(APIFailure) -> String? {
         var found: String?
         for pair in pairs where pair.key == key {
@@ -34,6 +35,7 @@ public struct QueryParameters: Sendable {
         return found
     }
 
+    /// Returns a parameter's value, or throws if it is absent or repeated.
     public func requiredText(_ key: String) throws(APIFailure) -> String {
         guard let value = try text(key) else { throw .query("missing field `\(key)`") }
         return value
@@ -43,21 +45,22 @@ public struct QueryParameters: Sendable {
     /// - Parameter isEnd: Whether a date without a time means the end of that day.
     public func time(_ key: String, isEnd: Bool = false) throws(APIFailure) -> String? {
         guard let text = try text(key) else { return nil }
-        return try QueryParameters.time(text, key, isEnd: isEnd, hasFormBlanks: true)
+        return try QueryParameters.time(text, key, isEnd: isEnd, spaceMayBePlus: true)
     }
 
     /// Normalizes a time to its stored format. Returns nil for empty text.
-    /// - Parameter hasFormBlanks: Whether form decoding may have turned the `+` of a UTC offset into a space.
+    /// - Parameter spaceMayBePlus: Whether form decoding may have turned the `+` of a UTC offset into a space.
     public static func time(
-        _ text: String, _ field: String, isEnd: Bool = false, hasFormBlanks: Bool = false
+        _ text: String, _ field: String, isEnd: Bool = false, spaceMayBePlus: Bool = false
     ) throws(APIFailure) -> String? {
         if Validation.isBlank(text) { return nil }
-        guard let time = WrittenTime(text, spaceMayBePlus: hasFormBlanks) else {
+        guard let time = WrittenTime(text, spaceMayBePlus: spaceMayBePlus) else {
             throw .badRequest("invalid \(field): \(Validation.timestamp(text, field) ?? "not a valid time")")
         }
         return isEnd ? time.endText : time.text
     }
 
+    /// Returns a non-negative integer parameter clamped to `Int.max`, or nil if it is absent.
     public func unsigned(_ key: String) throws(APIFailure) -> Int? {
         guard let value = try text(key) else { return nil }
         guard let number = UInt64(value) else { throw .query("\(key): \(QueryParameters.reason(value))") }
@@ -82,6 +85,7 @@ public struct QueryParameters: Sendable {
         }
     }
 
+    /// Returns a tier parameter, or nil if it is absent. An unknown tier is an error.
     public func tier(_ key: String) throws(APIFailure) -> Tier? {
         guard let value = try text(key) else { return nil }
         guard let tier = Tier(name: value) else {

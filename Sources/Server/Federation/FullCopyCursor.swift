@@ -116,10 +116,10 @@ struct FullCopyCursor: Hashable, Sendable {
         }
     }
 
-    private func at(_ stage: Stage, _ place: [String]) -> FullCopyCursor {
+    private func at(_ stage: Stage, _ position: [String]) -> FullCopyCursor {
         var next = self
         next.stage = stage
-        next.position = place
+        next.position = position
         return next
     }
 }

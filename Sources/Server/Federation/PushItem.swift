@@ -1,7 +1,3 @@
-// The elements of a `POST /sync/push` request, and the lists that they belong to.
-//
-// Elements must have exactly the format that v0.6.3 accepts, because it silently skips a malformed row.
-
 import APICodec
 import JSON
 import Operations
@@ -27,6 +23,8 @@ enum PushList: String, CaseIterable, Sendable {
 }
 
 /// One element of a push: a memory, link, deletion or other object, with the changes that it represents.
+///
+/// Elements must have exactly the format that v0.6.3 accepts, because it silently skips a malformed row.
 package struct PushItem: Hashable, Sendable {
     var list: PushList
     /// The changes that the item represents. If the peer rejects the item, all of them are dead-lettered.

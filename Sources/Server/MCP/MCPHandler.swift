@@ -19,7 +19,7 @@ public final class MCPHandler: Sendable {
 
     /// Handles one MCP request for a caller that has already been authenticated.
     public func respond(to request: APIRequest, _ caller: Caller) async -> APIResponse {
-        // Leave the event loop: a result is built and encoded in one piece, which would block other connections.
+        // Leave the event loop: a result is built and encoded in one step, which would block other connections.
         var response = await withTaskExecutorPreference(globalConcurrentExecutor) { await handle(request, caller) }
         if response.headers[MCPHeaders.outcome] == nil {
             response.headers[MCPHeaders.outcome] = MCPHeaders.Outcome.answered.rawValue

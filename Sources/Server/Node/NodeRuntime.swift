@@ -52,7 +52,7 @@ struct NodeRuntime {
             base: clock, last: agreed.agreedRound > 0 ? agreed.nanoseconds : nil,
             probation: ClockProbation.read(from: directory.logDisk))
         threads = try Threads(coreLoop: loop)
-        let runs = try Self.beginRun(disk: directory.logDisk, lane: threads.marks, logger: logger)
+        let runs = try Self.beginRun(disk: directory.logDisk, queue: threads.marks, logger: logger)
         let seeds = configuration.bootstrap.seeds
         transport = TCPTransport(
             nodeID: NodeID(configuration.nodeID), clusterID: configuration.clusterIDBytes,
@@ -68,11 +68,11 @@ struct NodeRuntime {
     }
 
     /// Records a new run in the data directory. From now on, peers can detect any other copy of it as diverged.
-    private static func beginRun(disk: PosixDisk, lane: ThreadQueue, logger: Logger) throws -> PeerRuns {
+    private static func beginRun(disk: PosixDisk, queue: ThreadQueue, logger: Logger) throws -> PeerRuns {
         let met = try PeerMarks.read(disk: disk)
         let own = try RunHistory.begin(disk: disk) { UInt64.random(in: 1 ... .max) }
         return PeerRuns(own: own, peerMarks: met) { marks in
-            lane.submit {
+            queue.submit {
                 do throws(DiskError) { try marks.write(disk: disk) } catch {
                     logger.warning(
                         """
@@ -103,7 +103,7 @@ struct NodeRuntime {
             started: started, nodeID: NodeID(configuration.nodeID),
             configuration: configuration.bootstrap.configuration,
             coreOptions: coreOptions, options: directory.storage.budget.fit(configuration.nodeOptions),
-            queues: threads.lanes, clock: clock,
+            queues: threads.queues, clock: clock,
             transport: transport, machine: machine, seed: UInt64.random(in: .min ... .max),
             run: try RunCounter.next(disk: directory.logDisk, incarnation: directory.identity.incarnation),
             gauges: directory.storage.makeGauges(isAlone: members.count == 1, logger: logger),
@@ -118,11 +118,11 @@ struct NodeRuntime {
             fail: { ending.exitImmediately($0) })
     }
 
-    private static func logDiskSpace(_ room: DiskSpace, of path: String, _ logger: Logger) {
-        guard room.isLow else {
+    private static func logDiskSpace(_ space: DiskSpace, of path: String, _ logger: Logger) {
+        guard space.isLow else {
             return logger.notice("the disk of \(path) has enough free space again: new writes are accepted")
         }
-        logger.warning("the disk of \(path) has too little free space for new writes: \(room.summary)")
+        logger.warning("the disk of \(path) has too little free space for new writes: \(space.summary)")
     }
 
     /// Overrides member addresses with those from the command line, so that a cluster whose machines got new addresses
@@ -141,13 +141,13 @@ struct NodeRuntime {
     }
 
     func makeService(_ node: RaftNode, _ ending: StopSignal) -> ReplicatedMemoryService {
-        let facts = NodeContext(
+        let nodeContext = NodeContext(
             nodeID: configuration.nodeID, clusterName: configuration.clusterName,
             tickMilliseconds: configuration.tickMilliseconds, commandBytesMax: NodeOptions().commandBytesMax,
             startedNanoseconds: clock.monotonicNanoseconds(), clock: clusterClock, stopSignal: ending,
             storage: directory.storage, certificates: certificates, transport: transport, leaders: leaders,
             logSyncs: directory.logSyncs)
-        return ReplicatedMemoryService(node: node, store: store, readers: readers, context: facts)
+        return ReplicatedMemoryService(node: node, store: store, readers: readers, context: nodeContext)
     }
 
     /// Starts the node's background jobs.
@@ -193,8 +193,8 @@ struct NodeRuntime {
     func makeClockSyncJob(_ service: ReplicatedMemoryService, _ node: RaftNode, logger: Logger) -> ClockSyncJob {
         ClockSyncJob(
             service: service, store: store, voters: { node.status.configuration.voters.map(\.rawValue).sorted() },
-            save: { [disk = directory.logDisk, lane = threads.marks] probation in
-                lane.submit {
+            save: { [disk = directory.logDisk, queue = threads.marks] probation in
+                queue.submit {
                     do throws(DiskError) { try probation.write(to: disk) } catch {
                         logger.warning(
                             "cannot save the clock probation, so it may start over after a restart: \(error)")
@@ -241,10 +241,10 @@ struct NodeRuntime {
         let membership = MembershipService(
             backend: NodeMembershipBackend(node: node, clock: clock, tickMilliseconds: configuration.tickMilliseconds),
             clusterName: configuration.clusterName, nodeID: configuration.nodeID)
-        let answering: any MemoryService =
+        let frontService: any MemoryService =
             if let federation { federation.waitingForPeers(service) } else { service }
         let operations = MemoryOperations(
-            service: answering, cluster: membership,
+            service: frontService, cluster: membership,
             activeModel: { [models, store] in models.activeModel(in: store) }, reranking: reranking,
             options: OperationOptions(
                 clockNanoseconds: { [clusterClock] in clusterClock.wallNanoseconds() },
@@ -256,7 +256,7 @@ struct NodeRuntime {
                 FederationInfo(quorumWrites: $0.options.quorumWrites, health: $0.health, storeID: $0.storeID)
             },
             backups: NodeBackups(
-                store: store, applyQueue: threads.lanes.apply, context: service.context, logger: logger))
+                store: store, applyQueue: threads.queues.apply, context: service.context, logger: logger))
         let traces = TraceLog(logger: logger) {
             let status = node.status
             return (status.term.rawValue, status.leader?.rawValue)
@@ -280,14 +280,14 @@ struct NodeRuntime {
 
 /// The serial queues of a real node. The Raft core runs on an event loop, and every other queue has its own thread.
 private struct Threads {
-    let lanes: RaftNode.Queues
+    let queues: RaftNode.Queues
     /// Writes the peers' run history and the clock probation to disk.
     let marks: ThreadQueue
     private let threads: [ThreadQueue]
 
     init(coreLoop: any EventLoop) throws {
         threads = try ["log", "apply", "snapshot", "marks"].map { try ThreadQueue(name: "mneme-\($0)") }
-        lanes = RaftNode.Queues(
+        queues = RaftNode.Queues(
             core: EventLoopQueue(eventLoop: coreLoop), log: threads[0], apply: threads[1], background: threads[2])
         marks = threads[3]
     }

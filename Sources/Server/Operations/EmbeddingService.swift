@@ -1,8 +1,3 @@
-// Computes embeddings for queries on a dedicated thread pool.
-//
-// Writes never wait for this service. The leader embeds memories in the background, and a query that arrives before
-// then computes the missing vectors itself.
-
 import Embedding
 import NIOPosix
 import StateMachine
@@ -25,6 +20,9 @@ extension TextEmbedding {
 }
 
 /// Runs an embedding model on a thread pool, with a bounded queue and a cache of recent vectors.
+///
+/// Writes never wait for this service. The leader embeds memories in the background, and a query that arrives before
+/// then computes the missing vectors itself.
 public final class EmbeddingService: Sendable {
     /// The concurrency and cache limits of the service.
     public struct Options: Sendable {
@@ -61,6 +59,7 @@ public final class EmbeddingService: Sendable {
 
     public var model: VectorModel { embedder.model }
 
+    /// Shuts down the embedding thread pool.
     public func stop() async throws { try await pool.shutdownGracefully() }
 
     /// Waits until at least `queries` queries are queued. For tests.

@@ -31,7 +31,7 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
         }
     }
 
-    /// What denied a request. An outcome stores only the text of the denial.
+    /// The source of a denial. An outcome stores only the text of the denial.
     private enum Denier {
         case key, governance
 

@@ -45,12 +45,14 @@ public struct OperationOptions: Sendable {
         self.removalStepBytes = removalStepBytes
     }
 
+    /// Returns the system's real-time clock in nanoseconds since 1970.
     @Sendable public static func wallClockNanoseconds() -> Int64 {
         var time = timespec()
         clock_gettime(CLOCK_REALTIME, &time)
         return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
     }
 
+    /// Returns 64 bits from the system's random number generator.
     @Sendable public static func systemRandom() -> UInt64 {
         var generator = SystemRandomNumberGenerator()
         return generator.next()

@@ -1,8 +1,3 @@
-// Runs the reranker on the candidates of each recall, scoring as many as the time budget allows.
-//
-// The service has its own low-priority threads and no connection to the store. The waiting request enforces the
-// deadline, not those threads, so a busy machine does not delay the response.
-
 import Glibc
 import NIOPosix
 import Synchronization
@@ -23,6 +18,9 @@ extension TextReranking {
 }
 
 /// Runs reranker models on a thread pool, with a bounded queue and a time budget per recall.
+///
+/// The service has its own low-priority threads and no connection to the store. The waiting request enforces the
+/// deadline, not those threads, so a busy machine does not delay the response.
 public final class RerankingService: Sendable {
     /// The defaults and limits of reranking.
     public struct Options: Hashable, Sendable {
@@ -63,6 +61,7 @@ public final class RerankingService: Sendable {
     /// The name of the multilingual reranker, or nil if there is none.
     var multilingualName: String? { multilingual?.name }
 
+    /// Shuts down the reranking thread pool.
     public func stop() async throws { try await pool.shutdownGracefully() }
 
     /// Scores `texts` in order until the budget runs out.

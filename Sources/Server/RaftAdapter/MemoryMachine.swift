@@ -60,7 +60,7 @@ public final class MemoryMachine: ReplicatedStateMachine {
     }
 
     private func failure(_ error: StoreError) -> StateMachineError {
-        StateMachineError("\(error)", isDiskFull: error.isDiskFull && store.isUsable)
+        StateMachineError("\(error)", isDiskFull: error.isDiskFull && store.isUsable, underlyingError: error)
     }
 
     private static func kind(_ command: CommittedCommand) throws(StateMachineError) -> LogCommand.Kind {
@@ -77,7 +77,7 @@ public final class MemoryMachine: ReplicatedStateMachine {
             let covered = try store.checkpoint()
             return LogPosition(index: LogIndex(covered.index), term: Term(covered.term))
         } catch {
-            throw StateMachineError("\(error)")
+            throw StateMachineError("\(error)", underlyingError: error)
         }
     }
 
@@ -154,8 +154,8 @@ public final class MemoryMachine: ReplicatedStateMachine {
     }
 
     public func diskSpace() -> StateMachineDiskSpace {
-        let room = store.diskStatus()
-        return StateMachineDiskSpace(freeBytes: room.freeBytes, problem: room.problem)
+        let space = store.diskStatus()
+        return StateMachineDiskSpace(freeBytes: space.freeBytes, problem: space.problem)
     }
 
     public func discardAllIncoming() { store.discardAllIncoming() }

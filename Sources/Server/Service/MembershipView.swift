@@ -66,6 +66,7 @@ public struct MembershipView: Hashable, Sendable {
         self.members = members
     }
 
+    /// Returns the member with this ID, or nil if there is none.
     public func member(_ id: UInt64) -> Member? { members.first { $0.id == id } }
     public var voters: [Member] { members.filter { $0.role == .voter } }
 }

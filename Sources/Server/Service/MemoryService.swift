@@ -1,5 +1,3 @@
-// The interface to the replicated store: submit a command, wait on a read barrier, or read the local store.
-
 import StateMachine
 
 /// How up to date a read must be.
@@ -191,6 +189,7 @@ extension MemoryService {
     /// member has been heard from once.
     public func hasBaseline() -> Bool { featureLevel() >= FeatureLevel.baseline }
 
+    /// Runs `body` on the pinned read if there is one, and as an ordinary read otherwise.
     public func read<Result: Sendable>(
         _ context: ReadContext, in pinned: PinnedRead?,
         _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result

@@ -42,10 +42,12 @@ public final class PeerHealth: Sendable {
         }
     }
 
+    /// Adds `rows` to the number of rows pulled from a peer.
     public func pulled(_ address: String, rows: Int) {
         records.withLock { $0[address, default: Record()].pulledRows += UInt64(rows) }
     }
 
+    /// Counts a failed pull from a peer.
     public func pullFailed(_ address: String) {
         records.withLock { $0[address, default: Record()].pullFailures += 1 }
     }

@@ -156,7 +156,7 @@ struct WebhookSender: Sendable {
 
     private static func write(
         _ message: WebhookMessage, to target: WebhookTarget, on connection: HTTPConnection,
-        completing answer: EventLoopPromise<WebhookResult>
+        completing promise: EventLoopPromise<WebhookResult>
     ) {
         let request = HTTPRequest(
             method: "POST", target: target.path, host: target.url.hostHeader,
@@ -167,10 +167,10 @@ struct WebhookSender: Sendable {
                 // Only the seconds form of `Retry-After` is parsed. The date form is rare, and the normal backoff
                 // applies to it.
                 let pause = response.header("retry-after").flatMap { Int64($0) }
-                answer.succeed(WebhookResult(status: response.status, pauseSeconds: pause))
+                promise.succeed(WebhookResult(status: response.status, pauseSeconds: pause))
             case .failure(ExchangeError.closed):
-                answer.fail(WebhookTarget.Problem(description: "the connection was closed without a response"))
-            case .failure(let error): answer.fail(error)
+                promise.fail(WebhookTarget.Problem(description: "the connection was closed without a response"))
+            case .failure(let error): promise.fail(error)
             }
         }
     }

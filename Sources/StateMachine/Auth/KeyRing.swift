@@ -1,5 +1,3 @@
-// An in-memory copy of the key table, so that neither request authentication nor apply needs a query.
-
 import Synchronization
 
 /// An access key with the permissions precomputed from its grants.
@@ -48,6 +46,8 @@ public final class Permit: Sendable {
 }
 
 /// The cluster's access keys and authentication mode at one log index.
+///
+/// An in-memory copy of the key table, so that neither request authentication nor apply needs a query.
 public struct KeyRing: Sendable {
     /// Whether callers must authenticate with a key. Raw values are stored.
     public enum Mode: Int64, Sendable {

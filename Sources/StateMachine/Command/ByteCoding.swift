@@ -81,14 +81,14 @@ struct ByteReader {
 
     func failure(_ message: String) -> CodecError { CodecError(message: message, offset: offset) }
 
-    mutating func byte(_ what: String) throws(CodecError) -> UInt8 {
-        guard offset < bytes.count else { throw failure("\(what): truncated") }
+    mutating func byte(_ field: String) throws(CodecError) -> UInt8 {
+        guard offset < bytes.count else { throw failure("\(field): truncated") }
         defer { offset += 1 }
         return bytes[offset]
     }
 
-    mutating func fixed64(_ what: String) throws(CodecError) -> UInt64 {
-        guard remaining >= 8 else { throw failure("\(what): truncated") }
+    mutating func fixed64(_ field: String) throws(CodecError) -> UInt64 {
+        guard remaining >= 8 else { throw failure("\(field): truncated") }
         var value: UInt64 = 0
         for position in 0..<8 { value |= UInt64(bytes[offset + position]) << UInt64(8 * position) }
         offset += 8
@@ -96,82 +96,82 @@ struct ByteReader {
     }
 
     /// Reads a varint. Only the shortest form is valid, so that equal values have equal bytes.
-    mutating func varint(_ what: String) throws(CodecError) -> UInt64 {
+    mutating func varint(_ field: String) throws(CodecError) -> UInt64 {
         var value: UInt64 = 0
         var shift: UInt64 = 0
         while true {
-            let next = try byte(what)
-            if shift == 63 && next > 1 { throw failure("\(what): number exceeds 64 bits") }
+            let next = try byte(field)
+            if shift == 63 && next > 1 { throw failure("\(field): number exceeds 64 bits") }
             value |= UInt64(next & 0x7F) << shift
             if next & 0x80 == 0 {
-                if next == 0 && shift > 0 { throw failure("\(what): number is not in its shortest form") }
+                if next == 0 && shift > 0 { throw failure("\(field): number is not in its shortest form") }
                 return value
             }
             shift += 7
-            if shift > 63 { throw failure("\(what): number exceeds 64 bits") }
+            if shift > 63 { throw failure("\(field): number exceeds 64 bits") }
         }
     }
 
-    mutating func signed(_ what: String) throws(CodecError) -> Int64 {
-        let raw = try varint(what)
+    mutating func signed(_ field: String) throws(CodecError) -> Int64 {
+        let raw = try varint(field)
         return Int64(bitPattern: (raw >> 1) ^ (0 &- (raw & 1)))
     }
 
-    mutating func integer(_ what: String) throws(CodecError) -> Int {
-        guard let value = Int(exactly: try signed(what)) else { throw failure("\(what): number out of range") }
+    mutating func integer(_ field: String) throws(CodecError) -> Int {
+        guard let value = Int(exactly: try signed(field)) else { throw failure("\(field): number out of range") }
         return value
     }
 
     /// Reads a double and rejects NaN and infinities. SQLite would store NaN as NULL.
-    mutating func finite(_ what: String) throws(CodecError) -> Double {
-        let value = Double(bitPattern: try fixed64(what))
-        guard value.isFinite else { throw failure("\(what): not a finite number") }
+    mutating func finite(_ field: String) throws(CodecError) -> Double {
+        let value = Double(bitPattern: try fixed64(field))
+        guard value.isFinite else { throw failure("\(field): not a finite number") }
         return value
     }
 
-    mutating func bool(_ what: String) throws(CodecError) -> Bool {
-        switch try byte(what) {
+    mutating func bool(_ field: String) throws(CodecError) -> Bool {
+        switch try byte(field) {
         case 0: return false
         case 1: return true
-        default: throw failure("\(what): neither 0 nor 1")
+        default: throw failure("\(field): neither 0 nor 1")
         }
     }
 
     /// Reads a length and checks it against `max` and the remaining input before anything is allocated.
-    mutating func length(_ what: String, max: Int) throws(CodecError) -> Int {
-        let value = try varint(what)
-        guard value <= UInt64(max) else { throw failure("\(what): \(value) exceeds the limit of \(max)") }
-        guard value <= UInt64(remaining) else { throw failure("\(what): truncated") }
+    mutating func length(_ field: String, max: Int) throws(CodecError) -> Int {
+        let value = try varint(field)
+        guard value <= UInt64(max) else { throw failure("\(field): \(value) exceeds the limit of \(max)") }
+        guard value <= UInt64(remaining) else { throw failure("\(field): truncated") }
         return Int(value)
     }
 
-    mutating func blob(_ what: String, max: Int) throws(CodecError) -> [UInt8] {
-        let count = try length(what, max: max)
+    mutating func blob(_ field: String, max: Int) throws(CodecError) -> [UInt8] {
+        let count = try length(field, max: max)
         defer { offset += count }
         return Array(bytes[offset..<(offset + count)])
     }
 
-    mutating func text(_ what: String, max: Int) throws(CodecError) -> String {
-        let count = try length(what, max: max)
+    mutating func text(_ field: String, max: Int) throws(CodecError) -> String {
+        let count = try length(field, max: max)
         guard let value = bytes[offset..<(offset + count)].withUnsafeBufferPointer(String.init(checkingUTF8:)) else {
-            throw failure("\(what): not valid UTF-8")
+            throw failure("\(field): not valid UTF-8")
         }
         offset += count
         return value
     }
 
     mutating func optional<Value>(
-        _ what: String, _ read: (inout ByteReader) throws(CodecError) -> Value
+        _ field: String, _ read: (inout ByteReader) throws(CodecError) -> Value
     ) throws(CodecError) -> Value? {
-        try bool(what) ? try read(&self) : nil
+        try bool(field) ? try read(&self) : nil
     }
 
     /// Reads a list of strings. Each takes at least one byte, so `length` bounds the count by the remaining input.
-    mutating func texts(_ what: String, countMax: Int, bytesMax: Int) throws(CodecError) -> [String] {
-        let count = try length(what, max: countMax)
+    mutating func texts(_ field: String, countMax: Int, bytesMax: Int) throws(CodecError) -> [String] {
+        let count = try length(field, max: countMax)
         var values: [String] = []
         values.reserveCapacity(count)
-        for _ in 0..<count { values.append(try text(what, max: bytesMax)) }
+        for _ in 0..<count { values.append(try text(field, max: bytesMax)) }
         return values
     }
 

@@ -7,16 +7,16 @@ protocol CommandBody: Hashable, Sendable {
 
 extension ByteReader {
     /// Reads a string field of a command (an id, name, time or content), limited to `CommandLimits.textBytesMax`.
-    mutating func text(_ what: String) throws(CodecError) -> String {
-        try text(what, max: CommandLimits.textBytesMax)
+    mutating func text(_ field: String) throws(CodecError) -> String {
+        try text(field, max: CommandLimits.textBytesMax)
     }
 
-    mutating func optionalText(_ what: String) throws(CodecError) -> String? {
-        try bool(what) ? try text(what) : nil
+    mutating func optionalText(_ field: String) throws(CodecError) -> String? {
+        try bool(field) ? try text(field) : nil
     }
 
-    mutating func ids(_ what: String) throws(CodecError) -> [String] {
-        try texts(what, countMax: CommandLimits.idsMax, bytesMax: CommandLimits.textBytesMax)
+    mutating func ids(_ field: String) throws(CodecError) -> [String] {
+        try texts(field, countMax: CommandLimits.idsMax, bytesMax: CommandLimits.textBytesMax)
     }
 
     mutating func tags() throws(CodecError) -> [String] {
@@ -27,21 +27,21 @@ extension ByteReader {
         try bool("expected version") ? try varint("expected version") : nil
     }
 
-    mutating func tier(_ what: String) throws(CodecError) -> Tier {
-        let raw = try byte(what)
-        guard let tier = Tier(rawValue: raw) else { throw failure("\(what): \(raw) is unknown") }
+    mutating func tier(_ field: String) throws(CodecError) -> Tier {
+        let raw = try byte(field)
+        guard let tier = Tier(rawValue: raw) else { throw failure("\(field): \(raw) is unknown") }
         return tier
     }
 
-    mutating func optionalTier(_ what: String) throws(CodecError) -> Tier? {
-        try bool(what) ? try tier(what) : nil
+    mutating func optionalTier(_ field: String) throws(CodecError) -> Tier? {
+        try bool(field) ? try tier(field) : nil
     }
 
     /// Reads a length-prefixed list of bodies. Each takes at least one byte.
     mutating func bodies<Body: CommandBody>(
-        _ what: String, countMax: Int, as type: Body.Type
+        _ field: String, countMax: Int, as type: Body.Type
     ) throws(CodecError) -> [Body] {
-        let count = try length(what, max: countMax)
+        let count = try length(field, max: countMax)
         var found: [Body] = []
         for _ in 0..<count { found.append(try Body(from: &self)) }
         return found

@@ -293,12 +293,12 @@ public enum OutcomeCodec {
         }
     }
 
-    private static func text(_ what: String, from reader: inout ByteReader) throws(CodecError) -> String {
-        try reader.text(what, max: CommandLimits.textBytesMax)
+    private static func text(_ field: String, from reader: inout ByteReader) throws(CodecError) -> String {
+        try reader.text(field, max: CommandLimits.textBytesMax)
     }
 
-    private static func optionalText(_ what: String, from reader: inout ByteReader) throws(CodecError) -> String? {
-        try reader.optional(what) { reader throws(CodecError) in try text(what, from: &reader) }
+    private static func optionalText(_ field: String, from reader: inout ByteReader) throws(CodecError) -> String? {
+        try reader.optional(field) { reader throws(CodecError) in try text(field, from: &reader) }
     }
 
     /// Writes every field of a memory. The state digest uses the same encoding.

@@ -1,13 +1,13 @@
-// Access to the current row from inside an FTS5 auxiliary function.
-//
-// A `MatchedRow` wraps FTS5's extension API and must not outlive the call of that function.
-
 import CSQLite
 
+/// A failure inside an FTS5 auxiliary function.
 struct FullTextError: Error {
     var code: Int32
 }
 
+/// Access to the current row from inside an FTS5 auxiliary function.
+///
+/// A `MatchedRow` wraps FTS5's extension API and must not outlive the call of that function.
 struct MatchedRow {
     let interface: UnsafePointer<Fts5ExtensionApi>
     let row: OpaquePointer

@@ -274,7 +274,7 @@ extension TextSegmenter {
     /// Splits runs in scripts without spaces into the n-grams of the index, and leaves other words as they were typed.
     func segments(of text: String) -> [String] {
         if ComposedText.isASCII(text) { return [text] }
-        var pieces: [String] = []
+        var chunks: [String] = []
         var run: [Unicode.Scalar] = []
         var runLength = 0
         func end() {
@@ -282,7 +282,7 @@ extension TextSegmenter {
             guard !run.isEmpty else { return }
             let length = runLength == 0 ? run.count : min(runLength, run.count)
             for first in 0...(run.count - length) {
-                pieces.append(String(String.UnicodeScalarView(run[first..<first + length])))
+                chunks.append(String(String.UnicodeScalarView(run[first..<first + length])))
             }
         }
         for scalar in expandedScalars(text) {
@@ -300,7 +300,7 @@ extension TextSegmenter {
             }
         }
         end()
-        return pieces
+        return chunks
     }
 
     /// Returns the text's scalars after composition and expansion.

@@ -46,11 +46,11 @@ public struct AgreedTime: Hashable, Sendable {
 
     /// Adds a voter's reading, and updates the agreed time if a majority is now within the tolerance.
     /// - Returns: false if the round is not open, the node is not a voter, or it has already reported.
-    mutating func addReading(_ answer: ClockReading, round: UInt64) -> Bool {
-        guard round == self.round, agreedRound < round, voters.contains(answer.node),
-            !readings.contains(where: { $0.node == answer.node })
+    mutating func addReading(_ reading: ClockReading, round: UInt64) -> Bool {
+        guard round == self.round, agreedRound < round, voters.contains(reading.node),
+            !readings.contains(where: { $0.node == reading.node })
         else { return false }
-        readings.append(answer)
+        readings.append(reading)
         let times = readings.map(\.nanoseconds).sorted()
         let majority = voters.count / 2 + 1
         guard times.count >= majority else { return true }

@@ -85,6 +85,7 @@ public enum MessageRow {
 
     /// Returns the name of an agent's inbox namespace.
     public static func inbox(of agent: String) -> String { prefix + agent }
+    /// Whether `namespace` has the prefix that is reserved for agents' inboxes.
     public static func isInbox(_ namespace: String) -> Bool { namespace.utf8.starts(with: prefix.utf8) }
 
     /// Appends the id to a message's title and saves the original in the metadata. Titles are unique in a namespace,

@@ -24,14 +24,14 @@ final class ListBookmarks: Sendable {
     /// Maximum number of bookmarks. Each client that pages through a list needs one. The oldest is evicted first.
     private static let countMax = 32
 
-    private let kept = Mutex<[(place: Key, bookmark: Bookmark)]>([])
+    private let kept = Mutex<[(key: Key, bookmark: Bookmark)]>([])
 
-    subscript(place: Key) -> Bookmark? { kept.withLock { $0.last { $0.place == place }?.bookmark } }
+    subscript(key: Key) -> Bookmark? { kept.withLock { $0.last { $0.key == key }?.bookmark } }
 
-    func add(_ bookmark: Bookmark, at place: Key) {
+    func add(_ bookmark: Bookmark, at key: Key) {
         kept.withLock { kept in
             if kept.count == Self.countMax { kept.removeFirst() }
-            kept.append((place, bookmark))
+            kept.append((key, bookmark))
         }
     }
 }

@@ -97,6 +97,7 @@ public struct SearchQuery: Hashable, Sendable {
 
 /// Store statistics. The counts include expired rows that have not been garbage-collected yet.
 public struct StoreStats: Hashable, Sendable {
+    /// The number of memories in one namespace.
     public struct NamespaceCount: Hashable, Sendable {
         public var namespace: String
         public var count: Int
@@ -105,6 +106,7 @@ public struct StoreStats: Hashable, Sendable {
             self.count = count
         }
     }
+    /// The number of memories in one tier.
     public struct TierCount: Hashable, Sendable {
         public var tier: Tier
         public var count: Int

@@ -127,6 +127,7 @@ extension StoreReader {
         return try rows(statement, parts.arguments + [.integer(StoreReader.limit(limit))])
     }
 
+    /// Counts the actions that still await a decision.
     public func pendingCount() throws(StoreError) -> Int {
         return Int(try database.integer("SELECT count(*) FROM pending WHERE status = '\(PendingRow.pending)'"))
     }
@@ -200,6 +201,7 @@ extension StoreReader {
         return found
     }
 
+    /// Counts the subscriptions of all owners.
     public func subscriptionCount() throws(StoreError) -> Int {
         return Int(try database.integer("SELECT count(*) FROM subscriptions"))
     }

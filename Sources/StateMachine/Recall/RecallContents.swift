@@ -59,13 +59,13 @@ struct RecallContents {
             let scoreBound = ScoreUpperBound(
                 priority: statement.int64(8), accessCount: statement.int64(9), confidence: statement.double(10),
                 updatedAt: statement.text(11))
-            let facts = RowAttributes(
+            let attributes = RowAttributes(
                 namespace: statement.text(1),
                 tier: Tier(rawValue: UInt8(truncatingIfNeeded: statement.int64(2))) ?? .mid, scope: statement.text(3),
                 createdAt: statement.text(4), expiresAt: statement.optionalText(5),
                 tags: TagsText.decode(statement.text(6)), version: UInt64(bitPattern: statement.int64(7)),
                 scoreBound: scoreBound)
-            state.directory.write(statement.int64(0), facts)
+            state.directory.write(statement.int64(0), attributes)
         }
     }
 

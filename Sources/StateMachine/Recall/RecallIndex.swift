@@ -53,7 +53,7 @@ final class RecallIndex: Sendable {
 
     private func apply(_ change: RowChange, _ state: inout State) {
         switch change {
-        case .written(let row, let facts): state.directory.write(row, facts)
+        case .written(let row, let attributes): state.directory.write(row, attributes)
         case .touched(let row, let tier, let expiresAt, let version, let scoreBound):
             state.directory.touch(row, tier: tier, expiresAt: expiresAt, version: version, scoreBound: scoreBound)
         case .measured(let row, let words): state.directory.measure(row, words: words)

@@ -37,10 +37,12 @@ struct RecallTerms {
             }
             startsSentence = written.last.map { ".?!:".contains($0) } ?? true
             guard !word.isEmpty else { continue }
-            let pieces = segmenter.map { RecallTerms.pieces(of: word, $0) } ?? [word]
+            let segments = segmenter.map { RecallTerms.segments(of: word, $0) } ?? [word]
             // Text in a script without spaces yields one n-gram per character, so it gets a higher limit.
-            let countMax = pieces.count > 1 ? RecallTerms.ngramsMax : RecallTerms.termsMax
-            for piece in pieces where words.count < countMax && seen.insert(piece).inserted { words.append(piece) }
+            let countMax = segments.count > 1 ? RecallTerms.ngramsMax : RecallTerms.termsMax
+            for segment in segments where words.count < countMax && seen.insert(segment).inserted {
+                words.append(segment)
+            }
         }
         let contentWords = words.filter { !RecallTerms.stopWords.contains($0) || names.contains($0) }
         var known: Set<String> = []
@@ -114,12 +116,12 @@ struct RecallTerms {
     }
 
     /// Splits text in a script without spaces into the n-grams of the index, and removes accents from other words.
-    private static func pieces(of word: String, _ segmenter: TextSegmenter) -> [String] {
+    private static func segments(of word: String, _ segmenter: TextSegmenter) -> [String] {
         if ComposedText.isASCII(word) { return [word] }
-        let pieces = segmenter.segments(of: word).map { symbolSuffixedWord($0) ?? withoutPunctuation($0) }
-        return pieces.filter { !$0.isEmpty }.map { piece in
-            let words = segmenter.words(of: piece)
-            return words.count == 1 ? String(decoding: words[0], as: UTF8.self) : piece
+        let segments = segmenter.segments(of: word).map { symbolSuffixedWord($0) ?? withoutPunctuation($0) }
+        return segments.filter { !$0.isEmpty }.map { segment in
+            let words = segmenter.words(of: segment)
+            return words.count == 1 ? String(decoding: words[0], as: UTF8.self) : segment
         }
     }
 

@@ -102,6 +102,7 @@ public struct LateVectors: Hashable, Sendable {
 
 /// The result of `StoreReader.nearest`.
 public struct NearestResult: Hashable, Sendable {
+    /// The nearest memory and its cosine similarity.
     public struct Found: Hashable, Sendable {
         public var memory: Memory
         public var cosine: Double

@@ -27,7 +27,7 @@ final class UncommittedTexts: Sendable {
             var text = Text(
                 match: Match(row: row, id: memory.id, title: memory.title), namespace: memory.namespace,
                 hashes: Self.hashes(of: [memory.title, memory.content] + memory.tags, for: .document, segmenter))
-            for (lane, mask) in text.hashes.lazy.map(Self.bits) { text.filter[lane] |= mask }
+            for (wordIndex, mask) in text.hashes.lazy.map(Self.bits) { text.filter[wordIndex] |= mask }
             return text
         }
         texts.withLock { $0.append(contentsOf: added) }
@@ -42,7 +42,7 @@ final class UncommittedTexts: Sendable {
             for position in texts.indices.reversed() where found.count < limit {
                 let filter = texts[position].filter
                 let hasWord = wanted.contains { hash, bits in
-                    filter[bits.lane] & bits.mask == bits.mask && texts[position].hashes.contains(hash)
+                    filter[bits.wordIndex] & bits.mask == bits.mask && texts[position].hashes.contains(hash)
                 }
                 guard hasWord, texts[position].namespace == namespace else { continue }
                 let match = texts[position].match
@@ -71,7 +71,7 @@ final class UncommittedTexts: Sendable {
 
     /// Returns a hash's Bloom filter bits. The multiplication mixes in a word's last letters, which barely affect the
     /// high bits of FNV-1a.
-    private static func bits(_ hash: UInt64) -> (lane: Int, mask: UInt64) {
+    private static func bits(_ hash: UInt64) -> (wordIndex: Int, mask: UInt64) {
         let mixed = hash &* 0x9E37_79B9_7F4A_7C15
         let (first, second, third): (UInt64, UInt64, UInt64) = (mixed >> 55 & 63, mixed >> 49 & 63, mixed >> 43 & 63)
         let one: UInt64 = 1

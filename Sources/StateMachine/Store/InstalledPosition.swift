@@ -13,11 +13,11 @@ struct InstalledPosition: Hashable, Sendable {
     static func read(generationPath: String, files: any StoreFiles) throws(StoreError) -> InstalledPosition {
         let path = generationPath + "/" + name
         guard try files.exists(path) else { return InstalledPosition() }
-        let what = "an index and a term"
-        let text = try ChecksummedLine.decode(try files.read(path, bytesMax: 128), path: path, expected: what)
+        let expected = "an index and a term"
+        let text = try ChecksummedLine.decode(try files.read(path, bytesMax: 128), path: path, expected: expected)
         let numbers = text.split(separator: " ").map { UInt64($0) }
         guard numbers.count == 2, let index = numbers[0], let term = numbers[1] else {
-            throw StoreError(doing: "read \(path)", message: "does not contain \(what)")
+            throw StoreError(doing: "read \(path)", message: "does not contain \(expected)")
         }
         return InstalledPosition(index: index, term: term)
     }

@@ -6,7 +6,7 @@ extension MemoryStore {
     public func read<Result>(
         until interruption: ReadInterruption? = nil, _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
-        if let answered = writerLock.announceRead() { try commitForRead(through: answered) }
+        if let acknowledged = writerLock.announceRead() { try commitForRead(through: acknowledged) }
         return try read(with: try pool.borrow(), until: interruption, body)
     }
 

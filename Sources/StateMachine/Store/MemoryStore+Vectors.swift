@@ -5,7 +5,7 @@
 extension MemoryStore {
     /// Chooses the models whose vectors are loaded into memory at startup.
     /// - Parameter stored: the tags of the models for which the store has vectors.
-    public typealias ModelChooser = (_ standing: ModelState, _ stored: [String]) -> [VectorModel]
+    public typealias ModelChooser = (_ state: ModelState, _ stored: [String]) -> [VectorModel]
 
     /// Returns the path of the model's index file, or nil if this store does not persist vector indexes.
     static func vectorPath(_ generation: Generation, model: VectorModel) throws(StoreError) -> String? {

@@ -94,12 +94,12 @@ public final class MemoryStore: @unchecked Sendable {
         if let chooseModels { models = chooseModels(writer.context.models, try writer.database.storedModels()) }
         let contents = try recallContents(writer, models: models)
         let needsIndexingJob = (chooseModels != nil || !models.isEmpty) && !files.isSingleThreaded
-        let keeper =
+        let indexingJob =
             needsIndexingJob ? VectorIndexingJob(options: options.vectorIndexing, growth: directory.growth) : nil
-        try keeper?.start()
+        try indexingJob?.start()
         return MemoryStore(
             directory: directory, options: options, writer: writer, installed: installed, contents: contents,
-            indexingJob: keeper)
+            indexingJob: indexingJob)
     }
 
     private static func create(in directory: StoreDirectory, options: StoreOptions) throws(StoreError) -> UInt64 {
@@ -168,6 +168,7 @@ public final class MemoryStore: @unchecked Sendable {
 
     /// The state digests after each of the most recent entries, in ascending index order. Thread-safe.
     public func recentDigests() -> [RecentDigests.Entry] { recent.withLock { $0.entries } }
+    /// Returns the state digest recorded at a log index, or nil if none is retained.
     public func recentDigest(at index: UInt64) -> [UInt8]? { recent.withLock { $0.digest(at: index) } }
 
     /// The log position of the last installed snapshot, or zeros if none was installed. Thread-safe.
@@ -210,8 +211,8 @@ public final class MemoryStore: @unchecked Sendable {
             for entry in digests { recent.add(entry) }
             if digests.isEmpty, applied.index > 0 { recent.add(.init(index: applied.index, digest: applied.digest)) }
         }
-        let standing = context.models
-        models.withLock { $0 = standing }
+        let modelState = context.models
+        models.withLock { $0 = modelState }
         appliedState.withLock { $0 = applied }
         level.withLock { $0 = featureLevel }
         let isMigrating = context.isMigrating

@@ -16,7 +16,10 @@ public struct PosixStoreFiles: StoreFiles {
     public var isSingleThreaded: Bool { false }
 
     static func failure(_ doing: String, _ code: Int32 = errno) -> StoreError {
-        StoreError(doing: doing, message: String(cString: strerror(code)) + (code == EFBIG ? sizeLimitText : ""))
+        let message = String(cString: strerror(code)) + (code == EFBIG ? sizeLimitText : "")
+        var error = StoreError(doing: doing, message: message)
+        error.errorNumber = code
+        return error
     }
 
     /// A suffix for error messages that states the process's file size limit. It is empty if there is no limit.

@@ -3,6 +3,7 @@
 ///
 /// The digests are held in an in-memory ring buffer, which is empty after a restart.
 public struct RecentDigests: Sendable {
+    /// The state digest at one log index.
     public struct Entry: Hashable, Sendable {
         public var index: UInt64
         public var digest: [UInt8]

@@ -104,13 +104,13 @@ final class PinnedState: @unchecked Sendable {
     private func copyPages(from source: Database, marginBytes: () -> UInt64) throws(StoreError) {
         defer { isReleased.store(true, ordering: .relaxed) }
         let pageBytes = try source.integer("PRAGMA page_size")
-        func requireRoom(pages: Int64) throws(StoreError) {
+        func requireDiskSpace(pages: Int64) throws(StoreError) {
             try files.requireFreeSpace(
                 UInt64(pages * pageBytes), marginBytes: marginBytes(), in: StoreDirectory.parent(of: path),
                 doing: "copy a snapshot")
         }
         try files.remove(path)
-        try requireRoom(pages: try source.integer("PRAGMA page_count"))
+        try requireDiskSpace(pages: try source.integer("PRAGMA page_count"))
         let target = try Database(path: path, files: files, mode: .readWrite, cacheBytes: 1 << 20)
         try target.execute("PRAGMA journal_mode = OFF")
         try target.execute("PRAGMA synchronous = OFF")
@@ -122,7 +122,7 @@ final class PinnedState: @unchecked Sendable {
             while step == SQLITE_OK {
                 step = sqlite3_backup_step(backup, 256)
                 // Recheck the free space, because apply and other programs keep writing during the copy.
-                if step == SQLITE_OK { try requireRoom(pages: Int64(sqlite3_backup_remaining(backup))) }
+                if step == SQLITE_OK { try requireDiskSpace(pages: Int64(sqlite3_backup_remaining(backup))) }
             }
         } catch {
             sqlite3_backup_finish(backup)

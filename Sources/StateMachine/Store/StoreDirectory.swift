@@ -55,11 +55,11 @@ struct StoreDirectory: Sendable {
     /// Returns the number of the active generation, or nil if there is no `CURRENT` file.
     func current() throws(StoreError) -> UInt64? {
         guard try files.exists(currentPath) else { return nil }
-        let what = "a generation number"
+        let expected = "a generation number"
         let text = try ChecksummedLine.decode(
-            try files.read(currentPath, bytesMax: 64), path: currentPath, expected: what)
+            try files.read(currentPath, bytesMax: 64), path: currentPath, expected: expected)
         guard let number = UInt64(text) else {
-            throw StoreError(doing: "read \(currentPath)", message: "does not contain \(what)")
+            throw StoreError(doing: "read \(currentPath)", message: "does not contain \(expected)")
         }
         guard try files.exists(databasePath(number)) else {
             throw StoreError(

@@ -12,6 +12,8 @@ public struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Whether a write failed because the disk is full. A failed sync never counts as this, because it may have lost
     /// data.
     public var isDiskFull: Bool
+    /// The `errno` of a failed system call, or 0 if the error did not come from one.
+    public var errorNumber: Int32 = 0
 
     public init(doing: String, message: String, sqliteCode: Int32 = 0, isDiskFull: Bool = false) {
         self.doing = doing
@@ -39,6 +41,9 @@ public struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// Returns this error with the enclosing operation prefixed to `doing`.
     func within(_ outer: String) -> StoreError {
-        StoreError(doing: "\(outer): \(doing)", message: message, sqliteCode: sqliteCode, isDiskFull: isDiskFull)
+        var error = StoreError(
+            doing: "\(outer): \(doing)", message: message, sqliteCode: sqliteCode, isDiskFull: isDiskFull)
+        error.errorNumber = errorNumber
+        return error
     }
 }

@@ -11,6 +11,7 @@ public struct SlotBitmap: Sendable, Equatable {
 
     public init(words: [UInt64]) { self.words = words }
 
+    /// Sets the bit for `slot`.
     public mutating func insert(_ slot: Int) {
         guard slot >= 0, slot < 1 << 30 else { return }
         let word = slot >> 6
@@ -18,11 +19,13 @@ public struct SlotBitmap: Sendable, Equatable {
         words[word] |= 1 << UInt64(slot & 63)
     }
 
+    /// Clears the bit for `slot`.
     public mutating func remove(_ slot: Int) {
         guard slot >= 0, slot >> 6 < words.count else { return }
         words[slot >> 6] &= ~(1 << UInt64(slot & 63))
     }
 
+    /// Whether the bit for `slot` is set.
     public func contains(_ slot: Int) -> Bool {
         guard slot >= 0, slot >> 6 < words.count else { return false }
         return words[slot >> 6] >> UInt64(slot & 63) & 1 == 1

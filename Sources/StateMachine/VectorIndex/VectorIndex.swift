@@ -161,6 +161,7 @@ public final class VectorIndex: Sendable {
         return count.load(ordering: .acquiring) - linked
     }
 
+    /// Returns the slot that holds the vector for `key`, or nil if the key is not indexed.
     public func slot(of key: Int64) -> Int? {
         registry.withLock { $0.slots[key].map { Int($0) } }
     }

@@ -1,13 +1,9 @@
-// Captures a consistent state of an index and writes it to a file.
-//
-// Only the tombstones (one byte per slot) are copied. Everything else is stable: slot data is immutable, and links do
-// not change because a capture pauses `linkNext`. The file is renamed to its final name only after it has been synced.
-
 import CChecksum
 import CVectorKernels
 import Glibc
 import Synchronization
 
+/// Captures a consistent state of an index, so that it can be saved to a file.
 extension VectorIndex {
     /// Quickly captures the current state, which `write` can save later on any thread. Linking is paused until the
     /// capture is released.
@@ -31,6 +27,9 @@ extension VectorIndex {
 }
 
 /// A consistent state of a `VectorIndex` that can be written to a file. Linking is paused while it exists.
+///
+/// Only the tombstones (one byte per slot) are copied. Everything else is stable: slot data is immutable, and links do
+/// not change because a capture pauses `linkNext`. The file is renamed to its final name only after it has been synced.
 public final class VectorIndexCapture: Sendable {
     let index: VectorIndex
     let count: Int

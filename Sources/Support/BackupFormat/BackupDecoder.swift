@@ -64,10 +64,10 @@ public struct BackupDecoder {
     ///   - part: The bytes that were consumed last.
     ///   - offset: The offset of `expected` in the backup.
     private func compare(
-        _ part: ArraySlice<UInt8>, _ expected: [UInt8], at offset: Int, _ what: String
+        _ part: ArraySlice<UInt8>, _ expected: [UInt8], at offset: Int, _ partName: String
     ) throws(BackupError) {
         guard part.isEmpty || expected[..<(consumedBytes - offset)].suffix(part.count) == part else {
-            throw .damaged("\(what) has been altered")
+            throw .damaged("\(partName) has been altered")
         }
     }
 

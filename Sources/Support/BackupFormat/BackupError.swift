@@ -9,7 +9,7 @@ public enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .foreign(let what): "is not a Mneme backup: \(what)"
+        case .foreign(let detail): "is not a Mneme backup: \(detail)"
         case .truncated(0, _): "is empty"
         case .truncated(let bytes, let wholeBytes?): "is truncated: it has \(bytes) of \(wholeBytes) bytes"
         case .truncated(let bytes, nil): "is truncated: it ends after \(bytes) bytes, before the end of its manifest"

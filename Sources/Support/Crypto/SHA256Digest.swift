@@ -25,6 +25,7 @@ public final class SHA256Digest {
         Self.require(EVP_DigestUpdate(context, bytes.baseAddress, bytes.count) == 1)
     }
 
+    /// Feeds `bytes` into the running hash.
     public func add(_ bytes: [UInt8]) { bytes.withUnsafeBytes { add($0) } }
 
     /// Returns the digest. Call `reset` before using the instance again.
@@ -35,6 +36,7 @@ public final class SHA256Digest {
         output { EVP_Digest(bytes.baseAddress, bytes.count, $0, nil, algorithm, nil) == 1 }
     }
 
+    /// Returns the 32-byte SHA-256 hash of `bytes`.
     public static func of(_ bytes: [UInt8]) -> [UInt8] { bytes.withUnsafeBytes { of($0) } }
 
     /// The digest as 64 lower-case hexadecimal digits.

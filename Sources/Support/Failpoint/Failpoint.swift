@@ -51,6 +51,7 @@ extension Failpoint {
 }
 #else
 extension Failpoint {
+    /// Does nothing, because failpoints are compiled out of this build.
     @inlinable @inline(__always)
     public static func reach(_ point: Failpoint, when condition: @autoclosure () -> Bool = true) {}
 }

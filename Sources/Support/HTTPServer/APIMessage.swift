@@ -2,6 +2,7 @@ import TextFormats
 
 /// Header fields in the order they arrived; names are compared without regard to ASCII case.
 public struct APIHeaders: Hashable, Sendable {
+    /// One HTTP header field.
     public struct Field: Hashable, Sendable {
         public var name: String
         public var value: String
@@ -76,6 +77,7 @@ public struct APIResponse: Sendable {
         self.body = body
     }
 
+    /// Returns a response whose body is already encoded as JSON.
     public static func json(_ status: Int, _ body: [UInt8]) -> APIResponse {
         var response = APIResponse(status: status, body: body)
         // Nearly every response gets a few more header fields.
@@ -83,6 +85,7 @@ public struct APIResponse: Sendable {
         response.headers.fields.append(.init(name: "content-type", value: "application/json"))
         return response
     }
+    /// Returns a response with a UTF-8 plain-text body.
     public static func text(_ status: Int, _ text: String) -> APIResponse {
         APIResponse(
             status: status, headers: APIHeaders([.init(name: "content-type", value: "text/plain; charset=utf-8")]),

@@ -11,6 +11,7 @@ import TLS
 /// its connections run on one event loop, so they share state without locks. It knows nothing about routes, JSON or
 /// memories.
 public final class HTTPServer: Sendable {
+    /// Produces the response to one request.
     public typealias Handler = @Sendable (APIRequest) async -> APIResponse
 
     private let host: String

@@ -18,9 +18,13 @@ public struct JSONWriter: Sendable {
     /// chunks.
     public mutating func takeBytes() -> [UInt8] { exchange(&bytes, with: []) }
 
+    /// Opens an object, which `endObject()` must close.
     public mutating func beginObject() { open(UInt8(ascii: "{")) }
+    /// Closes the innermost open object.
     public mutating func endObject() { close(UInt8(ascii: "}")) }
+    /// Opens an array, which `endArray()` must close.
     public mutating func beginArray() { open(UInt8(ascii: "[")) }
+    /// Closes the innermost open array.
     public mutating func endArray() { close(UInt8(ascii: "]")) }
 
     private mutating func open(_ bracket: UInt8) {
@@ -54,8 +58,11 @@ public struct JSONWriter: Sendable {
         needsComma = false
     }
 
+    /// Writes the literal `null`.
     public mutating func null() { raw("null") }
+    /// Writes the literal `true` or `false`.
     public mutating func bool(_ value: Bool) { raw(value ? "true" : "false") }
+    /// Writes an integer in decimal.
     public mutating func integer(_ value: some FixedWidthInteger) { raw(String(value)) }
 
     /// Writes a double in its shortest round-trip form. Infinities and NaN become `null`, because JSON cannot express
@@ -64,6 +71,7 @@ public struct JSONWriter: Sendable {
         comma()
         JSONWriter.append(value, to: &bytes)
     }
+    /// Writes a quoted string, escaping it as necessary.
     public mutating func string(_ value: String) {
         comma()
         quoted(value)
@@ -83,6 +91,7 @@ public struct JSONWriter: Sendable {
         bytes.append(contentsOf: json)
     }
 
+    /// Writes any JSON value, including its nested values.
     public mutating func value(_ value: JSONValue) {
         switch value {
         case .null: null()
@@ -98,6 +107,7 @@ public struct JSONWriter: Sendable {
         case .object(let object): self.object(object)
         }
     }
+    /// Writes a complete object with all its members.
     public mutating func object(_ object: JSONObject) {
         beginObject()
         for member in object.members {

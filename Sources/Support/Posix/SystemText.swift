@@ -18,8 +18,10 @@ public enum SystemText {
         return CommandLine.arguments.first ?? "mneme"
     }
 
+    /// Whether the file descriptor refers to a terminal.
     public static func isTerminal(_ descriptor: CInt) -> Bool { isatty(descriptor) == 1 }
 
+    /// Returns this machine's host name, or "localhost" if it cannot be read.
     public static func hostName() -> String {
         var buffer = [CChar](repeating: 0, count: 256)
         guard gethostname(&buffer, buffer.count - 1) == 0 else { return "localhost" }

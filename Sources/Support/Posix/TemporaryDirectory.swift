@@ -17,6 +17,7 @@ public struct TemporaryDirectory: Sendable {
         path = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
+    /// Deletes the directory and everything in it.
     public func remove() throws(ToolError) {
         do {
             try FileManager.default.removeItem(atPath: path)

@@ -37,8 +37,8 @@ public final class CertificateAuthority {
 
     /// Loads an existing CA from PEM files, and checks that the key matches the certificate.
     public init(certificateFile: String, keyFile: String) throws(TLSError) {
-        certificate = try PEMFile.certificates(certificateFile, what: "TLS CA cert")[0]
-        key = try PEMFile.privateKey(keyFile, what: "the CA key")
+        certificate = try PEMFile.certificates(certificateFile, role: "TLS CA cert")[0]
+        key = try PEMFile.privateKey(keyFile, role: "the CA key")
         guard X509_check_private_key(certificate.pointer, key) == 1 else {
             throw .unusable("key \(keyFile) does not match CA certificate \(certificateFile): \(OpenSSLErrors.take())")
         }
@@ -55,7 +55,7 @@ public final class CertificateAuthority {
     public func bundle(keeping file: String) throws(TLSError) -> [UInt8] {
         var bytes = try own().certificate
         guard access(file, F_OK) == 0 else { return bytes }
-        let listed = try PEMFile.certificates(file, what: "TLS CA cert")
+        let listed = try PEMFile.certificates(file, role: "TLS CA cert")
         defer { withExtendedLifetime(listed) { ERR_clear_error() } }
         for other in listed where X509_check_private_key(other.pointer, key) != 1 {
             bytes += try Self.text(other, key).certificate
@@ -88,7 +88,7 @@ public final class CertificateAuthority {
 
     /// Issues a certificate for a new key, with the same names and key usages as the certificate in `file`.
     public func renew(_ file: String, valid: Validity) throws(TLSError) -> Issued {
-        let old = try PEMFile.certificates(file, what: "TLS cert")[0]
+        let old = try PEMFile.certificates(file, role: "TLS cert")[0]
         defer { withExtendedLifetime(old) { ERR_clear_error() } }
         // Without this check, anyone who can write that file could get any name signed.
         guard X509_verify(old.pointer, key) == 1, let name = CertificateInfo(old.pointer).commonName else {

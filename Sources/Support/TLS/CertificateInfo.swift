@@ -17,7 +17,7 @@ public struct CertificateInfo: Hashable, Sendable {
 
     /// Reads the first certificate of a PEM file.
     public init(file: String) throws(TLSError) {
-        let chain = try PEMFile.certificates(file, what: "TLS cert")
+        let chain = try PEMFile.certificates(file, role: "TLS cert")
         defer { withExtendedLifetime(chain) {} }
         self.init(chain[0].pointer)
     }

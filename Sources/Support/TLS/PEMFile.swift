@@ -18,45 +18,45 @@ enum PEMFile {
     }
 
     /// Returns all certificates in the file, in order. Throws if there are none.
-    static func certificates(_ path: String, what: String) throws(TLSError) -> [Certificate] {
+    static func certificates(_ path: String, role: String) throws(TLSError) -> [Certificate] {
         var certificates: [Certificate] = []
-        let problem = try withText(path, what) { text in
+        let problem = try withText(path, role) { text in
             while let found = PEM_read_bio_X509(text, nil, mneme_tls_no_passphrase, nil) {
                 certificates.append(Certificate(found))
             }
             // After the last certificate, OpenSSL reports "no start line". That is the normal end of the file.
             return ERR_GET_REASON(UInt(ERR_peek_last_error())) == PEM_R_NO_START_LINE ? nil : OpenSSLErrors.take()
         }
-        if let problem { throw .unusable("\(what) \(path) is damaged: \(problem)") }
-        guard !certificates.isEmpty else { throw .unusable("\(what) \(path) contains no PEM certificate") }
+        if let problem { throw .unusable("\(role) \(path) is damaged: \(problem)") }
+        guard !certificates.isEmpty else { throw .unusable("\(role) \(path) contains no PEM certificate") }
         return certificates
     }
 
     /// Reads a private key in PKCS#8 or the traditional RSA or EC format. The caller must free it.
-    static func privateKey(_ path: String, what: String) throws(TLSError) -> OpaquePointer {
-        let key = try withText(path, what) { PEM_read_bio_PrivateKey($0, nil, mneme_tls_no_passphrase, nil) }
+    static func privateKey(_ path: String, role: String) throws(TLSError) -> OpaquePointer {
+        let key = try withText(path, role) { PEM_read_bio_PrivateKey($0, nil, mneme_tls_no_passphrase, nil) }
         if let key { return key }
         // Both PEM formats for an encrypted key contain this word.
-        guard try !text(path, what).contains("ENCRYPTED") else {
-            throw .unusable("\(what) \(path) is encrypted: store it without a passphrase")
+        guard try !text(path, role).contains("ENCRYPTED") else {
+            throw .unusable("\(role) \(path) is encrypted: store it without a passphrase")
         }
-        throw .unusable("\(what) \(path) contains no PEM private key")
+        throw .unusable("\(role) \(path) contains no PEM private key")
     }
 
-    private static func text(_ path: String, _ what: String) throws(TLSError) -> String {
-        String(decoding: try bytes(path, what), as: UTF8.self)
+    private static func text(_ path: String, _ role: String) throws(TLSError) -> String {
+        String(decoding: try bytes(path, role), as: UTF8.self)
     }
 
-    private static func bytes(_ path: String, _ what: String) throws(TLSError) -> [UInt8] {
+    private static func bytes(_ path: String, _ role: String) throws(TLSError) -> [UInt8] {
         do throws(TextFile.Problem) { return try TextFile.read(path) } catch {
-            throw .unusable("failed to read \(what) from \(path): \(error.reason)")
+            throw .unusable("failed to read \(role) from \(path): \(error.reason)")
         }
     }
 
     private static func withText<Result>(
-        _ path: String, _ what: String, _ body: (OpaquePointer) -> Result
+        _ path: String, _ role: String, _ body: (OpaquePointer) -> Result
     ) throws(TLSError) -> Result {
-        let bytes = try bytes(path, what)
+        let bytes = try bytes(path, role)
         ERR_clear_error()
         defer { ERR_clear_error() }
         let result: Result? = bytes.withUnsafeBytes { bytes in

@@ -93,7 +93,7 @@ public final class TLSContext: Sendable {
     /// Advertises the accepted CAs to clients. Go and Java choose their certificate by these names, and otherwise
     /// present their first one, whatever its purpose.
     private func advertiseCAs(_ authorityFile: String) throws(TLSError) {
-        let authorities = try PEMFile.certificates(authorityFile, what: "TLS CA cert")
+        let authorities = try PEMFile.certificates(authorityFile, role: "TLS CA cert")
         defer { withExtendedLifetime(authorities) {} }
         // The names of a whole CA bundle would bloat every handshake, and some would lead clients to the wrong
         // certificate.
@@ -104,7 +104,7 @@ public final class TLSContext: Sendable {
     }
 
     func use(certificateFile: String, keyFile: String) throws(TLSError) {
-        let chain = try PEMFile.certificates(certificateFile, what: "TLS cert")
+        let chain = try PEMFile.certificates(certificateFile, role: "TLS cert")
         for (index, certificate) in chain.enumerated() {
             // OpenSSL retains the leaf certificate itself, but takes ownership of the chain certificates.
             let isTaken =
@@ -115,7 +115,7 @@ public final class TLSContext: Sendable {
                 throw .unusable("TLS cert \(certificateFile) cannot be used: \(OpenSSLErrors.take())")
             }
         }
-        let key = try PEMFile.privateKey(keyFile, what: "TLS key")
+        let key = try PEMFile.privateKey(keyFile, role: "TLS key")
         defer { EVP_PKEY_free(key) }
         guard SSL_CTX_use_PrivateKey(pointer, key) == 1, SSL_CTX_check_private_key(pointer) == 1 else {
             let reason = OpenSSLErrors.take()
@@ -124,7 +124,7 @@ public final class TLSContext: Sendable {
     }
 
     func trust(_ authorityFile: String) throws(TLSError) {
-        for certificate in try PEMFile.certificates(authorityFile, what: "TLS CA cert") {
+        for certificate in try PEMFile.certificates(authorityFile, role: "TLS CA cert") {
             guard X509_STORE_add_cert(SSL_CTX_get_cert_store(pointer), certificate.pointer) == 1 else {
                 throw .unusable("TLS CA cert \(authorityFile) cannot be used: \(OpenSSLErrors.take())")
             }

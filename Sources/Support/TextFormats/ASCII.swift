@@ -1,8 +1,10 @@
 /// Byte tests that need no Unicode tables.
 public enum ASCII {
+    /// Converts an ASCII capital letter to lower case, and returns any other byte unchanged.
     @inlinable public static func lowercased(_ byte: UInt8) -> UInt8 {
         byte >= UInt8(ascii: "A") && byte <= UInt8(ascii: "Z") ? byte | 0x20 : byte
     }
+    /// Compares two strings byte by byte, ignoring the case of ASCII letters only.
     @inlinable public static func equalIgnoringCase(_ left: String, _ right: String) -> Bool {
         left.utf8.count == right.utf8.count && left.utf8.elementsEqual(right.utf8) { lowercased($0) == lowercased($1) }
     }

@@ -35,6 +35,7 @@ public enum ComposedText {
         return text.precomposedStringWithCompatibilityMapping.precomposedStringWithCanonicalMapping
     }
 
+    /// Whether `text` contains only ASCII characters.
     public static func isASCII(_ text: String) -> Bool { text.utf8.allSatisfy { $0 < 0x80 } }
 
     private static func isKnown(_ text: String) -> Bool {

@@ -1,5 +1,3 @@
-// The personal node, which starts and stops on demand, tested with real processes.
-
 import Client
 import ClusterTools
 import Foundation
@@ -49,6 +47,7 @@ struct TestUser {
     }
 }
 
+/// The personal node, which starts and stops on demand, tested with real processes.
 @Suite(.serialized) struct PersonalNodeTests {
     private let note: JSONValue = ["content": "c", "title": "t"]
 

@@ -1,6 +1,3 @@
-// Compares the log with a plain list under random appends, overwrites, compactions, resets and power cuts at every I/O
-// step.
-
 import Simulator
 import Testing
 
@@ -188,6 +185,8 @@ struct ModelRun {
     }
 }
 
+/// Compares the log with a plain list under random appends, overwrites, compactions, resets and power cuts at every I/O
+/// step.
 @Suite("Log model")
 struct LogModelTests {
     @Test(

@@ -1,5 +1,3 @@
-// Tests `PosixDisk`, and compares the in-memory `MemoryDisk` with it.
-
 import Foundation
 import Simulator
 import Testing
@@ -14,6 +12,7 @@ struct TemporaryDirectory: ~Copyable {
     }
 }
 
+/// Tests `PosixDisk`, and compares the in-memory `MemoryDisk` with it.
 @Suite("Disks")
 struct PosixDiskTests {
     @Test("a log on a real directory survives reopening")

@@ -1,5 +1,3 @@
-// Fixtures for the applier tests: a state machine that only records calls, and an applier on virtual time.
-
 @testable import Raft
 @testable import Simulator
 

@@ -1,10 +1,9 @@
-// Tests the applier alone, on virtual time: ordering, batching, how long it lingers for more entries, and failures.
-
 import Testing
 
 @testable import Raft
 @testable import Simulator
 
+/// Returns applier work with one entry for each index in `range`.
 private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Work {
     .entries(
         range.map {
@@ -14,6 +13,7 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
         })
 }
 
+/// Tests the applier alone, on virtual time: ordering, batching, how long it lingers for more entries, and failures.
 @Suite struct ApplierTests {
     @Test func `queued entries are applied in order, in transactions of a bounded number of entries`() {
         let fixture = ApplierFixture { $0.applyBatchCountMax = 4 }

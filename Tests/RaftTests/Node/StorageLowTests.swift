@@ -1,6 +1,3 @@
-// Tests a disk that fills up under a running log: low space is detected early, the reserve keeps the log writable, and
-// normal operation resumes when space is freed.
-
 import Simulator
 import Synchronization
 import Testing
@@ -106,6 +103,8 @@ private final class Harness {
     var sequenceGiven: UInt64 { UInt64(sequence) }
 }
 
+/// Tests a disk that fills up under a running log: low space is detected early, the reserve keeps the log writable, and
+/// normal operation resumes when space is freed.
 @Suite struct StorageLowTests {
     private static let segment = Harness.segmentBytes
     private func options(reserve: Int = 1, low: Int = 3 * segment, resume: Int = 5 * segment) -> LogOptions {
@@ -235,7 +234,8 @@ private final class Harness {
             harness.append(200)
             let problem = try #require(harness.gauges.problems.current.first).text
             #expect(
-                problem.contains("no room for log file memory/") && problem.contains("8192 bytes are needed, 0 bytes"))
+                problem.contains("not enough disk space for log file memory/")
+                    && problem.contains("8192 bytes are needed, 0 bytes"))
             #expect(harness.lastPersisted() == harness.wal.lastIndex.rawValue && harness.wal.lastIndex < LogIndex(200))
             let count = harness.wal.segmentCount
             disk.setCapacity(bytes: nil)

@@ -59,7 +59,10 @@ struct SwarmRun {
     }
 
     static func isInjected(_ reason: String) -> Bool {
-        ["injected error", "no space left", "no room for log file", "the power went off", "the power is off"].contains {
+        [
+            "injected error", "no space left", "not enough disk space for log file", "the power went off",
+            "the power is off",
+        ].contains {
             reason.contains($0)
         }
     }

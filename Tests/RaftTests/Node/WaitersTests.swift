@@ -1,5 +1,3 @@
-// Tests the table of waiting proposals and reads: which result each waiter gets, and when.
-
 import Synchronization
 import Testing
 
@@ -15,6 +13,7 @@ final class ResultRecorder<Value: Sendable>: Sendable {
     var names: [String] { all.map(\.name) }
 }
 
+/// Tests the table of waiting proposals and reads: which result each waiter gets, and when.
 @Suite struct WaitersTests {
     private static let node = NodeID(1)
     private let proposals = ResultRecorder<ProposalResult>()
@@ -104,7 +103,7 @@ final class ResultRecorder<Value: Sendable>: Sendable {
         #expect(waiters.readReady([ids[1]], index: LogIndex(12)))
         #expect(!waiters.readReady([ids[2]], index: LogIndex(10)))
         #expect(reads.names == ["now"])
-        #expect(waiters.urgency.hasParkedRead)
+        #expect(waiters.urgency.hasWaitingRead)
         apply([entry(11, 1)], to: waiters)
         #expect(reads.names == ["now"])
         apply([entry(12, 1)], to: waiters)
@@ -112,7 +111,7 @@ final class ResultRecorder<Value: Sendable>: Sendable {
         apply([entry(13, 1), entry(14, 1)], to: waiters)
         #expect(reads.names == ["now", "early", "late"])
         #expect(reads.all.last?.value == .ready(applied: LogIndex(14)))
-        #expect(!waiters.urgency.hasParkedRead)
+        #expect(!waiters.urgency.hasWaitingRead)
     }
 
     @Test func `a waiter times out once, and its entry completes nothing afterwards`() throws {
@@ -127,7 +126,7 @@ final class ResultRecorder<Value: Sendable>: Sendable {
         #expect(proposals.all.map(\.value) == [.unknown])
         #expect(reads.all.map(\.value) == [.timedOut])
         #expect(waiters.count == 0)
-        #expect(!waiters.urgency.hasParkedRead)
+        #expect(!waiters.urgency.hasWaitingRead)
     }
 
     @Test func `a waiter beyond the count limit is refused immediately, until another one completes`() throws {

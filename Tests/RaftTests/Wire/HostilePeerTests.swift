@@ -1,5 +1,3 @@
-// Tests the transport against misbehaving peers that do not read, do not send, claim a false identity or send garbage.
-
 import NIOCore
 import NIOPosix
 import Raft
@@ -46,6 +44,7 @@ final class ScriptedPeer: ChannelInboundHandler, Sendable {
     }
 }
 
+/// Tests the transport against misbehaving peers that do not read, do not send, claim a false identity or send garbage.
 @Suite("Hostile peers")
 struct HostilePeerTests {
     private func send(_ bytes: [UInt8], on channel: any Channel) {

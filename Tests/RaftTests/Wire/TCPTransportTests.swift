@@ -1,5 +1,3 @@
-// Tests the transport over loopback: both directions, restarts, refusals, large frames and ports in use.
-
 import Logging
 import NIOCore
 import NIOPosix
@@ -71,6 +69,7 @@ struct WireNode {
     }
 }
 
+/// Tests the transport over loopback: both directions, restarts, refusals, large frames and ports in use.
 @Suite("TCP transport")
 struct TCPTransportTests {
     @Test("two nodes exchange every kind of message both ways, in order")

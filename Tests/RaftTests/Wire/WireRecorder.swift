@@ -1,11 +1,11 @@
-// Records values from callbacks and lets a test wait for them with a deadline.
-
 import Synchronization
 
+/// Thrown when a wait reaches its deadline.
 struct WireDeadlinePassed: Error, CustomStringConvertible {
     var description: String
 }
 
+/// Records values from callbacks and lets a test wait for them with a deadline.
 final class WireRecorder<Element: Sendable>: Sendable {
     private struct Waiter: Sendable {
         var number: Int

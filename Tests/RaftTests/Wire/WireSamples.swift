@@ -1,5 +1,3 @@
-// Seeded sample messages of every kind, for the wire format tests.
-
 import Raft
 
 /// SplitMix64, a small seeded generator that gives the same sequence on every platform.
@@ -27,6 +25,7 @@ struct WireRandom: RandomNumberGenerator {
     }
 }
 
+/// Seeded sample messages of every kind, for the wire format tests.
 enum WireSamples {
     /// The number of message variants that `message` can produce.
     static let kinds = 19

@@ -28,7 +28,7 @@ struct BootstrapTests {
     }
 
     /// Decodes `bytes`, and returns either the record or the reason why it was rejected.
-    private func read(_ bytes: [UInt8]) -> (founding: BootstrapRecord?, reason: String) {
+    private func read(_ bytes: [UInt8]) -> (bootstrap: BootstrapRecord?, reason: String) {
         do throws(BootstrapRecord.Problem) {
             return (try BootstrapRecord.decode(bytes, path: "members", nodeID: 2), "")
         } catch {
@@ -42,9 +42,9 @@ struct BootstrapTests {
         for offset in bytes.indices.dropLast() {
             var damaged = bytes
             damaged[offset] ^= 0x04
-            #expect(read(damaged).founding == nil, "byte \(offset)")
+            #expect(read(damaged).bootstrap == nil, "byte \(offset)")
             #expect(read(damaged).reason.hasPrefix("members is damaged: "))
-            #expect(read(Array(bytes[..<offset])).founding == nil, "cut at \(offset)")
+            #expect(read(Array(bytes[..<offset])).bootstrap == nil, "cut at \(offset)")
         }
     }
 
@@ -52,7 +52,7 @@ struct BootstrapTests {
         let old = try BootstrapRecord.decode(Array("1 2 3\n".utf8), path: "members", nodeID: 2)
         #expect(old.members == [.init(id: 1, address: nil), .init(id: 2, address: nil), .init(id: 3, address: nil)])
         #expect(old.nodeID == 2)
-        #expect(read(Array("1 x\n".utf8)).founding == nil)
+        #expect(read(Array("1 x\n".utf8)).bootstrap == nil)
     }
 
     // MARK: Flags
@@ -95,10 +95,10 @@ struct BootstrapTests {
         var named = flags()
         named.advertise = "[::1]:9"
         #expect(try named.joinAddress() == "[::1]:9")
-        let founding = try named.joined(
+        let bootstrap = try named.joined(
             nodeID: 4, clusterName: "c", address: "[::1]:9", seeds: [(1, "h:1"), (4, "[::1]:9"), (2, "")])
-        #expect(founding.members == [.init(id: 1, address: PeerAddress(host: "h", port: 1))])
-        let configuration = try ServeConfiguration(flags: named, bootstrap: founding)
+        #expect(bootstrap.members == [.init(id: 1, address: PeerAddress(host: "h", port: 1))])
+        let configuration = try ServeConfiguration(flags: named, bootstrap: bootstrap)
         #expect(configuration.nodeID == 4)
         #expect(configuration.listen == PeerAddress(host: "::1", port: 9))
         #expect(configuration.bootstrap.configuration.isNone)
@@ -149,9 +149,9 @@ struct BootstrapTests {
         let before = try FileManager.default.contentsOfDirectory(atPath: "\(root)/log").sorted()
         var wrong = flags(["1=h:1", "2=h:2", "3=h:3"])
         wrong.dataDirectory = root
-        let founding = try ServeConfiguration.readBootstrap(of: wrong)
+        let bootstrap = try ServeConfiguration.readBootstrap(of: wrong)
         let server = NodeServer(
-            configuration: try ServeConfiguration(flags: wrong, bootstrap: founding), logger: Logger(label: "test"))
+            configuration: try ServeConfiguration(flags: wrong, bootstrap: bootstrap), logger: Logger(label: "test"))
         await #expect(throws: DataDirectory.Problem.self) { try await server.run() }
         #expect(try FileManager.default.contentsOfDirectory(atPath: "\(root)/log").sorted() == before)
     }
@@ -188,12 +188,12 @@ struct BootstrapTests {
                 let first = BootstrapRecord.Member(id: 1, address: PeerAddress(host: "h", port: 1))
                 let own = PeerAddress(host: "h", port: 2)
                 let members = isJoining ? [first] : [first, BootstrapRecord.Member(id: 2, address: own)]
-                let founding = BootstrapRecord(
+                let bootstrap = BootstrapRecord(
                     isJoining: isJoining, nodeID: 2, clusterName: "c", address: own, members: members)
                 var flags = flags()
                 flags.dataDirectory = root
                 do {
-                    let first = try ServeConfiguration(flags: flags, bootstrap: founding)
+                    let first = try ServeConfiguration(flags: flags, bootstrap: bootstrap)
                     // The directory is closed at the end of this block, so that the next start can lock it.
                     var directory = try DataDirectory.open(first)
                     _ = try directory.reconcile(first, replicated: nil)

@@ -1,5 +1,3 @@
-// Changes the embedding model of a running cluster.
-
 import Client
 import ClusterTools
 import Dispatch
@@ -28,6 +26,7 @@ private final class SynonymEmbedder: TextEmbedding {
     }
 }
 
+/// Changes the embedding model of a running cluster.
 @Suite struct ClusterModelTests {
     private static func status(
         _ endpoints: [Client.Endpoint], _ what: String, until isReached: @escaping @Sendable (JSONValue) -> Bool

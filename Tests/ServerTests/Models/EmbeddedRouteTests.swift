@@ -1,5 +1,3 @@
-// The routes on a node with an embedder, how a node finds its model, and which requests wait for embedding.
-
 import Dispatch
 import Foundation
 import JSON
@@ -28,6 +26,7 @@ private struct AxisEmbedder: TextEmbedding {
     }
 }
 
+/// The routes on a node with an embedder, how a node finds its model, and which requests wait for embedding.
 @Suite struct EmbeddedRouteTests {
     private static func run(_ body: (MemoryAPI) async throws -> Void) async throws {
         let embedding = EmbeddingService(AxisEmbedder())

@@ -1,5 +1,3 @@
-// The effects of a reranker on recall, and the behaviour that it must not change.
-
 import Dispatch
 import Foundation
 import JSON
@@ -40,6 +38,7 @@ private final class NumberReranker: TextReranking {
     }
 }
 
+/// The effects of a reranker on recall, and the behaviour that it must not change.
 @Suite struct RerankingTests {
     /// A longer title has a lower keyword rank and a higher number.
     private static let titles = (1...6).map { "sea \($0)" + String(repeating: " x", count: $0 - 1) }

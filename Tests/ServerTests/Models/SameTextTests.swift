@@ -1,5 +1,3 @@
-// A text is a duplicate of itself, even if its stored vector was computed with different kernels.
-
 import Testing
 
 @testable import Operations
@@ -12,6 +10,7 @@ private struct ConstantEmbedder: TextEmbedding {
     func embed(_ text: String) -> [Float] { [1] + repeatElement(0, count: 15) }
 }
 
+/// A text is a duplicate of itself, even if its stored vector was computed with different kernels.
 @Suite struct SameTextTests {
     @Test func `identical text has a cosine of 1 even if its stored vector differs slightly`() async throws {
         let (model, embedding) = (ConstantEmbedder().model, EmbeddingService(ConstantEmbedder()))

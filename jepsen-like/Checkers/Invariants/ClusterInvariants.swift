@@ -1,5 +1,3 @@
-// The cross-node invariants (15 to 18, and 1 and 2 across restarts), for tests and the simulator.
-
 import RaftCore
 
 /// A violated cluster invariant, with a description of the violation.
@@ -14,6 +12,8 @@ public struct ClusterViolation: Hashable, Sendable, CustomStringConvertible {
 /// Call `check` after every event with a view of every node, including the disks of crashed nodes. The checker
 /// remembers all leaders, votes, entries, commits and digests that it has seen. It only reads the views and never
 /// affects the nodes. The work per call is proportional to the amount of new state.
+///
+/// The cross-node invariants (15 to 18, and 1 and 2 across restarts), for tests and the simulator.
 public struct ClusterInvariants: Sendable {
     private struct NodeTerm: Hashable { var node: NodeID; var term: Term }
     private struct Fingerprint: Hashable { var entry: Entry; var previous: LogPosition }

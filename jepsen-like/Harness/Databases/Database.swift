@@ -1,7 +1,3 @@
-// The interface through which the harness runs and checks a database.
-//
-// An implementation must never report an outcome as more certain than the database did.
-
 import Client
 import JSON
 
@@ -55,6 +51,8 @@ public struct ReplicaStatus: Hashable, Sendable {
 }
 
 /// A cluster under test, whose nodes are addressed by their index in `nodes`.
+///
+/// An implementation must never report an outcome as more certain than the database did.
 public protocol Database: Sendable {
     var name: String { get }
     /// The initial members, followed by the nodes that may join later.

@@ -1,16 +1,3 @@
-// A nemesis that checks that every majority holds all acknowledged writes, even a majority in which the only node with
-// those writes had a disk fault.
-//
-// With 2f + 1 nodes:
-//  1. f nodes are cut off and fall behind. The other f + 1, including the leader, keep acknowledging writes, so each of
-//     them is needed for the quorum.
-//  2. One of these, the witness, has a disk fault for a while and then loses power.
-//  3. At the same moment the other up-to-date nodes are cut off, and the f lagging nodes are reconnected.
-//  4. The witness restarts and forms a majority with the lagging nodes. It must have every acknowledged write, or must
-//     not become leader.
-//
-// Only the witness's disk may be faulty.
-
 import Client
 import JSON
 import ShimState
@@ -39,6 +26,19 @@ struct CopyRoles: Hashable, Sendable {
 }
 
 /// Leaves the only reachable copy of the latest writes on a node that has just lost power.
+///
+/// A nemesis that checks that every majority holds all acknowledged writes, even a majority in which the only node with
+/// those writes had a disk fault.
+///
+/// With 2f + 1 nodes:
+/// 1. f nodes are cut off and fall behind. The other f + 1, including the leader, keep acknowledging writes, so each of
+///    them is needed for the quorum.
+/// 2. One of these, the witness, has a disk fault for a while and then loses power.
+/// 3. At the same moment the other up-to-date nodes are cut off, and the f lagging nodes are reconnected.
+/// 4. The witness restarts and forms a majority with the lagging nodes. It must have every acknowledged write, or must
+///    not become leader.
+///
+/// Only the witness's disk may be faulty.
 public struct LastCopiesNemesis: Nemesis {
     /// The fault on the witness's disk.
     public enum DiskFault: String, Sendable, CaseIterable {

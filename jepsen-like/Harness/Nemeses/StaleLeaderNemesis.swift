@@ -1,13 +1,3 @@
-// A nemesis that makes a leader believe that it still leads after the other nodes have replaced it.
-//
-// A leader steps down when it gets no responses from a majority for an election timeout. Here the majority's responses
-// are delayed more and more, so that several seconds of them are still in flight when the links are cut:
-//  1. The delay of the followers' responses grows gradually, without a gap.
-//  2. The leader's messages are dropped. The followers elect a new leader, which accepts writes.
-//  3. The old leader keeps receiving old responses for more than a second. It must not serve stale data in that time.
-//
-// No delayed message may be delivered after the fault is healed.
-
 import JSON
 
 /// The sides of the partition in a `stale-leader` fault.
@@ -36,6 +26,16 @@ struct StaleSides: Hashable, Sendable {
 }
 
 /// Feeds a leader delayed responses while a majority elects a new leader.
+///
+/// A nemesis that makes a leader believe that it still leads after the other nodes have replaced it.
+///
+/// A leader steps down when it gets no responses from a majority for an election timeout. Here the majority's responses
+/// are delayed more and more, so that several seconds of them are still in flight when the links are cut:
+///  1. The delay of the followers' responses grows gradually, without a gap.
+///  2. The leader's messages are dropped. The followers elect a new leader, which accepts writes.
+///  3. The old leader keeps receiving old responses for more than a second. It must not serve stale data in that time.
+///
+/// No delayed message may be delivered after the fault is healed.
 public struct StaleLeaderNemesis: Nemesis {
     public let name = "stale-leader"
     public let summary = "a leader keeps receiving delayed responses while the other nodes elect a new leader"

@@ -1,7 +1,3 @@
-// Sends one outgoing HTTP request over its own connection.
-//
-// The request has a deadline and is never retried. Its header values are not validated.
-
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -11,6 +7,9 @@ public struct PeerCallError: Error, CustomStringConvertible {
     public var description: String
 }
 
+/// Sends one outgoing HTTP request over its own connection.
+///
+/// The request has a deadline and is never retried. Its header values are not validated.
 enum PeerCall {
     /// - Parameters:
     ///   - url: a URL of the form `http://host:port/path`. Other schemes are not supported.

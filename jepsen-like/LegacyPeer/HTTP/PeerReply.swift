@@ -1,5 +1,3 @@
-// The HTTP response type, and the error responses that many routes share.
-
 import JSON
 
 /// An HTTP header field.

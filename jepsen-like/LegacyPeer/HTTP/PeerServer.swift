@@ -1,5 +1,3 @@
-// The node's HTTP server. It buffers each request completely and sends at most one response.
-
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -14,6 +12,7 @@ enum PeerResponse: Sendable {
     case hangUp
 }
 
+/// The node's HTTP server. It buffers each request completely and sends at most one response.
 final class PeerServer: Sendable {
     typealias Handler = @Sendable (PeerRequest) async -> PeerResponse
 

@@ -1,7 +1,3 @@
-// A memory as v0.6.3 stores and sends it.
-//
-// None of its fifteen fields is normalized: timestamps, titles and namespaces keep the exact text that was received.
-
 import JSON
 
 /// The retention tier of a memory, ordered from shortest to longest.
@@ -21,6 +17,8 @@ public enum PeerTier: String, Hashable, Sendable, Comparable {
 }
 
 /// A memory row of a v0.6.3 node.
+///
+/// None of its fifteen fields is normalized: timestamps, titles and namespaces keep the exact text that was received.
 public struct PeerMemory: Hashable, Sendable {
     public var id: String
     public var tier: PeerTier

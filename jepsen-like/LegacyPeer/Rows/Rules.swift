@@ -1,7 +1,3 @@
-// The validation rules that v0.6.3 applies before it stores a value.
-//
-// Values are checked against limits and character sets, but never modified.
-
 import JSON
 
 /// An error for a value that has the right type but fails validation.
@@ -10,6 +6,9 @@ struct RuleError: Error {
     init(_ reason: String) { self.reason = reason }
 }
 
+/// The validation rules that v0.6.3 applies before it stores a value.
+///
+/// Values are checked against limits and character sets, but never modified.
 enum Rules {
     static let sources: Set<String> = [
         "user", "claude", "hook", "api", "cli", "import", "consolidation", "system", "chaos", "notify",

@@ -1,8 +1,3 @@
-// Persists a node's rows so that they survive a kill. The file has one JSON line per change, and the last line for a
-// key wins.
-//
-// The node must crash after a failed write. Otherwise a test would blame it for rows that the disk rejected.
-
 import Foundation
 import JSON
 
@@ -11,6 +6,10 @@ public struct PeerFileError: Error, CustomStringConvertible {
     public var description: String
 }
 
+/// Persists a node's rows so that they survive a kill. The file has one JSON line per change, and the last line for a
+/// key wins.
+///
+/// The node must crash after a failed write. Otherwise a test would blame it for rows that the disk rejected.
 final class PeerFile: Sendable {
     private let handle: FileHandle
 

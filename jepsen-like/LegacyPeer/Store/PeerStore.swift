@@ -1,7 +1,3 @@
-// The tables of one node, and the constraints that every write maintains.
-//
-// The store stamps rows with the wall clock and cascades deletions to dependent rows. Its methods are synchronous.
-
 import JSON
 
 /// A write that v0.6.3's database would reject. A push counts the item as skipped, and a client receives a 500.
@@ -10,6 +6,9 @@ struct StoreError: Error {
     init(_ reason: String) { self.reason = reason }
 }
 
+/// The tables of one node, and the constraints that every write maintains.
+///
+/// The store stamps rows with the wall clock and cascades deletions to dependent rows. Its methods are synchronous.
 struct PeerStore: Sendable {
     private(set) var memories = Table<PeerMemory>()
     var archive = Table<PeerArchived>()

@@ -1,7 +1,3 @@
-// A table of rows by key. It preserves insertion order and tracks the keys that are not yet saved to the file.
-//
-// Keys are compared bytewise, so canonically equivalent Unicode strings stay distinct.
-
 import JSON
 
 /// A key made of one or more strings.
@@ -14,6 +10,9 @@ struct RowKey: Hashable, Sendable {
     var text: String { String(decoding: bytes, as: UTF8.self) }
 }
 
+/// A table of rows by key. It preserves insertion order and tracks the keys that are not yet saved to the file.
+///
+/// Keys are compared bytewise, so canonically equivalent Unicode strings stay distinct.
 struct Table<Row: Sendable>: Sendable {
     private struct Entry: Sendable {
         var order: Int

@@ -185,8 +185,11 @@ public final class Simulation: @unchecked Sendable {
 
     /// Returns whether an error message comes from an injected fault.
     static func isInjected(_ reason: String) -> Bool {
-        ["injected error", "no space left", "no room for log file", "the power went off", "the power is off"]
-            .contains { reason.contains($0) }
+        [
+            "injected error", "no space left", "not enough disk space for log file", "the power went off",
+            "the power is off",
+        ]
+        .contains { reason.contains($0) }
     }
 
     var timestamp: String {

@@ -31,12 +31,12 @@ public enum MembershipText {
     }
 
     /// Describes the result of a membership change, distinguishing a finished change from one in progress.
-    /// - Parameter what: the change, such as "node 4 is added".
-    public static func outcome(_ answer: MembershipAnswer, _ what: String) -> String {
-        let voters = answer.cluster.members.filter { $0.role == "voter" }.map { "\($0.id)" }.joined(separator: " ")
-        guard answer.isFinished else {
-            return "under way: \(what); \(answer.pending). Check the progress with: mneme cluster members"
+    /// - Parameter change: the change, such as "node 4 is added".
+    public static func outcome(_ response: MembershipAnswer, _ change: String) -> String {
+        let voters = response.cluster.members.filter { $0.role == "voter" }.map { "\($0.id)" }.joined(separator: " ")
+        guard response.isFinished else {
+            return "under way: \(change); \(response.pending). Check the progress with: mneme cluster members"
         }
-        return "done: \(what); voters are \(voters)"
+        return "done: \(change); voters are \(voters)"
     }
 }

@@ -25,17 +25,17 @@ public struct MemoryText: Sendable {
 
     /// One line of `list` and `search`.
     public func line(_ memory: MemoryRecord) -> String {
-        let facts = "p=\(memory.priority), ns=\(memory.namespace), \(age(memory.updatedAt))"
-        return "[\(memory.tier)/\(MemoryText.shortID(memory.id))] \(memory.title) (\(facts))".escapedLine
+        let details = "p=\(memory.priority), ns=\(memory.namespace), \(age(memory.updatedAt))"
+        return "[\(memory.tier)/\(MemoryText.shortID(memory.id))] \(memory.title) (\(details))".escapedLine
     }
 
     /// The two lines of a recall hit.
     public func recallLines(_ memory: MemoryRecord) -> String {
         let tier = color(memory.tier, code: MemoryText.tierColors[memory.tier])
-        var facts = "ns=\(color(memory.namespace, code: 96)), \(memory.accessCount)x, \(age(memory.updatedAt))"
+        var details = "ns=\(color(memory.namespace, code: 96)), \(memory.accessCount)x, \(age(memory.updatedAt))"
         if memory.confidence < 1 {
             let percent = Int((memory.confidence * 100).rounded())
-            facts += " conf=\(percent)%"
+            details += " conf=\(percent)%"
         }
         let score = Console.fixed(memory.score ?? 0, decimals: 2)
         let content = memory.snippet ?? String(memory.content.prefix(MemoryText.recallContentCharactersMax))
@@ -44,7 +44,7 @@ public struct MemoryText: Sendable {
         let lines = content.escapedBlock.split(separator: "\n", omittingEmptySubsequences: false)
         let excerpt = usesColor ? content.escapedLine : lines.joined(separator: "\n  ")
         return "[\(tier)/\(color(MemoryText.shortID(memory.id), code: 2))] \(color(memory.title, code: 1)) "
-            + "\(bar(memory.priority)) score=\(score) (\(facts))\n  \(excerpt)"
+            + "\(bar(memory.priority)) score=\(score) (\(details))\n  \(excerpt)"
     }
 
     package static let tierColors = ["short": 91, "mid": 93, "long": 92]

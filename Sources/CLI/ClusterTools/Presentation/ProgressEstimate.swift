@@ -4,6 +4,7 @@ import Client
 ///
 /// It neither reads the clock nor prints; `ProgressLine` does both.
 public struct ProgressEstimate: Sendable {
+    /// The unit in which progress is counted.
     public enum Unit: Sendable { case bytes, rows }
 
     /// The rate is averaged over this window, so that a stall is visible and a slow start does not distort it.

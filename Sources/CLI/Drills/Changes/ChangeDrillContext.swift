@@ -70,7 +70,7 @@ struct ChangeDrillContext: Sendable {
     }
 
     func waitUntil(
-        _ what: String, _ isReached: (ClusterMembers) -> Bool
+        _ condition: String, _ isReached: (ClusterMembers) -> Bool
     ) async throws(ToolError) {
         let deadline = ContinuousClock().now + Self.stepLimit
         while true {
@@ -79,7 +79,7 @@ struct ChangeDrillContext: Sendable {
             if let death = cluster.unexpectedExits().first { throw ToolError(death) }
             guard ContinuousClock().now < deadline else {
                 throw ToolError(
-                    "timed out after \(Self.stepLimit.milliseconds) ms waiting for: \(what); last status:\n"
+                    "timed out after \(Self.stepLimit.milliseconds) ms waiting for: \(condition); last status:\n"
                         + MembershipText.table(members))
             }
             do { try await Task.sleep(for: ClusterPoller.pollInterval) } catch { throw ToolError("interrupted") }

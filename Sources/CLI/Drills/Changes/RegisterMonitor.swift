@@ -138,8 +138,8 @@ final class NodeRotation: Sendable {
     func add(_ index: Int) { indexes.withLock { $0.append(index) } }
     /// Removes a node from the rotation, unless it is the only one left.
     func remove(_ index: Int) {
-        indexes.withLock { places in
-            if places.count > 1 { places.removeAll { $0 == index } }
+        indexes.withLock { remaining in
+            if remaining.count > 1 { remaining.removeAll { $0 == index } }
         }
     }
 }

@@ -40,10 +40,10 @@ struct UpgradeScenario: Sendable {
     }
 
     private func restart(
-        _ index: Int, on executable: String, _ what: String, isLast: Bool = false
+        _ index: Int, on executable: String, _ action: String, isLast: Bool = false
     ) async throws(ToolError) -> ChangeDrillReport.Step {
         let id = context.id(index)
-        return try await context.step("node \(id) \(what)") { () throws(ToolError) in
+        return try await context.step("node \(id) \(action)") { () throws(ToolError) in
             // Stop routing new requests to this node. Requests already in flight fail over to another node.
             context.nodes.remove(index)
             try await context.cluster.stop(index, within: Self.exitLimit)

@@ -1,7 +1,3 @@
-// The expected memories, the queries and the write requests of a freshness drill client.
-//
-// A query must not expect anything that a correct result may omit, or the drill would raise false alarms.
-
 import Client
 import JSON
 
@@ -26,6 +22,8 @@ struct FreshnessMemory: Hashable, Sendable {
 }
 
 /// A recall query and its filters.
+///
+/// A query must not expect anything that a correct result may omit, or the drill would raise false alarms.
 struct FreshnessQuery: Hashable, Sendable {
     enum Ranking: String, Sendable {
         case `default`

@@ -112,9 +112,9 @@ private struct Workload {
             var times: [Double] = []
             for number in 0..<(warmup + iterations) {
                 let start = ContinuousClock.now
-                let answer = try await step.run(number)
+                let response = try await step.run(number)
                 if number >= warmup { times.append((.now - start) / .milliseconds(1)) }
-                guard answer["count"] != 0 else { throw ToolError("bench: \(step.name) found nothing") }
+                guard response["count"] != 0 else { throw ToolError("bench: \(step.name) found nothing") }
             }
             times.sort()
             results.append([

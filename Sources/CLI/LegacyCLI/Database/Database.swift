@@ -273,7 +273,7 @@ extension Database {
     private func followRename() async throws {
         guard let other = try renamedStore() else { return }
         try await personal.sibling(in: other).stop(until: .now + StoreClient.startTimeout)
-        // Another command may have done the same meanwhile.
+        // A concurrent command may already have done this.
         if rename(other.path, directory.path) != 0, !Files.exists(directory.path) {
             throw ToolError("move \(other.path) to \(directory.path)", errno: errno)
         }

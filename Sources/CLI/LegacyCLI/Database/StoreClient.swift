@@ -47,13 +47,13 @@ struct StoreClient: Sendable {
     func get(_ path: String, _ query: [(String, String?)] = []) async throws -> JSONValue {
         var text = QueryString()
         for (name, value) in query { text.add(name, value) }
-        return try await answer(to: ClientRequest(method: "GET", target: path + text.text))
+        return try await jsonResponse(to: ClientRequest(method: "GET", target: path + text.text))
     }
 
     /// Sends a write with an idempotency key, so that it takes effect once even if it is retried.
     @discardableResult
     func send(_ method: String, _ path: String, _ body: JSONValue? = nil) async throws -> JSONValue {
-        try await answer(
+        try await jsonResponse(
             to: ClientRequest(
                 method: method, target: path, body: body?.encoded(), idempotencyKey: IdempotencyKey.random()))
     }
@@ -116,7 +116,7 @@ struct StoreClient: Sendable {
         return try JSONValue.parse(text)
     }
 
-    private func answer(to request: ClientRequest) async throws -> JSONValue {
+    private func jsonResponse(to request: ClientRequest) async throws -> JSONValue {
         let response = try await response(to: request)
         let body: JSONValue?
         do { body = try JSONValue.parse(response.bodyBytes) } catch { body = nil }

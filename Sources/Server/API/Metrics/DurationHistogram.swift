@@ -11,6 +11,7 @@ public struct DurationHistogram: Sendable {
 
     public init() {}
 
+    /// Records one observation in the count, the sum and the first bucket that it fits.
     public mutating func add(_ duration: Duration) {
         let parts = duration.components
         let taken = Double(parts.seconds) + Double(parts.attoseconds) * 1e-18

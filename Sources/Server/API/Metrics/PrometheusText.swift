@@ -15,9 +15,11 @@ public struct PrometheusText: Sendable {
         bytes.append(contentsOf: "# HELP \(name) \(help)\n# TYPE \(name) \(kind.rawValue)\n".utf8)
     }
 
+    /// Appends one sample line with an integer value.
     public mutating func sample(_ name: String, labels: [(String, String)] = [], _ value: some FixedWidthInteger) {
         sample(name, labels: labels, text: String(value))
     }
+    /// Appends one sample line with a floating-point value.
     public mutating func sample(_ name: String, labels: [(String, String)] = [], _ value: Double) {
         sample(name, labels: labels, text: value.description)
     }

@@ -1,5 +1,3 @@
-// The subset of JSON-RPC 2.0 that MCP uses: single requests and notifications, without batches.
-
 import JSON
 
 /// A JSON-RPC error object.
@@ -37,6 +35,8 @@ public struct RPCError: Error, Sendable {
 }
 
 /// A parsed JSON-RPC request or notification.
+///
+/// The subset of JSON-RPC 2.0 that MCP uses: single requests and notifications, without batches.
 public struct RPCMessage: Sendable {
     /// The request id, or nil for a notification. Ids restart in every session, so only the reply may depend on them.
     public let id: JSONValue?

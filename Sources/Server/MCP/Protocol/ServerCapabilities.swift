@@ -82,6 +82,7 @@ public struct ServerCapabilities: Sendable {
         return reply(to: request, Self.toolResult(failure).adding("isError", true))
     }
 
+    /// Wraps `text` as an MCP tool result with one text item.
     public static func toolResult(_ text: String) -> JSONValue {
         ["content": [["text": .string(text), "type": "text"]]]
     }

@@ -39,6 +39,7 @@ public struct ResourceSubscription: Sendable {
         return notification("subscriptions/acknowledged", ["notifications": granted])
     }
 
+    /// Encodes the notification that the resource at `uri` has changed.
     public func updated(_ uri: String) -> [UInt8] { notification("resources/updated", ["uri": .string(uri)]) }
 
     /// The result that ends a `subscriptions/listen` stream normally.

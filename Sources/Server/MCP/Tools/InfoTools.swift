@@ -37,7 +37,7 @@ enum InfoTools {
         [.text("id_a").required, .text("id_b").required]
     ) { _ in throw withoutModel("contradiction detection") }
 
-    private static func withoutModel(_ what: String) -> CallFailure {
-        CallFailure("\(what) requires smart or autonomous tier (mneme mcp --tier smart, with Ollama)")
+    private static func withoutModel(_ feature: String) -> CallFailure {
+        CallFailure("\(feature) requires smart or autonomous tier (mneme mcp --tier smart, with Ollama)")
     }
 }

@@ -60,7 +60,8 @@ public struct DirectoryRestore {
     /// Describes `error`, replacing the temporary directory's path with the source or target path that the user gave.
     private func reason(_ error: any Error, work: String) -> String {
         let text = RestoreDiagnosis.text(error) ?? "\(error)"
-        let isOfTarget = error is Problem || RestoreDiagnosis.isDiskFull(text)
+        // A `Problem`, which is all that `ContentCopy` throws, uses `work` only for files that are being written.
+        let isOfTarget = error is Problem || RestoreDiagnosis.isDiskFull(error)
         return text.replacingOccurrences(of: work, with: isOfTarget ? target : source)
     }
 

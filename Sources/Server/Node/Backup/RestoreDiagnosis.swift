@@ -19,11 +19,32 @@ enum RestoreDiagnosis {
         }
     }
 
-    /// Whether `text` describes a full disk. That is always the target's disk, because a restore writes nowhere else.
-    static func isDiskFull(_ text: String) -> Bool {
-        [ENOSPC, EDQUOT].contains { text.contains(String(cString: strerror($0))) }
-            || text.contains("disk is full") || text.contains("no room for")
+    /// Whether a full disk caused `error`. That is always the target's disk, because a restore writes nowhere else.
+    static func isDiskFull(_ error: any Error) -> Bool {
+        switch error {
+        case let error as StoreError:
+            return error.isDiskFull || isOutOfSpace(error.errorNumber)
+        case let error as StateMachineError:
+            return error.isDiskFull || (error.underlyingError.map { isDiskFull($0) } ?? false)
+        case let error as NodeRecoveryError:
+            if case .log(let cause) = error { return isDiskFull(cause) }
+            return false
+        case let error as LogError:
+            if case .disk(let cause) = error { return isDiskFull(cause) }
+            if case .diskFull = error { return true }
+            return false
+        case let error as DiskError:
+            return isOutOfSpace(error.errorNumber)
+        case let error as POSIXError:
+            return isOutOfSpace(error.code.rawValue)
+        case let error as CocoaError:
+            return error.code == .fileWriteOutOfSpace || (error.underlying.map { isDiskFull($0) } ?? false)
+        default:
+            return false
+        }
     }
+
+    private static func isOutOfSpace(_ errorNumber: Int32) -> Bool { errorNumber == ENOSPC || errorNumber == EDQUOT }
 
     private static func text(_ error: NodeRecoveryError) -> String? {
         switch error {
@@ -37,7 +58,8 @@ enum RestoreDiagnosis {
         case .gap(let first, let applied):
             """
             store/ ends at index \(applied.rawValue), but log/ begins at index \(first.rawValue): they were copied at \
-            different times, log/ is newer, and the entries in between are missing. \(matchingCopyAdvice("store/", to: "log/"))
+            different times, log/ is newer, and the entries in between are missing. \
+            \(matchingCopyAdvice("store/", to: "log/"))
             """
         case .termMismatch(let applied, let term):
             """

@@ -77,8 +77,8 @@ public struct ServeConfiguration: Sendable {
         browserRule = try flags.browserRule()
         transportOptions.addressOverrides = try flags.parsedDetours()
         peersWereNamed = !flags.peers.isEmpty
-        var founding = try Self.resolveBootstrap(flags, found)
-        let own = founding.ownAddress
+        var record = try Self.resolveBootstrap(flags, found)
+        let own = record.ownAddress
         if let own {
             listen = PeerAddress(host: Self.listenHost(flags, dialled: own), port: flags.raftPort ?? own.port)
             if flags.advertise != nil, flags.raftHost == nil { fallbackListenHost = flags.host }
@@ -87,10 +87,10 @@ public struct ServeConfiguration: Sendable {
         } else if flags.raftHost != nil {
             throw Problem("--raft-host needs --raft-port or --peer")
         }
-        founding.address = own ?? listen
+        record.address = own ?? listen
         // A sole initial member advertises its listen address, so that other nodes can join it.
-        if !founding.isJoining, founding.members.count == 1 { founding.members[0].address = founding.address }
-        self.bootstrap = founding
+        if !record.isJoining, record.members.count == 1 { record.members[0].address = record.address }
+        self.bootstrap = record
     }
 
     /// Chooses the host for the Raft listener. Different advertised and listen ports imply NAT, so the node listens on

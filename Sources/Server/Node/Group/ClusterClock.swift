@@ -68,8 +68,8 @@ final class ClusterClock: Clock, TimeSource {
     // MARK: Reading the time
 
     func monotonicNanoseconds() -> UInt64 { base.monotonicNanoseconds() }
-    func after(nanoseconds: UInt64, on lane: any SerialQueue, _ work: @escaping @Sendable () -> Void) {
-        base.after(nanoseconds: nanoseconds, on: lane, work)
+    func after(nanoseconds: UInt64, on queue: any SerialQueue, _ work: @escaping @Sendable () -> Void) {
+        base.after(nanoseconds: nanoseconds, on: queue, work)
     }
 
     func wallNanoseconds() -> Int64 {

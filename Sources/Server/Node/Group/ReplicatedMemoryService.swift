@@ -97,9 +97,9 @@ final class ReplicatedMemoryService: MemoryService {
         let status = node.status
         let late = "the read was not served within \(milliseconds) ms"
         let isBehind = (status.role == .follower && status.leader != nil) || status.applied < status.commit
-        if isBehind, let room = node.gauges.current.storage, room.isLow {
+        if isBehind, let space = node.gauges.current.storage, space.isLow {
             return
-                "\(late): this node cannot catch up while its disk is nearly full (\(room.summary)); try another node"
+                "\(late): this node cannot catch up while its disk is nearly full (\(space.summary)); try another node"
         }
         if status.commit < status.lastTermStart,
             let full = status.peers.first(where: { $0.storageIsLow && !$0.isLearner && $0.match < status.lastTermStart }

@@ -135,11 +135,11 @@ final class CertificateReloader: Sendable {
     /// - Returns: Nil if the node has no certificates.
     func report(_ transport: TCPTransport) async -> TransportReport? {
         var report = TransportReport()
-        report.certificates = inUse.withLock { $0 }.sorted { $0.key < $1.key }.map { use, facts in
+        report.certificates = inUse.withLock { $0 }.sorted { $0.key < $1.key }.map { use, info in
             TransportReport.Certificate(
-                use: use, fingerprint: facts.own.fingerprint,
-                expiresAt: CertificateInfo.date(facts.firstToExpire.notAfter),
-                daysLeft: Self.daysLeft(facts.firstToExpire))
+                use: use, fingerprint: info.own.fingerprint,
+                expiresAt: CertificateInfo.date(info.firstToExpire.notAfter),
+                daysLeft: Self.daysLeft(info.firstToExpire))
         }
         report.problems = problems
         guard !report.certificates.isEmpty || !report.problems.isEmpty else { return nil }

@@ -86,10 +86,12 @@ final class ClockSyncJob: ClockSynchronization {
     // MARK: Comparisons
 
     private func reportTime(_ rounds: AsyncStream<AgreedTime>) async {
-        var answered: UInt64 = 0
+        var reportedRound: UInt64 = 0
         for await time in rounds {
-            guard time.round > answered, time.agreedRound < time.round, time.voters.contains(nodeID) else { continue }
-            answered = time.round
+            guard time.round > reportedRound, time.agreedRound < time.round, time.voters.contains(nodeID) else {
+                continue
+            }
+            reportedRound = time.round
             guard let own = clock.timeToReport() else {
                 logger.notice("this node's clock jumped, or the node was down for a long time\(probationNote)")
                 continue

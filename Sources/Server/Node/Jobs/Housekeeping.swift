@@ -30,8 +30,7 @@ struct Housekeeping: Sendable {
     let logger: Logger
 
     /// Runs until the task is cancelled. The first pass comes soon after the start, because a personal node rarely
-    /// lives
-    /// for a whole interval.
+    /// runs for a whole interval.
     func run() async {
         let shortPause = min(options.intervalSeconds, Self.shortPauseSeconds)
         var pause = shortPause

@@ -30,13 +30,13 @@ struct MembershipService: ClusterService {
         let (resolved, index) = try await commit(plan, begun: begun)
         let deadline = begun + UInt64(max(0, waitMilliseconds))
         while true {
-            let facts = await backend.membershipState()
-            let pending = try Self.pending(resolved, in: facts.configuration)
+            let state = await backend.membershipState()
+            let pending = try Self.pending(resolved, in: state.configuration)
             let isOver = backend.nowMilliseconds() >= deadline || Task.isCancelled
             if pending == nil || isOver {
                 return MembershipOutcome(
                     isFinished: pending == nil, pending: pending ?? "", index: index, addedIDs: resolved.addedIDs,
-                    view: facts.view(clusterName: clusterName, nodeID: nodeID))
+                    view: state.view(clusterName: clusterName, nodeID: nodeID))
             }
             await backend.pause()
         }
@@ -139,23 +139,23 @@ struct MembershipService: ClusterService {
     ) async throws(ClusterRefusal) -> TransferOutcome {
         let begun = backend.nowMilliseconds()
         let deadline = begun + UInt64(max(0, waitMilliseconds))
-        var facts = await backend.membershipState()
-        try Self.check(target, facts.configuration)
-        while facts.leaderID == nil, backend.nowMilliseconds() < deadline, !Task.isCancelled {
+        var state = await backend.membershipState()
+        try Self.check(target, state.configuration)
+        while state.leaderID == nil, backend.nowMilliseconds() < deadline, !Task.isCancelled {
             await backend.pause()
-            facts = await backend.membershipState()
+            state = await backend.membershipState()
         }
-        guard let old = facts.leaderID else { throw .unavailable("cannot transfer leadership: no leader is known") }
-        let term = facts.term
+        guard let old = state.leaderID else { throw .unavailable("cannot transfer leadership: no leader is known") }
+        let term = state.term
         guard target != old else { return TransferOutcome(leaderID: old, term: term, milliseconds: 0) }
         var askedAt: UInt64?
         while true {
             let now = backend.nowMilliseconds()
-            if let leader = facts.leaderID, facts.term > term, target.map({ $0 == leader }) ?? (leader != old) {
-                return TransferOutcome(leaderID: leader, term: facts.term, milliseconds: now - begun)
+            if let leader = state.leaderID, state.term > term, target.map({ $0 == leader }) ?? (leader != old) {
+                return TransferOutcome(leaderID: leader, term: state.term, milliseconds: now - begun)
             }
             guard now < deadline, !Task.isCancelled else {
-                let leader = facts.leaderID.map { "node \($0) is the leader" } ?? "no leader is known"
+                let leader = state.leaderID.map { "node \($0) is the leader" } ?? "no leader is known"
                 throw .timedOut(
                     """
                     leadership did not move\(target.map { " to node \($0)" } ?? "") within \(waitMilliseconds) ms; \
@@ -163,12 +163,12 @@ struct MembershipService: ClusterService {
                     """
                 )
             }
-            if askedAt.map({ now - $0 >= Self.transferRepeatMilliseconds }) ?? true, facts.leaderID != nil {
+            if askedAt.map({ now - $0 >= Self.transferRepeatMilliseconds }) ?? true, state.leaderID != nil {
                 askedAt = now
                 backend.transfer(to: target.map { NodeID($0) })
             }
             await backend.pause()
-            facts = await backend.membershipState()
+            state = await backend.membershipState()
         }
     }
 

@@ -47,7 +47,7 @@ public enum ModelChoice: Hashable, Sendable {
             }
             return try Self.open(model, in: folders, logger)
         case .automatic:
-            guard let usual = folders.installed(.defaultEmbedder) else {
+            guard let defaultFolder = folders.installed(.defaultEmbedder) else {
                 logger.notice(
                     """
                     no embedding model is installed: recall uses keyword search only (tier keyword); run `mneme model \
@@ -56,7 +56,7 @@ public enum ModelChoice: Hashable, Sendable {
                 )
                 return nil
             }
-            return try Self.open(usual, logger)
+            return try Self.open(defaultFolder, logger)
         }
     }
 

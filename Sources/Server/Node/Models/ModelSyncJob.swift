@@ -31,7 +31,7 @@ struct ModelSyncJob: Sendable {
 
     private func follow() async {
         var kept: [VectorModel]?
-        var answering = models.activeModel(in: store)?.model.tag
+        var activeTag = models.activeModel(in: store)?.model.tag
         while !Task.isCancelled {
             do {
                 let wanted = try await blocking { models.load(for: store.modelState()) }
@@ -44,8 +44,8 @@ struct ModelSyncJob: Sendable {
             } catch {
                 if !Task.isCancelled { logger.warning("cannot switch the embedding model yet: \(error)") }
             }
-            let before = exchange(&answering, with: models.activeModel(in: store)?.model.tag)
-            if answering != before { logger.notice("recall now uses \(answering ?? "keyword search only")") }
+            let before = exchange(&activeTag, with: models.activeModel(in: store)?.model.tag)
+            if activeTag != before { logger.notice("recall now uses \(activeTag ?? "keyword search only")") }
             do { try await Task.sleep(for: Self.pause) } catch { return }
         }
     }

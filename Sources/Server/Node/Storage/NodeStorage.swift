@@ -83,7 +83,7 @@ struct NodeStorage: Sendable {
     private func measure(_ gauges: NodeGauges) -> StorageReport {
         let log = budget.fit(LogOptions())
         let store = budget.fit(StoreOptions())
-        let room = gauges.current.storage
+        let space = gauges.current.storage
         let sizes = Self.sizes(in: ["\(root)/log", "\(root)/store"])
         let free = min(Self.freeBytes(near: "\(root)/log"), Self.freeBytes(near: "\(root)/store"))
         // These parts have no fixed budget. They may grow until only their safety margin is free.
@@ -92,9 +92,9 @@ struct NodeStorage: Sendable {
         }
         var report = StorageReport()
         report.capacityBytes = budget.capacityBytes
-        report.freeBytes = room?.freeBytes
-        report.minimumFreeBytes = room?.wantedBytes ?? log.lowMarkBytes
-        report.isLow = room?.isLow ?? false
+        report.freeBytes = space?.freeBytes
+        report.minimumFreeBytes = space?.wantedBytes ?? log.lowMarkBytes
+        report.isLow = space?.isLow ?? false
         report.bytes = sizes
         // The oldest and the newest segment are only partly in use.
         report.budgetBytes[.log] = log.keepBytesMax + UInt64(clamping: checkpointBytes + 2 * log.segmentBytes)
@@ -103,8 +103,8 @@ struct NodeStorage: Sendable {
         report.budgetBytes[.database] = growthLimit(.database, marginBytes: log.lowMarkBytes)
         report.budgetBytes[.snapshots] = growthLimit(.snapshots, marginBytes: store.snapshotMarginBytes)
         report.budgetBytes[.vectors] = growthLimit(.vectors, marginBytes: UInt64(store.vectorMarginBytes))
-        if let room, room.isLow {
-            report.problems = ["the disk is nearly full, so new writes are refused: \(room.summary)"]
+        if let space, space.isLow {
+            report.problems = ["the disk is nearly full, so new writes are refused: \(space.summary)"]
         }
         report.problems += gauges.problems.current.map(\.text)
         return report

@@ -29,13 +29,13 @@ public enum SetAsideCheck {
             throw Problem(
                 description: "\(part) cannot be written: \(String(cString: strerror(code))). Nothing was changed")
         }
-        let roomBytes = NodeStorage.freeBytes(near: "\(directory)/log") + NodeStorage.spareBytes(in: directory)
-        let neededBytes = UInt64(StorageBudget(capacityBytes: roomBytes).segmentBytes) + (1 << 20)
-        guard roomBytes >= neededBytes else {
+        let availableBytes = NodeStorage.freeBytes(near: "\(directory)/log") + NodeStorage.spareBytes(in: directory)
+        let neededBytes = UInt64(StorageBudget(capacityBytes: availableBytes).segmentBytes) + (1 << 20)
+        guard availableBytes >= neededBytes else {
             throw Problem(
                 description:
                     """
-                    \(path) has too little free space for a new log: \(neededBytes) bytes are needed, \(roomBytes) are \
+                    \(path) has too little free space for a new log: \(neededBytes) bytes are needed, \(availableBytes) are \
                     free. Nothing was changed
                     """
             )

@@ -1,5 +1,3 @@
-// Statistics on callers without a valid key, collected since this node started.
-
 import Synchronization
 
 /// An address that has sent requests without a key.

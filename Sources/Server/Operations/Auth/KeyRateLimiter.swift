@@ -1,5 +1,3 @@
-// Per-key rate limits, enforced by each node separately. Keys without limits are not tracked.
-
 import Synchronization
 
 /// A token bucket that refills at a constant rate and holds one second's worth of tokens.
@@ -29,6 +27,8 @@ struct TokenBucket {
 }
 
 /// Enforces each key's limits on request rate, byte rate and concurrent requests.
+///
+/// Per-key rate limits, enforced by each node separately. Keys without limits are not tracked.
 final class KeyRateLimiter: Sendable {
     fileprivate struct Meter {
         var limits: AccessKey.Limits

@@ -67,16 +67,19 @@ extension MemoryOperations {
         return try await submit(.rotate(old.id, to: made.key, oldExpiryNanoseconds: end), making: made, caller)
     }
 
+    /// Revokes an access key. Requires admin permission.
     public func revokeKey(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
         let old = try await key(id, caller)
         return try await submitCounting(.key(.revoke(old.id)), caller, needs: .admin, at: now())
     }
 
+    /// Sets whether the cluster requires authentication. Requires admin permission.
     public func requireKeys(_ isRequired: Bool, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
         try await authorizeAdmin(caller)
         return try await submitCounting(.key(.require(isRequired)), caller, needs: .admin, at: now())
     }
 
+    /// Lists the access keys in this node's key ring. Requires admin permission.
     public func keys(_ caller: Caller) async throws(OperationError) -> [AccessKey] {
         try await authorizeAdmin(caller)
         return service.keyRing().keys
@@ -89,6 +92,7 @@ extension MemoryOperations {
         return caller.permit.flatMap { service.keyRing().permits[$0.id]?.key }
     }
 
+    /// Returns "revoked", "expired" or "valid" for the key at the current time.
     public func state(of key: AccessKey) -> String {
         key.isRevoked ? "revoked" : key.isActive(at: now().nanoseconds) ? "valid" : "expired"
     }

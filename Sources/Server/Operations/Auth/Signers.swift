@@ -33,6 +33,7 @@ extension MemoryOperations {
         return found.with(signer)
     }
 
+    /// Lists the registered signers whose agents are visible to the caller.
     public func signers(_ caller: Caller) async throws(OperationError) -> Stamped<[Signer]> {
         let found = try await query("signers", caller) { (reader, _) throws(StoreError) in try reader.signers() }
         return found.with(found.value.filter { caller.canSee(agent: MemorySignature.agent(ofSigner: $0.name)) })

@@ -38,6 +38,7 @@ extension MemoryOperations {
         await readIfPossible("count", caller) { (reader) throws(StoreError) in try reader.count() }
     }
 
+    /// Returns this node's own status.
     public func status(_ caller: Caller) async -> NodeStatus { await service.status() }
 
     /// Returns the Raft and storage metrics in Prometheus text format.
@@ -45,16 +46,19 @@ extension MemoryOperations {
 
     // MARK: Digests, for comparing replicas without exposing their content
 
+    /// Returns the state digests that this node recorded recently. Requires admin permission.
     public func recentDigests(_ caller: Caller) throws(OperationError) -> [RecentDigests.Entry] {
         try caller.authorize(.admin)
         return service.recentDigests()
     }
 
+    /// Returns a digest of each table, for comparing replicas. Requires admin permission.
     public func tableDigests(_ caller: Caller) async throws(OperationError) -> Stamped<[TableDigest]> {
         try caller.authorize(.admin)
         return try await read("digests", caller) { (reader) throws(StoreError) in try reader.tableDigests() }
     }
 
+    /// Returns one page of row digests, for finding the rows in which replicas differ. Requires admin permission.
     public func rowDigests(
         of table: String, offset: Int, limit: Int?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<[RowDigest]> {

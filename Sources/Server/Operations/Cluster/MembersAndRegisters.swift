@@ -53,6 +53,7 @@ extension MemoryOperations {
 
     // MARK: Registers
 
+    /// Reads a register's value and version.
     public func register(
         _ key: String, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(version: UInt64, value: [UInt8])> {

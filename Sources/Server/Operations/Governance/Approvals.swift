@@ -29,6 +29,7 @@ extension MemoryOperations {
         return committed.with(id)
     }
 
+    /// Lists the registered agents that are visible to the caller.
     public func agents(_ caller: Caller) async throws(OperationError) -> Stamped<[AgentRegistration]> {
         try await query("agents", caller) { (reader, now) throws(StoreError) in
             try reader.restricted(to: nil).agents(now: now.text).filter { caller.canSee(agent: $0.agentID) }
@@ -46,6 +47,7 @@ extension MemoryOperations {
         }
     }
 
+    /// Approves a pending action, which is executed once it has enough approvals.
     public func approve(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<Approval> {
         let committed = try await decide(id: id, isApproval: true, caller)
         switch committed.outcome {

@@ -6,6 +6,7 @@ extension MemoryOperations {
     private static let taxonomyLimitDefault = 1_000
     private static let taxonomyLimitMax = 10_000
 
+    /// Lists the namespaces with the number of live memories in each.
     public func namespaces(_ caller: Caller) async throws(OperationError) -> Stamped<[StoreStats.NamespaceCount]> {
         try await query("namespaces", caller) { (reader, now) throws(StoreError) in
             try reader.namespaceCounts(now: now.text)
@@ -27,6 +28,7 @@ extension MemoryOperations {
         }
     }
 
+    /// Returns the standard of a namespace, or nil if it has none.
     public func standard(
         of namespace: String, _ caller: Caller
     ) async throws(OperationError) -> Stamped<NamespaceStandard?> {

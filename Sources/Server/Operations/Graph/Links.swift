@@ -5,6 +5,7 @@ extension MemoryOperations {
     public static let graphLimitDefault = 200
     private static let entitiesPerAliasMax = 20
 
+    /// Creates a link between two memories, optionally with a signature.
     public func link(
         _ key: LinkKey, signature: MemorySignature? = nil, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Void> {
@@ -46,6 +47,7 @@ extension MemoryOperations {
         }
     }
 
+    /// Lists the links of the memory with this ID.
     public func links(of id: String, _ caller: Caller) async throws(OperationError) -> Stamped<[Link]> {
         try check(Validation.id(id))
         return try await query("links", caller) { (reader, _) throws(StoreError) in try reader.links(of: id) }

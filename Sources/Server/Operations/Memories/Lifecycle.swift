@@ -80,6 +80,7 @@ extension MemoryOperations {
         }
     }
 
+    /// Returns the number of archived memories in each namespace.
     public func archiveCounts(_ caller: Caller) async throws(OperationError) -> Stamped<[StoreStats.NamespaceCount]> {
         try await query("archive stats", caller) { (reader, _) throws(StoreError) in try reader.archiveCounts() }
     }
@@ -117,6 +118,7 @@ extension MemoryOperations {
             .purge(PurgeCommand(archivedBefore: before)), caller, at: now, commandOptions: commandOptions)
     }
 
+    /// Moves a memory out of the archive, or throws if it is not archived.
     public func restore(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<String> {
         try check(Validation.id(id))
         let now = now()

@@ -13,6 +13,7 @@ extension MemoryOperations {
     private static let duplicateThresholdDefault = 0.85
     private static let duplicateThresholdMin = 0.5
 
+    /// Returns one page of the memories that match the filters. The page size is capped at `PageLimits.rowsMax`.
     public func list(_ requested: ListQuery, _ caller: Caller) async throws(OperationError) -> Stamped<Page<Memory>> {
         try check(requested.agentID.flatMap(Validation.agentID), of: "agent_id filter")
         var query = requested
@@ -138,6 +139,7 @@ extension MemoryOperations {
         }
     }
 
+    /// Returns the store's statistics as of the current time.
     public func stats(_ caller: Caller) async throws(OperationError) -> Stamped<StoreStats> {
         try await query("stats", caller) { (reader, now) throws(StoreError) in try reader.stats(now: now.text) }
     }

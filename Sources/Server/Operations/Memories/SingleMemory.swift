@@ -47,6 +47,7 @@ extension MemoryOperations {
         return committed.with(memory)
     }
 
+    /// Deletes a memory, or queues the deletion if the namespace's policy requires approval.
     public func delete(
         id: String, expectedVersion: UInt64?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<Void>> {

@@ -49,6 +49,7 @@ extension MemoryOperations {
         }
     }
 
+    /// Lists the names of the visible namespaces that have a standard.
     public func namespacesWithStandard(_ caller: Caller) async throws(OperationError) -> Stamped<[String]> {
         try await query("standard names", caller) { (reader, _) throws(StoreError) in
             var names: [String] = []

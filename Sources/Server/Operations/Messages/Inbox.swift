@@ -80,6 +80,7 @@ extension MemoryOperations {
         }
     }
 
+    /// Returns a new session ID with the standards and memories that an agent should read first.
     public func startSession(
         namespace: String?, limit: Int?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<SessionStart> {

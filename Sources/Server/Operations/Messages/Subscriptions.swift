@@ -36,6 +36,7 @@ extension MemoryOperations {
     /// The maximum number of deliveries that are counted or listed per subscription.
     private static let deliveriesMax = 1_000
 
+    /// Validates and registers an event subscription for the calling agent.
     public func subscribe(
         _ input: SubscriptionInput, _ caller: Caller
     ) async throws(OperationError) -> Stamped<NewSubscription> {
@@ -87,6 +88,7 @@ extension MemoryOperations {
         }
     }
 
+    /// Lists subscriptions, optionally those of one owner. Non-admin keys see only their own.
     public func subscriptions(owner: String?, _ caller: Caller) async throws(OperationError) -> Stamped<[Subscription]>
     {
         try await query("subscriptions", caller) { (reader, _) throws(StoreError) in
@@ -99,6 +101,7 @@ extension MemoryOperations {
         }
     }
 
+    /// Returns the delivery status of each webhook. Requires admin permission.
     public func webhooks(_ caller: Caller) async throws(OperationError) -> Stamped<[WebhookStatus]> {
         try await query("webhooks", caller, needs: .admin) { (reader, _) throws(StoreError) in
             let cursors = try reader.cursors()

@@ -30,12 +30,14 @@ public struct ImportBatch: Sendable {
     ///   rejects.
     public init(allowsAnySource: Bool) { self.allowsAnySource = allowsAnySource }
 
+    /// Adds a memory to the import if it passes validation.
     public mutating func add(_ memory: Memory) {
         if passes(memory.id, Validation.importedMemory(memory, allowsAnySource: allowsAnySource)) {
             rows.memories.append(ImportedMemory(memory))
         }
     }
 
+    /// Adds an archived memory to the import if it passes validation.
     public mutating func add(_ memory: Memory, archivedAt: String, reason: String) {
         guard
             passes(
@@ -64,6 +66,7 @@ public struct ImportBatch: Sendable {
         }
     }
 
+    /// Adds an entity alias to the import if it passes validation.
     public mutating func add(_ alias: ImportedAlias) {
         if passes("alias of \(alias.entityID)", Validation.alias(alias)) { rows.aliases.append(alias) }
     }
@@ -77,12 +80,14 @@ public struct ImportBatch: Sendable {
         if let steward { rest.policySetters.append(ExportExtras.Pair(standard.namespace, steward)) }
     }
 
+    /// Adds a memory's explicit expiry to the import if the ID and the time are valid.
     public mutating func addExplicitExpiry(of id: String, expiry: String) {
         if passes("expiry of \(id)", Validation.id(id), Validation.timestamp(expiry, "expires_at")) {
             rest.explicitExpiries.append(ExportExtras.Pair(id, expiry))
         }
     }
 
+    /// Adds an exported request to the import without validating it.
     public mutating func add(_ request: ExportExtras.Request) { rest.requests.append(request) }
 
     /// Adds a subscription. Its URL is validated like a new one. Its event names are not, because older builds accepted
@@ -101,6 +106,7 @@ public struct ImportBatch: Sendable {
         rest.subscriptions.append(subscription)
     }
 
+    /// Adds a signer's public key to the import if it passes validation.
     public mutating func addSigner(_ name: String, publicKey: [UInt8], isRevoked: Bool) {
         let parts: [Substring] = name.split(separator: "~", maxSplits: 1, omittingEmptySubsequences: false)
         let problems: [String] = parts.compactMap { Validation.agentID(String($0)) }
@@ -109,6 +115,7 @@ public struct ImportBatch: Sendable {
         if isRevoked { signers.append(SignerCommand(name: name, publicKey: nil)) }
     }
 
+    /// Adds a link's signature to the import if the link is valid.
     public mutating func add(_ signature: MemorySignature, of key: LinkKey) {
         guard passes("signature of link \(key.sourceID) -> \(key.targetID)", Validation.link(key)) else { return }
         signedLinks.append(SignedLinkCommand(LinkCommand(key: key, at: ""), signature: signature))

@@ -15,12 +15,14 @@ extension Validation {
     /// The event names that v0.6.3 declares. Like v0.6.3, this server sends only the first.
     private static let knownEvents = [Subscription.storeEvent, "memory_delete", "memory_promote", "*"]
 
+    /// Returns an error message unless `relation` is a known link relation.
     public static func relation(_ relation: String) -> String? {
         if isBlank(relation) { return "relation cannot be empty" }
         if relation.utf8.count <= relationBytesMax, relations.contains(relation) { return nil }
         return "invalid relation '\(shortened(relation))': must be one of \(relations.joined(separator: ", "))"
     }
 
+    /// Returns an error message if a link has an invalid ID or relation, or links a memory to itself.
     public static func link(_ key: LinkKey) -> String? {
         if let reason = id(key.sourceID) { return reason }
         if let reason = id(key.targetID) { return reason }
@@ -39,6 +41,7 @@ extension Validation {
         return nil
     }
 
+    /// Returns an error message if there are too many aliases or one is invalid.
     public static func aliases(_ aliases: [String]) -> String? {
         if aliases.count > aliasesMax { return "too many aliases (max \(aliasesMax))" }
         for alias in aliases {
@@ -58,6 +61,7 @@ extension Validation {
         namespace(standard.namespace) ?? id(standard.memoryID) ?? standard.parent.flatMap(namespace)
     }
 
+    /// Splits a comma-separated list of events into trimmed, non-empty names.
     public static func eventNames(_ events: String) -> [String] {
         events.split(separator: ",").compactMap { WrittenText.trimmed(String($0)).nonEmpty }
     }
@@ -72,6 +76,7 @@ extension Validation {
         }
     }
 
+    /// Returns an error message unless `type` is `human`, `system` or a valid `ai:NAME`.
     public static func agentType(_ type: String) -> String? {
         if type.isEmpty { return "agent_type cannot be empty" }
         let isNamed = type == "human" || type == "system"
@@ -86,6 +91,7 @@ extension Validation {
         return "invalid agent_type '\(shortened(type))': must be human, system or ai:<name>"
     }
 
+    /// Returns an error message if the reason is too long or contains control characters.
     public static func archiveReason(_ reason: String) -> String? {
         if reason.utf8.count > archiveReasonBytesMax {
             return "reason exceeds max length of \(archiveReasonBytesMax) bytes"
@@ -93,6 +99,7 @@ extension Validation {
         return hasControl(reason) ? "reason contains invalid characters" : nil
     }
 
+    /// Returns an error message if a consolidation has too few or too many memories, or an invalid field.
     public static func consolidation(_ ids: [String], title: String, summary: String, namespace: String) -> String? {
         if ids.count < 2 { return "need at least 2 memory IDs" }
         if ids.count > consolidationMax { return "cannot consolidate more than \(consolidationMax) memories" }

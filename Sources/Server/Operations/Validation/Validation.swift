@@ -28,6 +28,7 @@ public enum Validation {
 
     // Each function returns an error message, or nil if the value is valid.
 
+    /// Returns an error message if the title is empty, too long or otherwise invalid.
     public static func title(_ title: String) -> String? {
         let characters = trimmed(title).unicodeScalars.count
         if characters == 0 { return "title cannot be empty" }
@@ -38,6 +39,7 @@ public enum Validation {
         return nil
     }
 
+    /// Returns an error message if the content is empty, too large or contains a forbidden control character.
     public static func content(_ content: String) -> String? {
         if isBlank(content) { return "content cannot be empty" }
         if content.utf8.count > contentBytesMax { return "content exceeds max size of \(contentBytesMax) bytes" }
@@ -47,6 +49,7 @@ public enum Validation {
         return nil
     }
 
+    /// Returns an error message if the namespace is empty, too long or malformed.
     public static func namespace(_ namespace: String) -> String? {
         let text = trimmed(namespace)
         if text.isEmpty { return "namespace cannot be empty" }
@@ -73,11 +76,13 @@ public enum Validation {
         return nil
     }
 
+    /// Returns an error message unless `source` is a known source.
     public static func source(_ source: String) -> String? {
         if source.utf8.count <= sourceBytesMax, sources.contains(source) { return nil }
         return "invalid source '\(shortened(source))': must be one of \(sources.joined(separator: ", "))"
     }
 
+    /// Returns an error message if there are more than `countMax` tags or one is invalid.
     public static func tags(_ tags: [String], countMax: Int = tagsMax) -> String? {
         if tags.count > countMax { return "too many tags (max \(countMax))" }
         for tag in tags {
@@ -90,10 +95,12 @@ public enum Validation {
         return nil
     }
 
+    /// Returns an error message unless the priority is between 1 and 10.
     public static func priority(_ priority: Int) -> String? {
         (1...10).contains(priority) ? nil : "priority must be between 1 and 10 (got \(priority))"
     }
 
+    /// Returns an error message unless the confidence is between 0 and 1.
     public static func confidence(_ confidence: Double) -> String? {
         if confidence.isFinite, confidence >= 0, confidence <= 1 { return nil }
         var shown = JSONValue.double(confidence).text
@@ -113,12 +120,14 @@ public enum Validation {
         return nil
     }
 
+    /// Returns an error message unless the TTL is positive and at most one year.
     public static func ttlSeconds(_ seconds: Int64) -> String? {
         if seconds <= 0 { return "ttl_secs must be positive" }
         if seconds > ttlSecondsMax { return "ttl_secs exceeds maximum of 1 year" }
         return nil
     }
 
+    /// Returns an error message unless `value` is a JSON object within the size and depth limits.
     public static func metadata(_ value: JSONValue, bytesMax: Int = metadataBytesMax) -> String? {
         guard case .object(let object) = value else { return "metadata must be a JSON object" }
         if object.isEmpty { return nil }
@@ -131,6 +140,7 @@ public enum Validation {
         return nil
     }
 
+    /// Returns an error message if the ID is empty, too long or contains control characters.
     public static func id(_ id: String) -> String? {
         if isBlank(id) { return "id cannot be empty" }
         if id.utf8.count > idBytesMax { return "id exceeds max length of \(idBytesMax) bytes" }
@@ -138,6 +148,7 @@ public enum Validation {
         return nil
     }
 
+    /// Returns an error message if the agent ID is empty, too long or contains a forbidden character.
     public static func agentID(_ id: String) -> String? {
         if id.isEmpty { return "agent_id cannot be empty" }
         if id.utf8.count > agentIDBytesMax { return "agent_id exceeds max length of \(agentIDBytesMax) bytes" }
@@ -152,6 +163,7 @@ public enum Validation {
         return nil
     }
 
+    /// Returns an error message unless `scope` is a known visibility scope.
     public static func scope(_ scope: String) -> String? {
         if scopes.contains(scope) { return nil }
         return "invalid scope '\(shortened(scope))': must be one of \(scopes.joined(separator: ", "))"
@@ -159,8 +171,10 @@ public enum Validation {
 
     // MARK: Text helpers
 
+    /// Whether `text` is empty or contains only Unicode whitespace.
     public static func isBlank(_ text: String) -> Bool { text.unicodeScalars.allSatisfy { $0.properties.isWhitespace } }
 
+    /// Returns `text` without leading and trailing whitespace.
     public static func trimmed(_ text: String) -> Substring { Substring(WrittenText.trimmed(text)) }
 
     /// Returns a message suffix that names the first control character and its position, or an empty string.

@@ -34,7 +34,8 @@ public enum WebhookURL {
         }
         guard !url.host.isEmpty else { throw Problem("url has no valid host") }
         switch kind(of: url.host) {
-        case .refused(let what): throw Problem("url points to a \(what) address, which is refused as private")
+        case .refused(let addressKind):
+            throw Problem("url points to a \(addressKind) address, which is refused as private")
         case .external where !url.isTLS:
             throw Problem("http is for loopback only; use https for the non-loopback host '\(url.host)'")
         case .loopback, .external: return url
@@ -45,7 +46,7 @@ public enum WebhookURL {
     public static func refusal(of address: [UInt8], allowsLoopback: Bool) -> String? {
         switch address.count == 4 ? kind(ofIPv4: address) : kind(ofIPv6Bytes: address) {
         case .loopback: allowsLoopback ? nil : "loopback"
-        case .refused(let what): what
+        case .refused(let addressKind): addressKind
         case .external: nil
         }
     }
@@ -123,6 +124,7 @@ public enum WebhookURL {
 
 /// Strict parsers for IP address literals. Each returns the address bytes, or nil if the text is invalid.
 public enum IPAddress {
+    /// Parses a dotted-decimal IPv4 address into 4 bytes, or returns nil if it is malformed.
     public static func v4(_ text: String) -> [UInt8]? {
         let parts = text.split(separator: ".", omittingEmptySubsequences: false)
         guard parts.count == 4 else { return nil }
@@ -137,6 +139,7 @@ public enum IPAddress {
         return bytes
     }
 
+    /// Parses an IPv6 address into 16 bytes, or returns nil if it is malformed.
     public static func v6(_ text: String) -> [UInt8]? {
         let halves = text.components(separatedBy: "::")
         guard halves.count <= 2 else { return nil }

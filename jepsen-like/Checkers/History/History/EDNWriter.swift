@@ -1,10 +1,6 @@
-// Writes histories in EDN, one map per line, for external checkers.
-//
-// An event looks like `{:process 0, :type :invoke, :f :write, :value 3, :time 123, :index 0}`. If it has a key, its
-// value is `[key value]`. The importer must read every event back unchanged.
-
 import JSON
 
+/// Exports a history as EDN.
 extension RunHistory {
     /// Encodes the events as EDN. The header and the checker results are omitted, because the format has no fields for
     /// them.
@@ -18,6 +14,10 @@ extension RunHistory {
     }
 }
 
+/// Writes histories in EDN, one map per line, for external checkers.
+///
+/// An event looks like `{:process 0, :type :invoke, :f :write, :value 3, :time 123, :index 0}`. If it has a key, its
+/// value is `[key value]`. The importer must read every event back unchanged.
 enum EDNWriter {
     static func append(_ event: Event, number: Int, to bytes: inout [UInt8]) {
         let process = event.process == Event.nemesis ? ":nemesis" : String(event.process)

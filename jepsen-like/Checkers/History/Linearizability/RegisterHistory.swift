@@ -1,12 +1,6 @@
-// Groups the calls of a register workload by key and converts them to register operations.
-//
-// The conventions are Jepsen's: the output of `read` is the value, the input of `write` is the value, and the input of
-// `cas` is `[old, new]`, where `ok` means that it swapped. A failed operation had no effect and is ignored.
-//
-// Values are interned as small integers.
-
 import JSON
 
+/// One operation on a single register.
 struct RegisterOperation: Hashable {
     enum Kind: UInt8 { case read, write, swap }
     var kind: Kind
@@ -16,6 +10,12 @@ struct RegisterOperation: Hashable {
     var expected: Int32 = 0
 }
 
+/// Groups the calls of a register workload by key and converts them to register operations.
+///
+/// The conventions are Jepsen's: the output of `read` is the value, the input of `write` is the value, and the input of
+/// `cas` is `[old, new]`, where `ok` means that it swapped. A failed operation had no effect and is ignored.
+///
+/// Values are interned as small integers.
 struct RegisterHistory {
     struct Step {
         /// The index of the operation in the array of calls.

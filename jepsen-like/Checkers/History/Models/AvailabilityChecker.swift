@@ -1,11 +1,3 @@
-// Measures how long clients waited after each fault, and checks the faults that the cluster must mask.
-//
-// Every nemesis event counts as one injection, at the time when it took effect. The event's function names the kind of
-// fault; healing is also a kind.
-//
-// Time without client requests does not count as waiting. A kind of fault is checked only if the caller gives a limit
-// for it.
-
 import JSON
 
 /// Recovery times after one kind of fault. A measure has fewer samples than there were injections if the history ended
@@ -29,6 +21,14 @@ public struct FaultRecovery: Hashable, Sendable {
 }
 
 /// Checks that clients were not without a successful call for longer than each kind of fault allows.
+///
+/// Measures how long clients waited after each fault, and checks the faults that the cluster must mask.
+///
+/// Every nemesis event counts as one injection, at the time when it took effect. The event's function names the kind of
+/// fault; healing is also a kind.
+///
+/// Time without client requests does not count as waiting. A kind of fault is checked only if the caller gives a limit
+/// for it.
 public enum AvailabilityChecker {
     /// Measures the recovery from every fault and compares the gaps in service with their limits.
     /// - Parameters:

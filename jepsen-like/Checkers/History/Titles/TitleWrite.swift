@@ -1,5 +1,3 @@
-// One request of the title workload, and how it is sent to a Mneme store or a v0.6.3 node.
-
 import JSON
 
 /// The fields of a live memory that the title workload compares.
