@@ -7,32 +7,34 @@ import TextFormats
 /// Makes the title of a memory that is stored without one.
 ///
 /// A store replaces the memory that has the same title. A title that is not the complete text therefore ends with a
-/// hash
-/// of the text: different texts never replace each other, and storing the same text again updates the same memory.
+/// hash of the text, so that different texts do not replace each other and the same text updates the same memory.
 enum GeneratedTitle {
     private static let bytesMax = 80
     private static let searchLimit = 200
 
     static func make(for content: String, in namespace: String, _ cluster: MemoryClient) async throws -> String {
-        let words = content.split(whereSeparator: \.isWhitespace)
+        /// The titles of memories that match `query` and have other content, or nil if the search cannot list them all.
+        func takenTitles(matching query: String) async -> [String]? {
+            guard query.contains(where: { $0.isLetter || $0.isNumber }) else { return nil }
+            do {
+                let found = try await cluster.search(query, MemoryFilter(namespace: namespace, limit: searchLimit))
+                guard found.memories.count < searchLimit else { return nil }
+                return found.memories.filter { $0.content != content }.map(\.title)
+            } catch {
+                // For example, the key may write but not read.
+                return nil
+            }
+        }
+        let words = content.split { $0.isWhitespace || $0.unicodeScalars.contains { $0.properties.generalCategory == .control } }
         guard !words.isEmpty else { throw ToolError("content cannot be empty") }
         let line = words.joined(separator: " ")
         let start = WrittenText.trimmed(line.cut(toBytes: bytesMax))
-        if start == content, await isAvailable(content, in: namespace, cluster) { return content }
+        if start == content, await takenTitles(matching: content)?.contains(content) == false { return content }
         let hash = hexadecimal(Array(SHA256Digest.of(Array(content.utf8)).prefix(6)))
-        return "\(start)\(start == line ? "" : "…") #\(hash)"
-    }
-
-    /// Whether no memory with other content has `text` as its title. If the search cannot tell, the result is false.
-    private static func isAvailable(_ text: String, in namespace: String, _ cluster: MemoryClient) async -> Bool {
-        guard text.contains(where: { $0.isLetter || $0.isNumber }) else { return false }
-        let filter = MemoryFilter(namespace: namespace, limit: searchLimit)
-        do {
-            let found = try await cluster.search(text, filter).memories
-            return found.count < searchLimit && !found.contains { $0.title == text && $0.content != text }
-        } catch {
-            // For example, the key may write but not read. The title then gets a hash, which is always safe.
-            return false
-        }
+        // A memory with this hash has other content if it was edited since. That edit must not be overwritten.
+        let taken = await takenTitles(matching: hash) ?? []
+        var title = "\(start)\(start == line ? "" : "…") #\(hash)"
+        while taken.contains(title) { title += "+" }
+        return title
     }
 }

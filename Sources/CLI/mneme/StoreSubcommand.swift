@@ -21,7 +21,7 @@ struct StoreSubcommand: AsyncParsableCommand {
             """)
 
     @Argument(
-        help: ArgumentHelp("The content, as an alternative to --content. Quotes are optional.", valueName: "text"))
+        help: ArgumentHelp("The content, in quotes, as an alternative to --content.", valueName: "text"))
     var words: [String] = []
 
     @Option(
@@ -78,17 +78,17 @@ struct StoreSubcommand: AsyncParsableCommand {
 
     func validate() throws {
         if content == nil, words.isEmpty {
-            throw ValidationError("give the text to store, as an argument or with --content")
+            throw ValidationError("give the text to store, as an argument or with --content; put -- before a text that starts with a dash")
         }
-        if content != nil, let word = words.first {
-            throw ValidationError(
-                "unexpected argument '\(word)' beside --content; put a value of several words in quotes")
+        // Unquoted words are not joined, because those that look like options would silently be missing from the text.
+        if let word = words.dropFirst(content == nil ? 1 : 0).first {
+            throw ValidationError("unexpected argument '\(word)'; put a text of several words in quotes")
         }
     }
 
     func run() async throws {
         let tier = try MemoryInput.validTier(tier)
-        let content = try Input.content(content ?? words.joined(separator: " "))
+        let content = try Input.content(content ?? words.joined())
         let namespace = namespace ?? CallerIdentity.defaultNamespace()
         let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
         let tagList = (tags ?? "").split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }

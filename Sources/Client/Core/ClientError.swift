@@ -1,8 +1,3 @@
-// The errors of `MemoryClient`.
-//
-// An error describes the whole call, across all nodes tried. If a write may have taken effect, the error must say so,
-// because the caller can then repeat it safely only with the same idempotency key.
-
 import JSON
 
 /// The failure of one endpoint during a call.
@@ -21,6 +16,9 @@ public struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// The reason why a `MemoryClient` call failed.
+///
+/// An error describes the whole call, across all nodes tried. If a write may have taken effect, the error must say so,
+/// because the caller can then repeat it safely only with the same idempotency key.
 public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
     /// No endpoint served the request. If it was a write with an unknown outcome, `mayHaveTakenEffect` is the
     /// idempotency key to retry it with.
@@ -45,6 +43,12 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
         if case .unexpectedAnswer(_, Self.tlsAdvice) = self { true } else { false }
     }
 
+    /// Escapes a node's error message for a terminal. Only the error for an ambiguous id keeps its line breaks, because
+    /// it lists one id per line.
+    package static func displayed(_ message: String) -> String {
+        message.hasPrefix("ambiguous ID prefix ") ? message.escapedBlock : message.escapedLine
+    }
+
     public var description: String {
         switch self {
         case .allEndpointsFailed(let failures, let key):
@@ -54,7 +58,7 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
             \(failure)\nThe change may have taken effect, or may still do so; check 'mneme cluster members' before you \
             repeat it.
             """
-        case .refused(_, _, let message): message.escapedLine
+        case .refused(_, _, let message): Self.displayed(message)
         case .unexpectedAnswer(let endpoint, let reason): "unexpected response from \(endpoint): \(reason.escapedLine)"
         case .invalidRequest(let reason): reason
         case .cancelled: "cancelled"

@@ -28,6 +28,7 @@ test_mneme_usage_errors() {
     ends 2 "did you mean 'mneme mcp install'\?" mneme mcp instal --client claude
     ends 2 "did you mean 'list'\?" mneme archive lst
     ends 2 "^Error: unrecognized subcommand 'xyzzy'$" mneme xyzzy
+    ends 2 "^Error: unrecognized subcommand 'rm'$" mneme rm x
     ends 2 '^Usage: mneme link <source-id> <target-id>' mneme link one
     ends 2 'a subcommand is required: list, approve, reject' mneme pending
     ends 2 'give the text to store' mneme store -T title
@@ -41,7 +42,8 @@ test_mneme_unquoted_text() {
     serve ai-memory.db
     export MNEME_ENDPOINTS=$url
     mneme store 'We deploy on Tuesdays'
-    mneme store We deploy on Tuesdays
+    mneme store 'We deploy on Tuesdays'
+    ends 2 'put a text of several words in quotes' mneme store run head -n 5 file
     holds '[.memories[] | [.title, .content]] == [["We deploy on Tuesdays", "We deploy on Tuesdays"]]' list
     has '^1 memory\(ies\) recalled' mneme recall when do we deploy
     has '^1 result' mneme search deploy --limit 5 tuesdays
@@ -54,6 +56,11 @@ test_mneme_unquoted_text() {
     echo -n Lunch | mneme store -n same -
     holds '.count == 6 and any(.memories[]; .title == "Lunch" and .content == "at noon")' list -n same
     ends 1 'content cannot be empty' mneme store ' '
+
+    # Storing a text again does not overwrite an edit of its memory.
+    mneme update "$(mneme store -n edit $'a\nb' | cut -d' ' -f2)" -c edited
+    for _ in 1 2; do mneme store -n edit $'a\nb'; done
+    holds '[.memories[].content] | sort == ["a\nb", "edited"]' list -n edit
 
     id=$(mneme store x | cut -d' ' -f2)
     for title in -dash -- --help ---; do is "updated: $id [$title]" mneme update "$id" -T "$title" -p7 -n=other; done
@@ -80,6 +87,7 @@ test_mneme_short_ids() {
     mneme export | jq '.links = [] | .memories = [.memories[0] + (("note-1", "note-10", "note-2") | {id: ., title: ., namespace: "notes"})]' > notes.json
     mneme import notes.json
     ends 1 "ambiguous ID prefix 'note': 3 matches" mneme link note note-2
+    for program in mneme ai-memory; do ends 1 '^note-10$' $program get note; done
     mneme forget -n notes
     ends 1 "ambiguous ID prefix 'note': 3 matches" mneme archive restore note
     is 'restored: note-1' mneme archive restore note-1

@@ -1,6 +1,6 @@
 /// Finds the command or option that a user probably meant.
 public enum Spelling {
-    /// Returns the name closest to `word`, if their Levenshtein distance is at most 2.
+    /// Returns the name closest to `word`, if their Levenshtein distance is at most 2, or 1 for a short word.
     public static func nearest(to word: String, in names: [String]) -> String? {
         let typed = Array(word.utf8.prefix(64))
         func distance(_ name: String) -> Int {
@@ -14,6 +14,6 @@ public enum Spelling {
             }
             return row[typed.count]
         }
-        return names.filter { distance($0) <= 2 }.min { distance($0) < distance($1) }
+        return names.filter { distance($0) <= (typed.count > 3 ? 2 : 1) }.min { distance($0) < distance($1) }
     }
 }
