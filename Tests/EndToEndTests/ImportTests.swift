@@ -154,7 +154,7 @@ import Testing
         try Data(Array("{\n\"title\":\"Gr".utf8) + [0xFC] + Array("n\"}".utf8)).write(to: URL(filePath: latin))
         let importer = Importer([try Endpoint(parsing: "127.0.0.1:1")])
         for (path, words) in [
-            (old, "has schema version 14"), (text, "no array `memories`"), ("/nowhere", "cannot read"),
+            (old, "has schema version 14"), (text, "no `memories` array"), ("/nowhere", "cannot read"),
             (noise, "If it is encrypted"), (packed, "unpack it first"), (latin, "is not UTF-8 (line 2)"),
         ] {
             let error = await #expect(throws: ToolError.self) {

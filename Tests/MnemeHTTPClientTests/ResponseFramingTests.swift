@@ -109,17 +109,23 @@ import Testing
 
     @Test(
         arguments: [
-            "HTTP/1.1 200 OK\nRetry-After: 7\n\n", "HTTP/1.0 100 Continue\r\n\r\nHTTP/1.0 200\r\nretry-after:7\n\r\nbody",
+            "HTTP/1.1 200 OK\nRetry-After: 7\n\n",
+            "HTTP/1.0 100 Continue\r\n\r\nHTTP/1.0 200\r\nretry-after:7\n\r\nbody",
             Self.ok + "X A : b\r\n folded\r\nno colon\r\nÄ: \u{1}\r\nContent-Length: 1\t\r\nRetry-After: 7\r\n\r\n",
         ], [1, 4096])
-    func `reading only the head accepts the sloppy responses of simple webhook receivers`(wire: String, size: Int) throws {
+    func `reading only the head accepts the sloppy responses of simple webhook receivers`(
+        wire: String, size: Int
+    ) throws {
         var limits = HTTPConnection.Limits(responseBytesMax: 0)
         limits.readsBody = false
         let response = try #require(try run([Array(wire.utf8)], size: size, limits: limits).outcomes.first).get()
         #expect(response.status == 200 && response.header("retry-after") == "7")
     }
 
-    @Test(arguments: ["SSH-2.0\r\n\r\n", "HTTP/1.1 099 X\r\n\r\n", Self.ok, Self.ok + String(repeating: "x", count: 300_000) + "\r\n\r\n"])
+    @Test(arguments: [
+        "SSH-2.0\r\n\r\n", "HTTP/1.1 099 X\r\n\r\n", Self.ok,
+        Self.ok + String(repeating: "x", count: 300_000) + "\r\n\r\n",
+    ])
     func `reading only the head fails without a complete HTTP head of bounded size`(wire: String) throws {
         var limits = HTTPConnection.Limits(responseBytesMax: 0)
         limits.readsBody = false

@@ -25,7 +25,9 @@ enum GeneratedTitle {
                 return nil
             }
         }
-        let words = content.split { $0.isWhitespace || $0.unicodeScalars.contains { $0.properties.generalCategory == .control } }
+        let words = content.split {
+            $0.isWhitespace || $0.unicodeScalars.contains { $0.properties.generalCategory == .control }
+        }
         guard !words.isEmpty else { throw ToolError("content cannot be empty") }
         let line = words.joined(separator: " ")
         let start = WrittenText.trimmed(line.cut(toBytes: bytesMax))

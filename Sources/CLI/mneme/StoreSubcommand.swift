@@ -78,7 +78,9 @@ struct StoreSubcommand: AsyncParsableCommand {
 
     func validate() throws {
         if content == nil, words.isEmpty {
-            throw ValidationError("give the text to store, as an argument or with --content; put -- before a text that starts with a dash")
+            throw ValidationError(
+                "give the text to store, as an argument or with --content; put -- before a text that starts with a dash"
+            )
         }
         // Unquoted words are not joined, because those that look like options would silently be missing from the text.
         if let word = words.dropFirst(content == nil ? 1 : 0).first {

@@ -82,7 +82,8 @@ public struct Welcome: Hashable, Sendable {
         from: NodeID, incarnation: UInt64 = 0, protocolVersion: UInt16 = Hello.protocolVersion,
         knownRuns: [RunMark] = [], claim: ClusterClaim = .none
     ) {
-        precondition(knownRuns.count <= PeerMarks.runsOfDirectoryMax, "knownRuns lists too many starts of one directory")
+        precondition(
+            knownRuns.count <= PeerMarks.runsOfDirectoryMax, "knownRuns lists too many starts of one directory")
         self.from = from
         self.incarnation = incarnation
         self.protocolVersion = protocolVersion

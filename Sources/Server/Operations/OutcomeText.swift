@@ -46,7 +46,9 @@ enum OutcomeText {
     /// Rewords an import note of the form `skipped 'TITLE' in NAMESPACE (ID): REASON`. The title is the user's text, so
     /// only the part after it is changed.
     static func shownNote(_ stored: String) -> String {
-        guard let titleEnd = stored.range(of: "' in ", options: [.backwards, .literal])?.upperBound else { return stored }
+        guard let titleEnd = stored.range(of: "' in ", options: [.backwards, .literal])?.upperBound else {
+            return stored
+        }
         return stored[..<titleEnd] + replacing(notePhrases, in: stored[titleEnd...])
     }
 

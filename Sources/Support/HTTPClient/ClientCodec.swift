@@ -21,7 +21,8 @@ struct ClientCodec {
         decoder =
             limits.readsBody
             ? HTTPResponseDecoder(
-                leftOverBytesStrategy: .dropBytes, informationalResponseStrategy: .drop, limitConfiguration: configuration)
+                leftOverBytesStrategy: .dropBytes, informationalResponseStrategy: .drop,
+                limitConfiguration: configuration)
             : nil
     }
 

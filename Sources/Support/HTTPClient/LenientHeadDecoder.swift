@@ -27,7 +27,8 @@ struct LenientHeadDecoder: ByteToMessageDecoder {
             let name = line[..<colon]
             guard name.allSatisfy({ $0 < 0x80 }) else { return .continue }
             head?.headers.add(
-                name: String(decoding: name, as: UTF8.self), value: String(decoding: line[(colon + 1)...], as: UTF8.self))
+                name: String(decoding: name, as: UTF8.self),
+                value: String(decoding: line[(colon + 1)...], as: UTF8.self))
         } else if line.isEmpty, let head = head.take(), head.status.code >= 200 || head.status == .switchingProtocols {
             // Other 1xx responses are interim, and the final response follows them.
             context.fireChannelRead(wrapInboundOut(.head(head)))

@@ -140,6 +140,6 @@ struct SmallDisks: Sendable {
     }
 
     private static func isOutOfSpace(_ text: some StringProtocol) -> Bool {
-        ["nearly full", "disk is full", "No space left", "no room"].contains { text.contains($0) }
+        ["nearly full", "disk is full", "No space left", "not enough disk space"].contains { text.contains($0) }
     }
 }

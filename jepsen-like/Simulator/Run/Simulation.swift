@@ -172,7 +172,7 @@ public final class Simulation: @unchecked Sendable {
         mark(id, reason)
         let node = cluster.node(id)
         if node.isDamaged, reason.contains("older copy") { outcome.counters.count(.outdatedCopyStopped) }
-        if reason.contains("no space") || reason.contains("no room") {
+        if reason.contains("no space") || reason.contains("not enough disk space") {
             outcome.counters.count(.stoppedByFullDisk)
         } else if Self.isInjected(reason) {
             outcome.counters.count(.stoppedByDiskError)
