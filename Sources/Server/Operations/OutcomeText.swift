@@ -33,8 +33,8 @@ enum OutcomeText {
     /// The phrases of import notes.
     static let notePhrases: [Phrase] = [
         ("its life ended at ", "it expired at "),
-        (" is here and newer", " already exists and is newer"),
         (" is here", " already exists"),
+        (" and newer", " and is newer"),
         ("it was deleted here", "it was deleted in this store"),
         ("it was archived here", "it was archived in this store"),
         ("what it said is in the archive under", "the previous version is archived as"),
