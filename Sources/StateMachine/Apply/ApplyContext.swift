@@ -38,7 +38,7 @@ final class ApplyContext {
     var removedBytes = 0
     /// Whether the memory being stored triggers a webhook event.
     var notifiesSubscribers = false
-    /// The peer that the change being applied came from, or nil for a local change.
+    /// The federation peer that the change being applied came from, or nil for a local change.
     var origin: String?
     /// The row changes of this transaction, collected for the in-memory indexes.
     var changes: [RowChange] = []
@@ -47,7 +47,7 @@ final class ApplyContext {
     /// The texts written by a batch, collected while its transaction may stay open. Renaming or removing a row sets
     /// this to nil, because the list cannot represent those changes.
     var writtenTexts: [(row: Int64, memory: Memory)]?
-    /// nil unless stored rows are being migrated.
+    /// The full-text index that will replace the current one, or nil unless stored rows are being migrated.
     var nextTextIndex: NextTextIndex?
     /// Whether pages of the replaced full-text index still have to be deleted.
     var hasOldTextIndex = false

@@ -14,6 +14,6 @@ enum ApplyLimits {
     static let subscriptions = SharedLimit(capacity: 2_000)
     /// The subscription limit below feature level 8, where a single agent can use all of it.
     static let legacySubscriptionsMax: Int64 = 1_000
-    /// The maximum number of deliveries waiting in the outbox.
+    /// The maximum number of webhook deliveries waiting in the `deliveries` table, which only feature level 2 fills.
     static let deliveriesMax: Int64 = 10_000
 }

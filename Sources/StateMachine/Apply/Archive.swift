@@ -57,7 +57,7 @@ extension ApplyContext {
 public struct ArchivedMemory: Hashable, Sendable {
     /// The memory at the time of archiving, with `version` set to 0.
     public var memory: Memory
-    /// The tags as JSON text, which is how v0.6.3 displays them.
+    /// The tags as JSON text, which is how ai-memory v0.6.3 displays them.
     public var tagsText: String
     public var archivedAt: String
     public var reason: String

@@ -1,7 +1,8 @@
 /// Every command reads, writes and removes rows of `memories` through these functions, which keep the digest, the
 /// indexes and the change stream consistent.
 extension ApplyContext {
-    /// Removes a memory together with its links and standard bindings.
+    /// Removes a memory and its links, and unbinds it from the namespaces that use it as their standard (their
+    /// instructions and policy).
     /// - Parameters:
     ///   - kind: the kind of change to record.
     ///   - isArchived: the archive holds a copy, so the change does not need to.
@@ -20,7 +21,8 @@ extension ApplyContext {
         let memory = existing.memory
         if meta.hasLevel4Rules { try removeIfPresent(.explicitExpiries, key: [.text(memory.id)]) }
         try dropClaim(of: memory.id)
-        // Add the tombstone first: its time must follow that of any revival, which `cleanUpAfterRemoval` would delete.
+        // Add the tombstone first: its time must be later than the time at which the id was last brought back
+        // (`PresenceTime`), which `cleanUpAfterRemoval` would delete.
         if meta.hasLevel8Rules, kind == .deleted { try addTombstone(memory.id) }
         try cleanUpAfterRemoval(of: memory.id, in: memory.namespace)
         try record(kind, id: memory.id, other: memory.namespace, before: isArchived ? nil : memory)
@@ -45,7 +47,7 @@ extension ApplyContext {
     }
 
     func insert(_ memory: Memory, as kind: ChangeKind = .stored) throws(StoreError) {
-        // A restored memory keeps its attestation seal, even if the signer has been revoked since.
+        // A restored memory stays marked as validly signed, even if the signer has been revoked since.
         let memory = try sealed(memory, over: kind == .restored ? memory : nil)
         let row = meta.nextRow
         meta.nextRow += 1
@@ -98,7 +100,8 @@ extension ApplyContext {
             .stored, id: memory.id, other: memory.namespace, detail: moved ? Change.renamed : nil, before: old)
     }
 
-    /// Records a version written by a local client, which supersedes any title claim or merge of its id.
+    /// Records that a local client wrote this version. It supersedes any row that a peer merge has set aside for this
+    /// id (`TitleClaims.swift`), and any merge of the id into another memory.
     private func recordLocalVersion(_ memory: Memory) throws(StoreError) {
         guard origin == nil else { return }
         try dropClaim(of: memory.id)

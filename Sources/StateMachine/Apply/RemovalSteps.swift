@@ -1,5 +1,5 @@
-/// Measures the cost of removals, so that a command stops at the limit of its `RemovalStep` and a transaction holds few
-/// such commands.
+/// Measures the cost of removals, so that each command of a large removal (a step) stops at the limit of its
+/// `RemovalStep`, and a transaction holds few such commands.
 extension ApplyContext {
     /// An estimate of the bytes that this context has written. It differs between replicas, so it may only decide when
     /// to end a transaction.

@@ -3,7 +3,7 @@
 // Expiry uses the logged time, never a wall clock, which would differ between replicas. The work per command is
 // bounded.
 
-/// Totals of the `sessions` table, kept in memory so that a command without a key costs no query.
+/// Totals of the stored outcomes (the `sessions` table), kept in memory so that a command without a key costs no query.
 struct OutcomeLedger {
     struct Oldest: Hashable {
         var number: Int64
@@ -113,7 +113,8 @@ extension ApplyContext {
         }
     }
 
-    /// After a larger jump of the store's time, the logged times of recent outcomes no longer indicate their age.
+    /// After the store's time jumps by more than this, the logged times of recent outcomes no longer indicate their
+    /// age.
     private static let timeJumpNanoseconds: Int64 = 3_600 * 1_000_000_000
     private static let restampBatchSize: Int64 = 256
 

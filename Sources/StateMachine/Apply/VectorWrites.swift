@@ -102,7 +102,8 @@ extension ApplyContext {
     }
 
     func setPassages(_ row: Int64, model: String, _ item: SetPassagesCommand.Item) throws(StoreError) {
-        // This removal is not reported to the indexes, because a search before the next change would miss the row.
+        // Do not report this removal to the indexes. The change below replaces the vector there, and a search between
+        // the two would miss the row.
         try removeVector(row, of: model)
         try put(
             .passages,
@@ -110,7 +111,7 @@ extension ApplyContext {
         changes.append(.vectors(row: row, StoredVectors(model: model, bytes: item.vectors, passageCount: item.count)))
     }
 
-    /// - Returns: whether the row had any of this model.
+    /// - Returns: whether the row had any vectors of this model.
     func removeVectors(_ row: Int64, of model: String) throws(StoreError) -> Bool {
         let key: [Value] = [.integer(row), .text(model)]
         if try has(.passages, key: key) {

@@ -10,9 +10,10 @@ public struct Access: OptionSet, Hashable, Sendable {
     public static let write = Access(rawValue: 2)
     /// Approving or rejecting pending actions.
     public static let approve = Access(rawValue: 4)
-    /// Managing a namespace's standard. If granted for all namespaces, also managing the cluster and its keys.
+    /// Managing a namespace's standard (its instructions and policy). If granted for all namespaces, also managing the
+    /// cluster and its keys.
     public static let admin = Access(rawValue: 8)
-    /// Exchanging all memories, as a v0.6.3 peer does.
+    /// Exchanging all memories, as a federation peer does.
     public static let sync = Access(rawValue: 16)
     /// Sending messages to an inbox, without reading it.
     public static let notify = Access(rawValue: 32)

@@ -86,9 +86,9 @@ public struct Credential: CommandBody {
     /// The authentication method.
     public enum Kind: Hashable, Sendable {
         case keyless
-        /// The single shared API key of v0.6.3, from the node's configuration.
+        /// The single shared API key from the node's configuration, as in ai-memory v0.6.3.
         case shared
-        /// A peer store that is listed in the node's configuration.
+        /// A federation peer that is listed in the node's configuration.
         case peer
         case key(KeyID)
 

@@ -1,6 +1,6 @@
 /// Checks the requester's key permissions again when a pending action is approved. Approval satisfies the policy but
 /// grants no permission, and while the action waited, the key may have been revoked, or the memory moved or made a
-/// standard.
+/// namespace's standard (its instructions and policy).
 extension ApplyContext {
     /// Accepts any key of the requester, so that a pending action survives a key rotation or the expiry of a
     /// short-lived key.

@@ -158,8 +158,8 @@ extension ApplyContext {
 
     private func requiresSignature(in namespace: String) throws(StoreError) -> Bool {
         guard meta.hasKeys, origin == nil, standardsCount > 0 else { return false }
-        // Every write gets here, even without authentication, so a substring check avoids parsing the standard in most
-        // cases.
+        // Every write gets here, even without authentication, so a substring check avoids parsing the namespace's
+        // policy in most cases.
         let mention = try row(Self.mentionSQL, [.text(namespace)]) { _ in true }
         guard mention != nil else { return false }
         return try policy(of: namespace)?.policy.requiresSignature ?? false

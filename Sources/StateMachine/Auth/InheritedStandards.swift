@@ -1,5 +1,5 @@
-/// Lets a key see the standards that its namespaces inherit, even in namespaces that it may not read, because those
-/// standards apply to its work.
+/// Lets a key see the standards (the memories that hold instructions and policies) that its namespaces inherit, even in
+/// namespaces that it may not read, because those standards apply to its work.
 ///
 /// A parent's standard is visible in this way only if one of the parent's administrators named it as the parent. A
 /// parent that was derived from a dash in the name, or that came from an import, may belong to another team.

@@ -84,7 +84,7 @@ extension ApplyContext {
         case .collect: return everywhere(.write)
         case .push: return everywhere(.sync)
         case .useModel, .modelStep, .setPassages: return everywhere(.admin)
-        // Only a node proposes a touch, for memories that the key has read.
+        // Only a node proposes a touch (the record of a recall), for memories that the key has read.
         case .touch: return meta.hasLevel8Rules ? nil : everywhere(.admin)
         case .key, .recordProgress, .importRows, .settleDeliveries, .requestTime, .reportTime, .migrateRows:
             return everywhere(.admin)
@@ -110,8 +110,8 @@ extension ApplyContext {
         try visibleMemory(id: id).flatMap { denialReason(forWritingIn: $0.memory.namespace) }
     }
 
-    /// Refuses to adopt another agent's memory as the standard. Any writer can give a memory the tag or title of a
-    /// standard, and as its author would then own the namespace.
+    /// Refuses to adopt another agent's memory as a namespace's standard (its instructions and policy). Any writer can
+    /// give a memory the tag or title of a standard, and as its author would then own the namespace.
     func refusal(ofAdopting memory: Memory) -> Outcome? {
         guard auth.permit != nil else { return nil }
         let isOwn = [callerName, StandardRow.owner].contains { Authorship.isSameAgent(memory.author, $0) }

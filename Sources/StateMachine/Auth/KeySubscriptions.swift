@@ -14,8 +14,8 @@ extension ApplyContext {
     }
 
     /// Removes the subscriptions of expired and revoked keys. It runs before every command, so that nothing stored
-    /// after a key ends reaches its webhooks. The cached time only avoids the query: a restarted node checks earlier
-    /// and finds nothing to remove.
+    /// after a key ends reaches its webhooks. `subscriptionsCheckNanoseconds` only saves the query and cannot make
+    /// replicas differ: a restarted node runs the query earlier, but finds nothing to remove.
     func removeSubscriptionsOfInactiveKeys() throws(StoreError) {
         guard keys.mode != .open, entryTime >= subscriptionsCheckNanoseconds else { return }
         subscriptionsCheckNanoseconds = .max

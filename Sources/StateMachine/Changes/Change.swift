@@ -1,4 +1,4 @@
-// The entries of the change stream, and the replication state of peers.
+// The entries of the change stream, and the replication state of federation peers.
 //
 // A change does not hold the resulting state. That state is either the current row, or the `before` of the next change
 // to the same item.
@@ -45,8 +45,8 @@ public struct Change: Hashable, Sendable {
     public var agentID: String?
     /// The peer that the change came from, or nil for a local change.
     public var origin: String?
-    /// Depending on the kind: the memory, the link's source, the pending action, the entity, or the namespace of a
-    /// standard.
+    /// Depending on the kind: the memory, the link's source, the pending action, the entity, or the namespace whose
+    /// standard (the memory with its instructions and policy) was set or cleared.
     public var id: String
     /// Depending on the kind: the memory's namespace, the link's target, the alias, or the standard's memory.
     public var other: String?
@@ -99,7 +99,7 @@ public struct Peer: Hashable, Sendable {
     public var address: String
     /// The peer has acknowledged all changes up to this number.
     public var acked: Int64
-    /// Pushing to the peer failed after this change was made.
+    /// Writes up to this change number stop waiting for the peer, because pushing to it failed twice.
     public var failed: Int64
     /// The position of a full copy to the peer, or empty if none is in progress.
     public var copy: String

@@ -1,4 +1,4 @@
-// The change stream: one row for each change that a command made, read by peers, subscribers and the audit log.
+// The change stream: one row for each change that a command made, read by federation peers, webhooks and the audit log.
 //
 // The `changes` table is bounded and holds only changes that really happened. `changes_removed` records how far it was
 // trimmed, so that a slow reader can detect a gap. This file also maintains the tombstones of deleted memories.

@@ -1,4 +1,4 @@
-/// The replicated tables of feature level 3: the change stream and the state of peers.
+/// The replicated tables of feature level 3: the change stream and the state of federation peers.
 ///
 /// This is the DDL of schema 4. The tables may be written only through `ApplyContext.insert`, `update` and `remove`,
 /// because those update the digest.

@@ -1,4 +1,4 @@
-/// Stores dead letters and the sync clocks of peers.
+/// Stores dead letters, and the sync clocks of federation peers: the newest `updated_at` that each is known to have.
 ///
 /// The tables `peers`, `parked` and `clocks` only record progress. The leader's replicator determines whether a peer
 /// accepted a change.

@@ -1,4 +1,4 @@
-// Queries for peer replication: the change stream, dead letters, and the pages of a full copy.
+// Queries for federation with other stores: the change stream, dead letters, and the pages of a full copy.
 //
 // These reads never skip a change without reporting the gap, and paging never loses rows with equal sort keys.
 
@@ -34,8 +34,8 @@ extension StoreReader {
         return ChangePage(changes: found, hasGap: removed > number, last: max(removed, newest))
     }
 
-    /// Returns the sync clocks recorded under a receiver's name. For the shared empty name, only the sender's own clock
-    /// is returned.
+    /// Returns the sync clocks (the newest `updated_at` that each sender is known to have) recorded under a receiver's
+    /// name. For the shared empty name, only the sender's own clock is returned.
     public func clock(receiver: String, sender: String) throws(StoreError) -> [PushReport.ClockEntry] {
         guard hasChanges else { return [] }
         let statement = try database.statement(

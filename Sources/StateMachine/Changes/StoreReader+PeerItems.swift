@@ -1,8 +1,9 @@
-// Looks up the current state of single items to push to peers.
+// Looks up the current state of single items to push to federation peers.
 //
 // A peer always receives the newest state, whichever change triggered the push, so these lookups never return history.
 
-/// The binding of a namespace to its standard memory and its parent namespace.
+/// The binding of a namespace to its standard (the memory that holds its instructions and policy) and to its parent
+/// namespace.
 public struct StandardBinding: Hashable, Sendable {
     public var namespace: String
     public var memoryID: String

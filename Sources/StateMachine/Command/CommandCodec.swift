@@ -17,8 +17,8 @@ public enum CommandLimits {
     public static let aliasesMax = 1_000
     public static let collectMax = 1_000
     public static let settleMax = 1_000
-    /// The maximum number of memories in one push. A page never splits rows with equal timestamps, so it can be longer
-    /// than requested.
+    /// The maximum number of memories in one push or one page pulled from a federation peer. A page never splits rows
+    /// with equal timestamps, so it can be longer than requested.
     public static let pushMax = 10_000
     public static let votersMax = 64
     public static let registerKeyBytesMax = 512

@@ -12,7 +12,8 @@ public struct CommandOptions: CommandBody {
     public var replacesRank = false
     /// Whether a forget, archive or purge only reports its result without changing anything.
     public var isDryRun = false
-    /// Limits how much one removal command removes. It is nil for a dry run.
+    /// Limits how much one removal command removes, so that a large removal takes several commands. It is nil for a dry
+    /// run.
     public var step: RemovalStep?
     /// Restricts a forget to memories that have all of these tags.
     public var tags: [String] = []

@@ -13,7 +13,7 @@ public struct ImportedMemory: CommandBody {
 /// A link from an import, with its validity interval.
 public struct ImportedLink: CommandBody {
     public var key: LinkKey
-    /// If nil, the command's time is used. The JSON export of v0.6.3 omits this field.
+    /// If nil, the command's time is used. The JSON export of ai-memory v0.6.3 omits this field.
     public var createdAt: String?
     public var validFrom: String?
     public var validUntil: String?
@@ -91,7 +91,7 @@ public struct ImportedArchive: CommandBody {
     }
 }
 
-/// The binding of a namespace to its standard.
+/// The binding of a namespace to its standard, the memory that holds its instructions and policy.
 public struct ImportedStandard: CommandBody {
     public var namespace: String
     public var memoryID: String

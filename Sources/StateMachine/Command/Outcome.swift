@@ -2,8 +2,8 @@
 ///
 /// A refusal such as a version conflict is also an outcome: the command was replicated and applied successfully.
 ///
-/// Strings in an outcome are a stored format, because the digest covers stored outcomes. So are the names and labels of
-/// these cases, because `Refusal.notExecuted` stores an interpolated outcome as its detail.
+/// Strings in an outcome are a stored format, because the digest that replicas compare covers stored outcomes. So are
+/// the names and labels of these cases, because `Refusal.notExecuted` stores an interpolated outcome as its detail.
 public enum Outcome: Hashable, Sendable {
     /// The surviving row's id and version; `created` is false when it merged into an existing row.
     case stored(id: String, version: UInt64, created: Bool)
@@ -62,11 +62,12 @@ public enum Outcome: Hashable, Sendable {
 
     // From feature level 4 on.
 
-    /// One step of a removal removed `count` rows. More may remain, and the next step continues at the cursor.
+    /// The command reached its size limit (`RemovalStep`) after removing `count` rows. More may remain, and the next
+    /// command continues at the cursor.
     case unfinished(count: Int, RemovalCursor)
 }
 
-/// Counts the results of the items of a push, in the same way as v0.6.3.
+/// Counts the results of the items that a federation peer pushed, in the same way as ai-memory v0.6.3.
 public struct PushReport: Hashable, Sendable {
     /// Memories that were merged, including those where the local row won.
     public var applied = 0
@@ -84,7 +85,7 @@ public struct PushReport: Hashable, Sendable {
     public var skipped = 0
     /// Items that changed the local store.
     public var changed = 0
-    /// The newest timestamp of each sender, as recorded under the receiver's name.
+    /// How far each sender has synchronized, as recorded under `PushCommand.receiver`.
     public var clock: [ClockEntry] = []
 
     /// The newest `updated_at` that a sender is known to have seen.

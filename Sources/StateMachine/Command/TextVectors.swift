@@ -25,7 +25,7 @@ public struct TextDigest: Hashable, Sendable {
 
 /// Builds the input of the embedding model.
 public enum EmbeddedText {
-    /// Returns the text to embed for a memory, in the same form as v0.6.3.
+    /// Returns the text to embed for a memory, in the same form as ai-memory v0.6.3.
     public static func of(title: String, content: String) -> String { title + " " + content }
 }
 

@@ -2,8 +2,8 @@ import JSON
 
 /// The governance policy of a namespace: who may write, promote and delete, and who approves queued actions.
 ///
-/// The JSON keys, defaults and error messages are those of the v0.6.3 API. `Policy/PolicyEvaluation.swift` enforces the
-/// policy.
+/// The JSON keys, defaults and error messages are those of the ai-memory v0.6.3 API. `Policy/PolicyEvaluation.swift`
+/// enforces the policy.
 public struct GovernancePolicy: Hashable, Sendable {
     /// The requirement that a caller must meet to perform an action.
     public enum Level: String, Sendable, CaseIterable {

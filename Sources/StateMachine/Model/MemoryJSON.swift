@@ -1,6 +1,6 @@
 import JSON
 
-/// Converts a memory to the JSON object of the v0.6.3 API.
+/// Converts a memory to the JSON object of the ai-memory v0.6.3 API.
 ///
 /// The JSON tree built here is used for stored payloads. Read responses are serialized without building a tree, and
 /// both must produce the same JSON.

@@ -44,7 +44,8 @@ extension ApplyContext {
         case .decide(let decision): return try refusal(of: decision)
         // These commands evaluate the same policies themselves, because they work row by row or can be queued.
         case .store, .storeBatch, .governed, .forget, .purge, .mergeRows, .fullImport, .signedImport: return nil
-        // A peer has already authorized the items that it pushes, and `importRows` is no longer proposed at this level.
+        // A federation peer has already authorized the items that it pushes. `importRows` is only proposed at feature
+        // levels that have no authorization.
         case .push, .importRows: return nil
         // These commands do not access a memory that the caller chooses.
         case .touch, .collect, .setRegister, .registerAgent, .subscribe, .unsubscribe, .settleDeliveries, .setVectors,
@@ -103,8 +104,8 @@ extension ApplyContext {
         return nil
     }
 
-    /// Authorizes making a memory a standard. This makes it permanent and may change its policy, which other namespaces
-    /// may also use.
+    /// Authorizes making a memory a namespace's standard (its instructions and policy). This makes the memory permanent
+    /// and may change its policy, which other namespaces may also use.
     func refusal(ofMaking memory: Memory, standardBy command: StandardCommand) throws(StoreError) -> Outcome? {
         guard needsAuthorization, command.policy != nil || memory.tier != .long || memory.expiresAt != nil else {
             return nil

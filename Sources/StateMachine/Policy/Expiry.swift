@@ -42,8 +42,8 @@ extension ApplyContext {
         guard meta.hasLevel4Rules, let expiry = memory.expiresAt, !Timestamp.isLater(expiry, than: at) else {
             return false
         }
-        // While no clock is trusted the command's time decides: archiving can be undone, but a merge loses the old
-        // text.
+        // If no voter trusts its clock, rely on the command's time. Wrongly archiving the memory can be undone, whereas
+        // storing over it would lose its text.
         guard isPlausible(cutoff: at) || (meta.hasLevel8Rules && agreedTime.isUnanswered) else { return false }
         return try !isProtectedStandard(memory)
     }
@@ -67,8 +67,8 @@ extension ApplyContext {
         try archive(held, reason: ArchiveInfo.expiredReason, at: at, as: .expired)
     }
 
-    /// Records a removed id, so that it is never resolved as a prefix of another id. An id as long as a UUID is always
-    /// treated as complete and needs no row.
+    /// Records a removed id. Requests may abbreviate ids, and this one must never be taken for an abbreviation of
+    /// another. An id as long as a UUID is always treated as complete and needs no row.
     /// - Parameter namespace: the namespace that the memory leaves. If nil, an id that is not recorded yet is recorded
     ///   for all namespaces.
     func recordRemovedID(_ id: String, in namespace: String?) throws(StoreError) {

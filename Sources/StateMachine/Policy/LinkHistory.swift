@@ -1,7 +1,7 @@
 /// Preserves links while their memories are archived, and records their earlier validity intervals.
 extension LinkKey {
-    /// The `valid_until` sent to peers for a link that is valid again. Earlier builds read it as a time in the far
-    /// future.
+    /// The `valid_until` sent to federation peers for a link that is valid again. Earlier builds read it as a time in
+    /// the far future.
     public static let openEnd = "2262-01-01T00:00:00+00:00"
 
     var values: [Value] { [.text(sourceID), .text(targetID), .text(relation)] }

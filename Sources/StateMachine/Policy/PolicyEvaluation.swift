@@ -1,4 +1,6 @@
 /// Policy evaluation. A request is evaluated by its effect on a memory, regardless of the API route that it used.
+///
+/// A namespace's policy is stored in the metadata of its "standard", a memory that is bound to the namespace.
 extension PolicyDecision {
     /// Returns the stricter of two decisions.
     func and(_ other: PolicyDecision) -> PolicyDecision {
@@ -54,10 +56,10 @@ extension ApplyContext {
         return all
     }
 
-    /// Evaluates a request that has the effect of `action`, but that v0.6.3 did not check against the policy.
+    /// Evaluates a request that has the effect of `action`, but that ai-memory v0.6.3 did not check against the policy.
     ///
-    /// To keep v0.6.3 clients working, the `owner` level is relaxed: a later run of the author's client counts as the
-    /// author, and a memory without an author is open to anonymous callers and to the policy's owners.
+    /// To keep v0.6.3 clients working, the `owner` level is relaxed: another process of the author's client counts as
+    /// the author, and a memory without an author is open to anonymous callers and to the policy's owners.
     func evaluate(effect action: ActionKind, on memory: Memory, by agent: String) throws(StoreError) -> PolicyDecision {
         let decision = try evaluate(action, in: memory.namespace, caller: agent, target: memory)
         // Ownership does not substitute for a permission that the key lacks.
@@ -164,8 +166,8 @@ extension ApplyContext {
         try policySetter(of: namespace) == nil && standard.author?.hasSameBytes(as: StandardRow.owner) ?? true
     }
 
-    /// Whether the command only repeats an existing policy that has no owner. The setter of a policy from before
-    /// feature level 4 is unknown, and their setup script must be able to run again.
+    /// Whether the command only repeats an existing policy that has no owner. Who set a policy before feature level 4
+    /// is unknown, and the script that set it must be able to run again.
     func repeatsUnownedPolicy(_ command: StandardCommand) throws(StoreError) -> Bool {
         let namespace = try storedSpelling(command.namespace)
         guard let (policy, memory) = try policy(of: namespace), try isPolicyUnowned(namespace, memory),

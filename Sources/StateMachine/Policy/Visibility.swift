@@ -1,8 +1,8 @@
 /// The visibility rule, which applies to both reads and writes.
 ///
-/// From a viewing namespace, a caller sees memories with the scope `collective`, all memories in that namespace, and
-/// memories with the scope `team`, `unit` or `org` at or below its first, second or third ancestor, respectively. Names
-/// are compared byte by byte.
+/// From a viewing namespace (a request's `as_agent`), a caller sees memories with the scope `collective`, all memories
+/// in that namespace, and memories with the scope `team`, `unit` or `org` at or below its first, second or third
+/// ancestor, respectively. Names are compared byte by byte.
 struct Visibility {
     fileprivate let own: String
     fileprivate let shared: [(scope: String, root: String)]

@@ -1,5 +1,5 @@
-/// Makes the tables of schema 3 read as empty until they exist, so that queries need not check for them. A new node
-/// serves reads, and may apply memory writes, before its log creates those tables.
+/// Makes the tables of feature level 2 (`Table.ofBaseline`) read as empty until they exist, so that queries need not
+/// check for them. A new node serves reads, and may apply memory writes, before its log creates those tables.
 extension Database {
     func hasStandIn(for table: Table) -> Bool {
         schemaVersion < BaselineSchema.version && Table.ofBaseline.contains { $0.number == table.number }

@@ -13,7 +13,8 @@ extension Table {
     static let linkHistory = Table(
         22, "link_history", key: ["source_id", "target_id", "relation", "created_at"],
         ["valid_from", "valid_until", "observed_by"])
-    /// The imported ids of removed memories. They must never be resolved as a prefix of another id.
+    /// The ids of removed memories that are not as long as a UUID, as an import can bring. They must never be taken for
+    /// an abbreviation of another id.
     static let removedIDs = Table(23, "former_ids", key: ["id"], [])
 
     static let ofLevel4 = [explicitExpiries, policySetters, archivedLinks, linkHistory, removedIDs]

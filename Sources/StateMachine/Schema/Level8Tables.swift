@@ -6,9 +6,10 @@ extension Table {
     static let titleClaims = Table(41, "title_claims", key: ["id"], ["namespace", "title", "memory"])
     /// The id under which each recent version of a text was written. Only a store with peers fills it.
     static let versionOwners = Table(42, "version_owners", key: ["fingerprint"], ["id", "is_first_hand", "number"])
-    /// The namespaces that a short id was removed from. In them, it is never resolved as a prefix of another id.
+    /// The namespaces from which a memory with a non-UUID id was removed. In them, that id is never taken for an
+    /// abbreviation of another id.
     static let removedIDNamespaces = Table(46, "former_id_namespaces", key: ["id", "namespace"], [])
-    /// The parent of a standard, if an administrator of the parent has named it.
+    /// The parent that a namespace inherits instructions from, if an administrator of the parent has named it.
     static let namedParents = Table(47, "named_parents", key: ["namespace", "parent"], [])
 
     static let ofLevel8 = [presenceTimes, titleClaims, versionOwners, removedIDNamespaces, namedParents]

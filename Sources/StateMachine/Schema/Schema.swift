@@ -8,20 +8,20 @@ enum Schema {
     static let versionMin = BaselineSchema.initialVersion
     /// This version adds the tables of feature level 3.
     static let changesVersion: Int64 = 4
-    /// This version adds the word index for all scripts, and has all rows in the format of feature level 3
-    /// (`RowMigration.swift`).
+    /// This version adds the word index, a full-text index that splits words in every writing system, and has all rows
+    /// in the format of feature level 3 (`RowMigration.swift`).
     static let wordsVersion: Int64 = 5
-    /// The tables of feature level 4 can be added while rows are still being migrated, so they take version 4 to 6, or
-    /// 5 to 7.
+    /// The tables of feature level 4 can be added before or after the word index is complete, so they raise the version
+    /// from 4 to 6, or from 5 to 7.
     static let level4Version: Int64 = 6
     static let level4AndWordsVersion: Int64 = 7
-    /// The tables of feature level 5 take version 6 to 8, or 7 to 9.
+    /// The tables of feature level 5 raise the version from 6 to 8, or from 7 to 9.
     static let keysVersion: Int64 = 8
     static let keysAndWordsVersion: Int64 = 9
-    /// The tables of feature level 6 take version 8 to 10, or 9 to 11.
+    /// The tables of feature level 6 raise the version from 8 to 10, or from 9 to 11.
     static let modelsVersion: Int64 = 10
     static let modelsAndWordsVersion: Int64 = 11
-    /// The tables of feature level 8 take version 10 to 12, or 11 to 13.
+    /// The tables of feature level 8 raise the version from 10 to 12, or from 11 to 13.
     static let level8Version: Int64 = 12
     static let level8AndWordsVersion: Int64 = 13
     static let version = level8AndWordsVersion
@@ -112,7 +112,7 @@ struct Meta: Hashable {
 
     /// Whether the tables of feature level 3, including the change stream, exist.
     var hasChangeStream: Bool { schemaVersion >= Schema.changesVersion }
-    /// Whether the full-text index is the word index for all scripts. From `wordsVersion` on, the odd versions have it.
+    /// Whether the full-text index is the word index. From `wordsVersion` on, the odd versions have it.
     var hasWordIndex: Bool { schemaVersion >= Schema.wordsVersion && !schemaVersion.isMultiple(of: 2) }
     /// Whether the apply rules of feature level 4 (`FeatureLevel.policyEnforcement`) are in force.
     var hasLevel4Rules: Bool { schemaVersion >= Schema.level4Version }
@@ -121,9 +121,8 @@ struct Meta: Hashable {
     /// Whether the apply rules of feature level 8 (`FeatureLevel.mergeAndAuthFixes`) are in force.
     var hasLevel8Rules: Bool { schemaVersion >= Schema.level8Version }
     /// Whether the apply rules of feature level 3 are in force. They preserve TTLs, version conditions and policies in
-    /// cases where v0.6.3 and lower levels lose them (docs/internals/state-machine.md). Earlier log entries must still
-    /// replay to
-    /// the same rows.
+    /// cases where ai-memory v0.6.3 and lower levels lose them (docs/internals/state-machine.md). Earlier log entries
+    /// must still replay to the same rows.
     var hasLevel3Rules: Bool { hasChangeStream }
     /// The highest feature level whose commands can be applied with this schema.
     var featureLevel: UInt16 {

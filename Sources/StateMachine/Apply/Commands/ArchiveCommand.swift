@@ -30,7 +30,7 @@ extension ApplyContext {
     func archive(_ command: ArchiveCommand) throws(StoreError) -> Outcome {
         var archived: [String] = []
         var missing: [String] = []
-        // The proposer determines from the outcome which ids remain for its next step.
+        // Stop at the size limit (`RemovalStep`). The proposer sends the ids that the outcome omits in another command.
         for id in command.ids where !isStepFull {
             guard let existing = try visibleMemory(id: id) else {
                 missing.append(id)

@@ -1,4 +1,5 @@
-/// Unbinds a namespace from its standard. The standard's memory is not deleted.
+/// Unbinds a namespace from its standard, the memory that holds its instructions and policy. That memory is not
+/// deleted.
 public struct ClearStandardCommand: CommandDefinition {
     static let number: UInt8 = 23
     static let featureLevel = FeatureLevel.baseline

@@ -1,5 +1,5 @@
-/// Garbage-collects memories that expired before `at`. From feature level 3 on, an expired standard is made permanent
-/// instead.
+/// Garbage-collects memories that expired before `at`. From feature level 3 on, an expired memory that is a namespace's
+/// standard (its instructions and policy) is made permanent instead.
 public struct CollectCommand: CommandDefinition {
     static let number: UInt8 = 28
     static let featureLevel = FeatureLevel.baseline

@@ -83,7 +83,8 @@ extension ApplyContext {
         let tagsMax = meta.hasLevel4Rules ? ApplyLimits.memoryTagsMax : ApplyLimits.tagsMax
         guard memory.tags.count <= tagsMax else { return .refused(.tooManyTags, detail: "\(tagsMax)") }
         for source in sources {
-            // Peers receive a deletion, as they do from v0.6.3. The local archive keeps the source recoverable.
+            // Federation peers receive a deletion, as they do from ai-memory v0.6.3. The local archive keeps the source
+            // recoverable.
             if meta.hasLevel4Rules { try saveToArchive(source.memory, reason: "consolidated", at: command.at) }
             try archiveLinks(of: source.memory.id)
             try remove(source)

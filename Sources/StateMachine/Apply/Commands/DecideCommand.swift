@@ -37,7 +37,7 @@ public struct DecideCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    /// - Parameter isFromPeer: a peer made the decision and has already checked the approver.
+    /// - Parameter isFromPeer: a federation peer made the decision and has already checked the approver.
     func decide(_ command: DecideCommand, isFromPeer: Bool = false) throws(StoreError) -> Outcome {
         caller = command.caller
         guard
@@ -151,7 +151,8 @@ extension ApplyContext {
             _ = try restore(RestoreCommand(id: promote.id, at: at))
             return
         }
-        // Versions and pending numbers are both log indexes. Imported pending actions have numbers below all versions.
+        // A memory's version and `row.number` are both log indexes, so this tests whether the memory was written after
+        // the request. Imported pending actions have numbers below all versions.
         guard let target, target.version > UInt64(clamping: row.number) else { return }
         try saveToArchive(target, reason: "changed while an action waited for approval", at: at)
     }

@@ -1,4 +1,5 @@
-/// Permanently deletes one memory, together with its links and any standard bindings to it.
+/// Permanently deletes one memory and its links. A namespace that used it as its standard (its instructions and policy)
+/// no longer has one.
 public struct DeleteCommand: CommandDefinition {
     static let number: UInt8 = 4
     static let featureLevel = FeatureLevel.initial

@@ -1,4 +1,5 @@
-/// Removes every memory that matches all given conditions.
+/// Removes every memory that matches all given conditions. A large removal takes several commands, called steps (see
+/// `RemovalStep`).
 public struct ForgetCommand: CommandDefinition {
     static let number: UInt8 = 29
     static let featureLevel = FeatureLevel.baseline

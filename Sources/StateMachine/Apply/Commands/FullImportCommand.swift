@@ -26,8 +26,8 @@ public struct FullImportCommand: CommandDefinition {
 extension ApplyContext {
     func importExtras(_ extras: ExportExtras, with rows: ImportCommand, _ report: inout ImportReport) throws(StoreError)
     {
-        // Import pending actions before standards, so that they are checked against the policies that existed before
-        // the import.
+        // Import pending actions before standards (the memories that hold namespaces' policies), so that the actions
+        // are checked against the policies that existed before the import.
         for request in extras.requests { try importPendingAction(request, &report) }
         var setters: [ExportExtras.Pair] = []
         for pair in extras.policySetters where try standard(of: pair.key) == nil { setters.append(pair) }

@@ -135,7 +135,8 @@ extension ApplyContext {
             return try isRegistered(caller)
                 ? .allow : .deny("governance: caller '\(caller)' is not a registered agent")
         case .owner:
-            // A new memory has no owner yet, so the owner of the namespace's standard applies.
+            // A new memory has no owner yet, so the owner of the namespace's standard (the memory that holds the
+            // policy) applies.
             let owned = target ?? standard
             guard let owner = MetadataFields(metadata: owned.metadata).agentID else {
                 return .deny("governance: owner-level action has no resolvable owner")

@@ -1,5 +1,6 @@
 /// Imports rows from another store. Memories are upserted as by a store command, but new ones keep their timestamps and
-/// access counts. Existing archive rows, aliases and standards are never overwritten.
+/// access counts. Existing archive rows, aliases and standards (the bindings of namespaces to their policy memories)
+/// are never overwritten.
 public struct ImportCommand: CommandDefinition {
     static let number: UInt8 = 31
     static let featureLevel = FeatureLevel.baseline

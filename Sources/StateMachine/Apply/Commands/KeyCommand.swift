@@ -54,7 +54,8 @@ public enum KeyCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    /// Whether the caller may change keys or signers. Once any key exists, this needs an access key or the shared key.
+    /// Whether the caller may change keys or signers. Once any key exists, this needs an access key or the shared API
+    /// key from the node's configuration.
     var mayManageKeys: Bool { keys.mode == .open || auth.permit != nil || usesSharedKey }
     private var usesSharedKey: Bool { auth.credential?.kind == .shared }
 

@@ -1,4 +1,5 @@
-/// The encoding of a push from another Mneme store, which adds that store's id and its deletion and revival times.
+/// The encoding of a push from another Mneme store. It adds that store's id, and the times at which it removed memories
+/// or brought deleted ones back (see `PresenceTime`).
 struct MnemePushCommand: CommandDefinition {
     static let number: UInt8 = 80
     static let featureLevel = FeatureLevel.mergeAndAuthFixes

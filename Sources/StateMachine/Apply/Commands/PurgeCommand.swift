@@ -1,4 +1,4 @@
-/// Permanently deletes archived memories.
+/// Permanently deletes archived memories. A large purge takes several commands, called steps (see `RemovalStep`).
 public struct PurgeCommand: CommandDefinition {
     static let number: UInt8 = 27
     static let featureLevel = FeatureLevel.baseline

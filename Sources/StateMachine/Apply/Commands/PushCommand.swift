@@ -1,8 +1,9 @@
-/// Merges items that a peer pushed, or that this store pulled from it, one at a time.
+/// Merges items that a federation peer (another store, outside Raft) pushed, or that this store pulled from it, one at
+/// a time.
 ///
-/// It follows the rules of v0.6.3, with differences that prevent data loss: a deleted memory does not come back, a
-/// memory is never both archived and live, renames are applied, and a decided action stays decided. A failing item
-/// never fails the whole command. An item that changes nothing records no change, because changes are forwarded to
+/// It follows the rules of ai-memory v0.6.3, with differences that prevent data loss: a deleted memory does not come
+/// back, a memory is never both archived and live, renames are applied, and a decided action stays decided. A failing
+/// item never fails the whole command. An item that changes nothing records no change, because changes are forwarded to
 /// other peers and would otherwise circulate forever.
 public struct PushCommand: CommandDefinition {
     static let number: UInt8 = 48
@@ -10,7 +11,7 @@ public struct PushCommand: CommandDefinition {
 
     /// The agent id of the sending store.
     public var sender: String
-    /// The name under which the sender's clock is recorded, or empty for the shared default.
+    /// The name under which `clock` is recorded, or empty for the name that all senders share by default.
     public var receiver: String
     /// The peer's address, if this store pulled the rows itself.
     public var origin: String?
@@ -153,8 +154,8 @@ extension ApplyContext {
     }
 
     private func mergeRestore(_ id: String, _ report: inout PushReport) throws(StoreError) {
-        // Time 0 keeps the row about as old as it was. The peer's row has the time of its restore and may have changed
-        // since, so it must win.
+        // Restoring at time 0 advances the row's `updated_at` by only a nanosecond. The peer's row has the time of its
+        // restore and may have changed since, so it must win when it arrives.
         switch try restore(RestoreCommand(id: id, at: Timestamp.text(nanoseconds: 0))) {
         case .promoted:
             report.restored += 1

@@ -1,5 +1,5 @@
-/// Records the delivery progress of peers and webhook subscribers, and how far each peer has been pulled, as reported
-/// by the leader. Fields that are nil keep their stored value.
+/// Records the delivery progress of federation peers and webhook subscribers, and how far each peer has been pulled, as
+/// reported by the leader. Fields that are nil keep their stored value.
 public struct RecordProgressCommand: CommandDefinition {
     static let number: UInt8 = 49
     static let featureLevel = FeatureLevel.changeStream
@@ -10,7 +10,7 @@ public struct RecordProgressCommand: CommandDefinition {
         public var address: String
         /// The peer has acknowledged all changes up to this number.
         public var acked: Int64?
-        /// Pushing to the peer failed twice after this change was made.
+        /// Writes up to this change number stop waiting for the peer, because pushing to it failed twice.
         public var failed: Int64?
         /// The position of a full copy to the peer, or empty when the copy is complete. It is opaque to the state
         /// machine.
@@ -206,8 +206,9 @@ private struct ChangeNumber: CommandBody {
 
 /// A change that a peer or a webhook subscriber refused permanently. It is stored in the `parked` table.
 public struct DeadLetter: CommandBody {
-    /// The stored prefix of `reason` when the receiver responded with an error. Other dead letters are items that a
-    /// peer skipped, which count toward a write quorum, as in v0.6.3.
+    /// The stored prefix of `reason` when the receiver responded with an error. A dead letter without it is an item
+    /// that a peer skipped in an accepted push, so that peer still counts toward the write quorum, as in ai-memory
+    /// v0.6.3.
     public static let rejectionPrefix = "answered "
 
     /// Number of the change.

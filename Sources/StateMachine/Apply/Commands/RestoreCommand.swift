@@ -23,7 +23,8 @@ public struct RestoreCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    /// Restores the memory to the long tier without an expiry. Standard bindings that it had are not restored.
+    /// Restores the memory to the long tier without an expiry. If it was a namespace's standard (its instructions and
+    /// policy), it does not become that again.
     func restore(_ command: RestoreCommand) throws(StoreError) -> Outcome {
         guard var memory = try archivedRow(command.id)?.memory else { return .notFound }
         if try self.memory(id: memory.id) != nil { return .refused(.stillThere, detail: memory.id) }

@@ -105,7 +105,8 @@ extension ApplyContext {
             try removeIfPresent(.policySetters, key: [.text(command.namespace)])
             if let caller { try insert(.policySetters, [.text(command.namespace), .text(caller)]) }
         }
-        // The record outlives the key, so it needs the admin permission in the parent; read permission is not enough.
+        // Recording the parent makes its standard visible to this namespace's readers even after this key has ended, so
+        // it needs the admin permission in the parent; read permission is not enough.
         if let named = sent.parent, auth.permit?.may(.admin, in: named) ?? true {
             try recordNamedParent(named, of: command.namespace)
         }

@@ -66,7 +66,7 @@ extension ApplyContext {
         guard subscriptionsCount < subscriptionsMax else { return "\(subscriptionsMax)" }
         let limit = ApplyLimits.subscriptions
         let total = Int(subscriptionsCount)
-        // The subscriptions are counted only if one agent could have reached its share.
+        // Skip the query unless even an agent that held every subscription would have used up its share.
         guard meta.hasLevel8Rules, limit.available(held: total, total: total) == 0 else { return nil }
         let counts = try rows("SELECT created_by, count(*) FROM subscriptions GROUP BY 1", []) {
             (owner: $0.text(0), count: Int($0.int64(1)))

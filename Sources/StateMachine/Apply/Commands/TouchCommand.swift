@@ -78,13 +78,14 @@ extension ApplyContext {
     /// A recall raises tier and priority only if its caller could promote the memory without approval.
     private func mayPromoteByRecall(_ id: String) throws(StoreError) -> Bool {
         guard meta.hasLevel8Rules else { return true }
-        // A touch queued below feature level 8 has no credential, so its caller's permissions are unknown.
+        // A recall served below feature level 8 gives its touch no credential, so the caller's permissions are unknown.
         if auth.credential == nil, keys.mode == .required { return false }
         guard needsAuthorization, let memory = try memory(id: id)?.memory else { return true }
         return try evaluate(effect: .promote, on: memory, by: callerName) == .allow
     }
 
-    /// Records a promotion in the change stream. It is the only effect of a touch that peers are notified of.
+    /// Records a promotion in the change stream. It is the only effect of a touch that federation peers are notified
+    /// of.
     private func recordPromotion(
         _ id: String, _ after: inout TouchedColumns, over before: TouchedColumns
     ) throws(StoreError) {
@@ -145,8 +146,8 @@ enum TouchRule {
 
     /// - Parameters:
     ///   - row: the row before the recall. Its `lastAccessedAt` is ignored.
-    ///   - shortExpiry: `at` plus the short tier's step. Below feature level 3 it replaces even a later expiry.
-    ///   - midExpiry: `at` plus the mid tier's step.
+    ///   - shortExpiry: the new expiry of a short-tier memory. Below feature level 3 it replaces even a later expiry.
+    ///   - midExpiry: the new expiry of a mid-tier memory.
     ///   - hasLevel3Rules: a recall never shortens a TTL, and a promotion does not change the version.
     /// - Returns: the updated row, and whether its tier or priority changed.
     static func touched(

@@ -1,5 +1,5 @@
-/// The peer merge of feature levels 3 to 7, which merges memories, deletions and archivings by title first, and
-/// irreversibly.
+/// Merges a federation peer's memories, deletions and archivings at feature levels 3 to 7. It matches by title first,
+/// and a merge cannot be undone.
 extension ApplyContext {
     func mergeByTitle(_ command: PushCommand, from source: String, _ report: inout PushReport) throws(StoreError) {
         for memory in command.memories {
@@ -35,7 +35,8 @@ extension ApplyContext {
             return
         }
         if let existing = try memory(id: incoming.id) {
-            // The same memory under another title or namespace. v0.6.3 skips it, and never hears of the new name.
+            // The same memory under another title or namespace. ai-memory v0.6.3 skips such a row, and so misses the
+            // rename.
             report.applied += 1
             guard PushMerge.isNewer(incoming, than: existing.memory) else { return }
             var merged = PushMerge.merged(offered, into: existing.memory)

@@ -1,7 +1,10 @@
-/// Decides how a peer's row affects this store. Apply executes the decision, and catch-up uses it to keep no-op rows
-/// out of the log.
+/// Decides how a federation peer's row affects this store. Apply executes the decision, and the job that pulls rows
+/// from peers uses it to keep no-op rows out of the log.
 ///
 /// The id is checked before the title: an id that is deleted, archived or live here never refers to another memory.
+///
+/// A "copy" is a row into which an ai-memory v0.6.3 node has merged the text of another id with the same title. A
+/// version is known "first-hand" if a client wrote it here or at the node that pushed it (`VersionOwners.swift`).
 struct MergePlanner {
     enum Step {
         case ignore

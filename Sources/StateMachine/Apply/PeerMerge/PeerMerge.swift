@@ -1,7 +1,9 @@
-/// Applies the memories, deletions and archivings of one push or one fetched page, from feature level 8 on.
+/// Applies the memories, deletions and archivings of one push or pulled page from a federation peer, from feature level
+/// 8 on.
 ///
-/// The result must not depend on the order in which a peer's changes arrive. So a merge by title keeps the rows that it
-/// hides (`TitleClaims.swift`), and they are merged again whenever a peer's change frees their title.
+/// The result must not depend on the order in which changes arrive. So a merge by title keeps the rows that it hides as
+/// "claims" (`TitleClaims.swift`), which are merged again whenever a peer's change frees their title. A "copy" is a row
+/// into which an ai-memory v0.6.3 node has merged another id's text (`VersionOwners.swift`).
 struct PeerMerge {
     private let context: ApplyContext
     private let command: PushCommand
@@ -357,7 +359,8 @@ struct PeerMerge {
 
     /// Makes the peers remove a row that holds another memory's text under an id that is archived here.
     private func withdraw(copy: Memory, _ info: ArchiveInfo) throws(StoreError) {
-        // The peer has not collected the expired row yet. Its own text is gone there, so there is nothing to archive.
+        // If the memory expired here, send a deletion: the peer has overwritten its text, so there is nothing to
+        // archive.
         guard info.isFromPeer || info.shouldResend else { return try resendState(.deleted, copy) }
         if let archived = try context.archivedRow(copy.id) {
             // Stores that took the copy accept only an archiving that is no earlier.

@@ -53,7 +53,7 @@ extension StoreReader {
 }
 
 extension ApplyContext {
-    /// Whether this store sends its changes to peers. A store without any skips the bookkeeping for them.
+    /// Whether this store sends its changes to federation peers. A store without any skips the bookkeeping for them.
     var isFederated: Bool { meta.hasLevel8Rules && !peerProgress.peers.isEmpty }
 
     /// Records that the id is deleted or revived now. The new time always exceeds the previous one, even if clocks are
@@ -65,7 +65,7 @@ extension ApplyContext {
         try put(.presenceTimes, [.text(id), .integer(next), .optional(origin)])
     }
 
-    /// - Parameter sender: the v0.6.3 node that deleted the id.
+    /// - Parameter sender: the ai-memory v0.6.3 node that deleted the id.
     func setPresenceTime(_ time: PresenceTime, sender: String? = nil) throws(StoreError) {
         try put(.presenceTimes, [.text(time.id), .integer(time.nanoseconds), .optional(sender)])
     }
@@ -94,8 +94,7 @@ extension ApplyContext {
     /// Whether the sender of a push stored this row after it had deleted the id itself.
     ///
     /// A v0.6.3 node can fetch a row back from a peer that its deletion has not reached yet. The next store of that
-    /// title
-    /// there reuses the id, and is pushed with a new `created_at`.
+    /// title there reuses the id, and is pushed with a new `created_at`.
     func isStoredAgain(_ incoming: Memory) throws(StoreError) -> Bool {
         guard try hasTombstone(incoming.id), let created = Timestamp.parse(incoming.createdAt) else { return false }
         return try row(

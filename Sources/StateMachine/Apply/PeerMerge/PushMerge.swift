@@ -1,4 +1,4 @@
-// The rules for merging a peer's row with the local row.
+// The rules for merging a federation peer's row with the local row.
 
 /// Why a memory was archived, and how new a peer's row must be to make it live again.
 struct ArchiveInfo {
@@ -94,8 +94,8 @@ enum PushMerge {
         return result
     }
 
-    /// Returns the expiry of the newer row, or the later expiry if both rows are equally new. v0.6.3 uses whichever
-    /// arrived last, which lets two stores swap their values forever.
+    /// Returns the expiry of the newer row, or the later expiry if both rows are equally new. ai-memory v0.6.3 uses
+    /// whichever arrived last, which lets two stores swap their values forever.
     private static func expiry(_ incoming: Memory, _ stored: Memory, isNewer: Bool) -> String? {
         guard let offered = incoming.expiresAt, let existing = stored.expiresAt else {
             return incoming.expiresAt ?? stored.expiresAt

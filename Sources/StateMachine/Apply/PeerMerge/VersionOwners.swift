@@ -1,7 +1,7 @@
 // Remembers under which id each version of a text was written, to recognize its copies under other ids.
 //
-// v0.6.3 merges rows by title. If it receives a title that it still has under another id, that id takes over the text
-// and its `updated_at`, and then looks like a newer version of the wrong memory.
+// ai-memory v0.6.3 merges rows by title. If it receives a title that it still has under another id, that id takes over
+// the text and its `updated_at`. This "copy" then looks like a newer version of the wrong memory.
 
 struct VersionOwner {
     var id: String
@@ -50,8 +50,8 @@ extension ApplyContext {
             [.integer(fingerprint), .text(id), .integer(isFirstHand ? 1 : 0), .integer(Change.number(index: index))])
     }
 
-    /// Removes the owners that are as old as the changes being trimmed from the stream. The batch is larger than that
-    /// of changes, because a pushed row can add an owner without a change.
+    /// Removes the owners that are as old as the changes being trimmed from the change stream. It removes more per call
+    /// than the stream does, because a pushed row can add an owner without adding a change.
     func removeVersionOwners(before number: Int64) throws(StoreError) {
         guard meta.hasLevel8Rules else { return }
         let old = try rows(
