@@ -31,7 +31,7 @@ struct IntegerKernels {
     /// The floating-point kernels of the same instruction set, used for everything except matrix products.
     var floats: Kernels { Kernels(table: table.floats.pointee) }
 
-    /// The same instruction set with coarser weights, where that is faster.
+    /// A faster variant for the same instruction set that rounds the weights more coarsely, or `self` if there is none.
     var coarse: IntegerKernels { table.coarser.map { IntegerKernels(table: $0.pointee) } ?? self }
 
     /// The supported implementations, fastest first. Empty if the processor has no byte multiplication instructions.

@@ -4,8 +4,8 @@ import Glibc
 /// A cross-encoder, which reads a query and a text together and scores how well the text matches.
 ///
 /// It uses the same network as the embedder, with a one-output classifier on the first token. It runs for every
-/// candidate of a recall and each logit is used only once, so it uses the coarse integer kernels. A call computes on
-/// its caller's thread and starts no other.
+/// candidate of a recall and its scores are never stored, so it uses the faster, less precise integer kernels. A call
+/// computes on its caller's thread and starts no other.
 public final class TextReranker: Sendable {
     /// A query is truncated to this many tokens, including special tokens, to leave space for the text.
     static let questionTokensMax = 64

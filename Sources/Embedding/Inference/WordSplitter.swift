@@ -6,8 +6,8 @@ protocol WordSink {
 /// Splits text into the words that WordPiece looks up: lower case, without accents or control characters, and with
 /// punctuation as separate words.
 ///
-/// To bound its cost, the splitter reads one character at a time and keeps only enough of a word to know that it is too
-/// long (see `CanonicalDecomposition`).
+/// To bound its cost, the splitter reads and normalises one character at a time, and keeps only enough of a word to
+/// know that it is too long.
 struct WordSplitter {
     private var word: [Unicode.Scalar] = []
     /// The combining class of each character in `word`. The characters from `reorderableFrom` on are combining marks,

@@ -1,8 +1,8 @@
 // Converts free text to an FTS5 query for the old (unicode61) full-text index, which a store uses until its rows are
-// migrated (`RowMigration`). Every word is quoted, so that no input is parsed as syntax. `WordQuery` does the same for
-// the current index.
+// migrated (see `RowMigration.swift`). Every word is quoted, so that no input is parsed as syntax. `WordQuery` does the
+// same for the current index.
 //
-// This is the sanitizer of v0.6.3 (semantics §3.2). No quote, operator or NUL from the input may reach FTS5.
+// This is the query sanitizer of ai-memory v0.6.3. No quote, operator or NUL from the input may reach FTS5.
 
 /// Checks whether a text contains anything searchable.
 public enum SearchText {

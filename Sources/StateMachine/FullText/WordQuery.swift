@@ -40,8 +40,8 @@ enum WordQuery {
         return phrases.map { "\"\($0)\"" }.joined(separator: join == .any ? " OR " : " ")
     }
 
-    /// Splits the text into words. Words that v0.6.3 treats as operators are dropped, unless the query has no other
-    /// words.
+    /// Splits the text into words. The operators AND, OR, NOT and NEAR are dropped, as in ai-memory v0.6.3, unless the
+    /// query has no other words.
     private static func phrases(_ text: String) -> [String] {
         let words = text.unicodeScalars.split { $0.properties.isWhitespace }.map { word in
             word.reduce(into: "") { $0.unicodeScalars.append($1 == "\"" || $1 == "\0" ? " " : $1) }

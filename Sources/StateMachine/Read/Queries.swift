@@ -44,7 +44,7 @@ public struct ListQuery: Hashable, Sendable {
     public var topic: String?
     /// Returns only memories that have never been recalled.
     public var isUnreadOnly = false
-    /// If set, messages are excluded unless they are in this namespace.
+    /// If set, messages between agents, which are stored as memories, are excluded unless they are in this namespace.
     public var onlyInbox: String?
     public init(
         namespace: String? = nil, tier: Tier? = nil, limit: Int = 20, offset: Int = 0, minPriority: Int? = nil,
@@ -76,7 +76,7 @@ public struct SearchQuery: Hashable, Sendable {
     public var until: String?
     public var tag: String?
     public var agentID: String?
-    /// The viewing namespace. Rows that are not visible from it are excluded.
+    /// The namespace from which the caller views the store. Memories whose scope hides them from it are excluded.
     public var asAgent: String?
     public init(
         text: String, namespace: String? = nil, tier: Tier? = nil, limit: Int = 20, minPriority: Int? = nil,

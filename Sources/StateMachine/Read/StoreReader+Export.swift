@@ -76,7 +76,8 @@ extension StoreReader {
     /// Returns a cursor for each exported list, keyed by the list's name in the export.
     /// - Parameters:
     ///   - withSubscriptions: whether to include subscriptions, which contain the keys that sign webhook deliveries.
-    ///   - agent: this agent's own signers are included even if it may not read the agents' namespace.
+    ///   - agent: this agent's own signers (registered public keys) are included even if it may not read the namespace
+    ///     of agent registrations.
     public func exportLists(
         now: String, withSubscriptions: Bool, agent: String = ""
     ) -> [String: RowCursor<ExportedRow>] {

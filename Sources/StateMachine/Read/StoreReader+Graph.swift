@@ -34,7 +34,7 @@ public struct GraphQuery: Hashable, Sendable {
     public var depthMax: Int
     /// Only links that were valid at this time.
     public var validAt: String?
-    /// Only links observed by one of these.
+    /// Only links whose `observedBy` is one of these agents.
     public var allowedAgents: [String]?
     public var limit: Int
     public init(
@@ -50,7 +50,7 @@ public struct GraphQuery: Hashable, Sendable {
 
 extension StoreReader {
     public static let graphDepthMax = 5
-    /// Maximum number of steps in one traversal. The traversal is truncated if the graph has more paths.
+    /// Maximum number of paths examined in one traversal. The traversal is truncated if the graph has more.
     public static let graphStepsMax = 50_000
 
     /// Maximum number of links returned for one memory. An import can create any number of them.

@@ -23,7 +23,7 @@ extension StoreReader {
             return .drop(model: model, rows: try rows(some, [.text(model), .integer(limit)]))
         }
         // A leader with a different model re-embeds all rows, so the vectors of an unused model are either the oldest
-        // or the newest by `changed_index`.
+        // or the newest by `changed_index`, the log index at which a vector was written.
         for end in ["ASC", "DESC"] {
             let found = try database.vectorModels(fromEnd: end, limit: ModelStepCommand.rowsMax)
             guard let model = found.first(where: { !kept.contains($0.model) })?.model else { continue }

@@ -1,7 +1,7 @@
 // Namespace queries: memory counts, the namespace tree and namespace standards.
 //
-// These reads follow the inheritance chain of standards but enforce no policy. Policies are enforced when a command is
-// applied.
+// A standard is a memory that holds a namespace's standing instructions and its policy. These reads follow the
+// inheritance chain of standards but enforce no policy. Policies are enforced when a command is applied.
 
 /// A node of the namespace tree.
 public struct NamespaceNode: Hashable, Sendable {

@@ -13,11 +13,13 @@ public struct StoreReader {
     /// Whether the tables of feature level 4 exist.
     let hasRules: Bool
     let hasKeys: Bool
-    /// The viewing namespace, or nil if visibility scopes are not checked. See `viewed(from:)`.
+    /// The namespace from which the caller views the store, or nil if the memories' visibility scopes are not checked.
+    /// See `viewed(from:)`.
     var viewingNamespace: String?
-    /// The namespaces to which the caller's API key is restricted, or nil for all. See `confined(to:)`.
+    /// The namespaces to which the caller's API key is restricted, or nil for all. See `restricted(to:agentID:)`.
     var namespaces: NamespaceSet?
-    /// The agent of the caller's API key. A pinned read counts toward this agent's share of the limit.
+    /// The agent of the caller's API key. It is used to stop one agent from holding most of the store's pinned reads
+    /// (streamed responses).
     var agentID: String?
     /// The tokenizer of the full-text index; nil while the store still uses the old (unicode61) index.
     let segmenter: TextSegmenter?
@@ -135,8 +137,8 @@ public struct StoreReader {
         _ = try text.step()
     }
 
-    /// Returns the stored spelling of a namespace that is canonically equivalent in Unicode. `NameKeys` does the same
-    /// for commands.
+    /// Returns the stored spelling of a namespace that is canonically equivalent in Unicode. `NameKeys.swift` does the
+    /// same for commands.
     func storedSpelling(_ namespace: String) -> String { index.storedSpelling(namespace) }
 
     /// Converts free text to an FTS5 query for the store's current full-text index.

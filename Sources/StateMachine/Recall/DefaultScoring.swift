@@ -1,13 +1,14 @@
 /// Scores and orders the candidates of the default ranking.
 ///
-/// The blend of lexical and semantic scores and the neighbour bonus are computed from in-memory data. They ignore
-/// values that change with use (access count, expiry, tier), so that recalling a memory does not raise its rank.
+/// The blend of lexical and semantic scores and the neighbour bonus are computed from in-memory data. A row's
+/// neighbours are the rows stored just before and after it in its namespace. Scores ignore values that change with use
+/// (access count, expiry, tier), so that recalling a memory does not raise its rank.
 struct DefaultScoring {
     /// The BM25 score that counts as a full lexical match; 0 if there are no query terms.
     var fullRank: Double
     var view: RecallView
     var filter: RowFilter
-    /// If it has no vector, only lexical scores are used.
+    /// If the query has no vector, only lexical scores are used.
     var query: RecallQuery
     /// The weight of the cosine similarity in the blend. The lexical score gets the remainder.
     var semanticWeight: Double

@@ -11,7 +11,7 @@ struct ModelVectors {
     var vectors: RowVectors
     /// While stored vectors are being loaded, the last row loaded so far; nil once all are in memory.
     var loadedRow: Int64?
-    /// The rows known to need a vector that the backlog has not dequeued yet.
+    /// The rows known to need a vector that the background embedding job has not dequeued yet.
     var missing = EmbeddingQueue()
     /// The rows that need a vector, including those that were already dequeued.
     private var awaiting = UnembeddedRows()

@@ -34,7 +34,7 @@ struct RecallContents {
             var kept = source.existing
             if source.hasFile, let path = source.path { kept = open(path, source.model, appliedIndex: appliedIndex) }
             var found = try ModelVectors(source.model, path: source.path, index: kept?.index)
-            // The vectors of a reused in-memory index are not in any file of this generation yet.
+            // A reused in-memory index has not been saved next to the newly installed database yet.
             found.unsavedCount = source.existing?.index.liveCount ?? 0
             if let kept {
                 try catchUp(&found, database, coveredIndex: kept.coveredIndex)
@@ -113,8 +113,8 @@ struct RecallContents {
         }
         // This query names an SQL index, which the empty placeholder for an absent table does not have.
         if !database.hasStandIn(for: .vectors) {
-            // That index does not record the model. After a drop, a row's remaining vector may belong to another model,
-            // so every row is reread.
+            // That index does not record the model. If a model's vectors were dropped after `coveredIndex`, a row's
+            // remaining vector may belong to another model, so every row is reread.
             try adopt(
                 database.statement("SELECT row, changed_index FROM vectors INDEXED BY vectors_changed"),
                 isDoubted: try ModelState(database).droppedIndex > coveredIndex)

@@ -4,9 +4,10 @@
 public struct RecallQuery: Hashable, Sendable {
     /// How candidates are found and ordered.
     public enum Ranking: String, Sendable, CaseIterable {
-        /// Blends lexical and semantic scores, and gives a bonus to the neighbours of good matches.
+        /// Blends lexical and semantic scores, and gives a bonus to the memories stored just before and after good
+        /// matches.
         case `default`
-        /// The formulas of v0.6.3 (semantics §3.3, §3.5).
+        /// The formulas of ai-memory v0.6.3, described in docs/internals/ranking.md.
         case compat
         /// Only the lexical or only the semantic part of the default ranking.
         case keyword, vector
@@ -31,7 +32,7 @@ public struct RecallQuery: Hashable, Sendable {
     /// Inclusive bounds on `created_at`, compared as text.
     public var since: String?
     public var until: String?
-    /// The viewing namespace. Rows that are not visible from it are excluded.
+    /// The namespace from which the caller views the store. Memories whose scope hides them from it are excluded.
     public var asAgent: String?
     /// The namespaces to which the caller's API key is restricted. The reader sets this.
     var namespaces: NamespaceSet?

@@ -1,6 +1,6 @@
 /// Compares the in-memory recall index with one freshly loaded from the database.
 ///
-/// The comparison is for tests and drills, and must not run while serving requests.
+/// The comparison is for tests and diagnostics, and must not run while serving requests.
 extension RecallView {
     /// Describes the first few differences. The result is empty if both views are equal.
     func differences(from other: RecallView) -> [String] {

@@ -1,4 +1,4 @@
-/// An in-memory upper bound on the non-lexical part of a row's score in the v0.6.3 ranking formulas.
+/// An in-memory upper bound on the non-lexical part of a row's score in the ranking formulas of ai-memory v0.6.3.
 ///
 /// SQL computes the exact score. The bound avoids reading rows that cannot be among the best.
 struct ScoreUpperBound: Hashable {

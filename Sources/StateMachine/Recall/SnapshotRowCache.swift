@@ -1,8 +1,9 @@
 /// The entries of `RowDirectory` that are valid for one reader's SQLite snapshot.
 ///
 /// The directory may be slightly ahead of or behind a snapshot, so an entry can replace a SQLite lookup only if the
-/// snapshot has the same version of the row. Only a touch changes a row without changing its version. The tier, expiry
-/// and score bound may therefore be slightly newer than the snapshot, in which case the bound is higher.
+/// snapshot has the same version of the row. Only a touch (counting a recall as an access) changes a row without
+/// changing its version. The tier, expiry and score bound may therefore be slightly newer than the snapshot, in which
+/// case the bound is higher.
 struct SnapshotRowCache {
     let directory: RowDirectory
     private let appliedIndex: UInt64

@@ -1,4 +1,4 @@
-// Top-k full-text search with the v0.6.3 ranking formulas, for search and for `ranking=compat`.
+// Top-k full-text search with the ranking formulas of ai-memory v0.6.3, for search and for `ranking=compat`.
 //
 // The result equals that of scoring and sorting every match. However, reading a row costs many times as much as
 // skipping it in the full-text index, so a row is read only if its in-memory score bound can beat the current k-th best
@@ -78,7 +78,7 @@ extension StoreReader {
         guard let settled = snapshotRowCache, let nowSeconds = Timestamp.instant(now)?.seconds else {
             return { _ in ScopedRank.RowInfo() }
         }
-        // A touch may have changed the tier and expiry since the snapshot, so only SQL checks those.
+        // A concurrent recall may have changed a row's tier and expiry since the snapshot, so only SQL checks those.
         var lasting = wanted
         lasting.tier = nil
         // Building the filter may scan every namespace, so it is deferred until there are more matches than namespaces.

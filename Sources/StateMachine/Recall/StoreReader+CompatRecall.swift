@@ -1,9 +1,9 @@
 import Glibc
 
-/// Recall as v0.6.3 ranks it.
+/// Recall as ai-memory v0.6.3 ranks it (`ranking=compat`).
 ///
-/// The keyword and hybrid formulas (semantics §3.3, §3.5) must stay those of v0.6.3. Improvements belong in
-/// `ranking=default`.
+/// The keyword and hybrid formulas, described in docs/internals/ranking.md, must stay those of v0.6.3. Improvements
+/// belong in `ranking=default`.
 extension StoreReader {
     private enum Compat {
         /// A vector hit that matched no term is included only if its cosine similarity exceeds this.

@@ -1,18 +1,17 @@
 import Glibc
 
 /// The default ranking, which blends lexical (BM25) and semantic scores and gives a bonus to the neighbours of good
-/// matches.
+/// matches: the rows stored just before and after them in the same namespace.
 ///
 /// docs/internals/ranking.md explains how the candidates and weights were chosen. Values that change with use are
-/// ignored,
-/// because recalling a memory does not make it more relevant. The number of rows scored is bounded however common the
-/// terms are, but the result is never empty if a row that passes the filters contains one of them.
+/// ignored, because recalling a memory does not make it more relevant. The number of rows scored is bounded however
+/// common the terms are, but the result is never empty if a row that passes the filters contains one of them.
 extension StoreReader {
     enum Weights {
         /// The weight of the cosine similarity. The lexical score gets the remainder.
         static let semantic = 0.5
-        /// The semantic weight for a non-English query with a multilingual model. It is higher because such terms are
-        /// not inflected, which makes lexical matching weaker.
+        /// The semantic weight for a non-English query with a multilingual model. It is higher because only English
+        /// terms are expanded into their inflected forms, so lexical matching is weaker in other languages.
         static let semanticForNonEnglish = 0.75
         /// A full lexical score requires at least this fraction of the BM25 score of a row that contains every term.
         /// This keeps a weak best match from being normalized into a good one.
@@ -20,8 +19,8 @@ extension StoreReader {
         /// The lowest BM25 score that can count as a full match. Terms that occur in half of all rows carry no
         /// information.
         static let rankMin = 0.25
-        /// The fraction of its weight that a term with no matches adds to the all-terms score. It is reduced because
-        /// the term may be misspelled.
+        /// The fraction of its weight that a term with no matches adds to `WordScores.allTermsScore`. It is reduced
+        /// because the term may be misspelled.
         static let unknownWord = 0.5
         /// The fraction of its weight that a relative time word such as *yesterday* keeps. In a memory it usually
         /// refers to a different day.
@@ -57,8 +56,8 @@ extension StoreReader {
         static let scoreCost = 5
         /// Maximum number of common terms in one AND query. Each costs a scan of its postings.
         static let conjunctionTermsMax = 8
-        /// Counting a term's matches in a restricted key's own rows stops at this number. A term that common in those
-        /// rows reveals nothing about other namespaces.
+        /// For an API key restricted to some namespaces, counting a term's matches in those namespaces stops at this
+        /// number. Beyond it the count is estimated from the whole store, which reveals little about so common a term.
         static let ownRows = 1_000
     }
 

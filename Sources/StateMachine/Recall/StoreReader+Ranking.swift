@@ -1,7 +1,7 @@
-// Code shared by search and recall: the SQL conditions, the v0.6.3 weights, and turning candidates into a result.
+// Code shared by search and recall: the SQL conditions, the score weights, and turning candidates into a result.
 //
-// The formulas are those of v0.6.3 (semantics §3.3, §3.6, §3.7), with `id` as the final sort key. Nothing here reads a
-// clock; the time is passed in as `now`.
+// The formulas are those of ai-memory v0.6.3, with `id` as the final sort key. Nothing here reads a clock; the time is
+// passed in as `now`.
 
 /// A row that is being considered for a recall result, with its score so far.
 struct RecallCandidate {

@@ -2,12 +2,12 @@
 ///
 /// This lookup runs whenever a memory is stored, so its cost must not grow with the table.
 ///
-/// While at most `exactRowsMax` rows have ever been stored, the result equals that of v0.6.3: best BM25 score first. In
-/// a larger store BM25 would have to score every row that has any word of the title, so only the newest
+/// While at most `exactRowsMax` rows have ever been stored, the result equals that of ai-memory v0.6.3: best BM25 score
+/// first. In a larger store BM25 would have to score every row that has any word of the title, so only the newest
 /// `recentMatchesMax` matches are considered. Those in the namespace are ranked by how many title words they share,
 /// newest first on a tie. If some of the matches are from other namespaces, the namespace's own rows are also read, so
-/// that a busy namespace cannot suppress another's hints. Rows of the open transaction are not in the full-text index
-/// yet, and come from `UncommittedTexts`.
+/// that a busy namespace cannot crowd out another's results. Rows of the open transaction are not in the full-text
+/// index yet, and come from `UncommittedTexts`.
 extension StoreReader {
     public static let exactRowsMax: Int64 = 1_000
     static let recentMatchesMax = 64
@@ -23,8 +23,8 @@ extension StoreReader {
         own.require("memories.namespace = ?", .text(storedSpelling(namespace)))
         own.requireVisible(from: VisibilityScope(viewingNamespace: viewingNamespace))
         let match = fullTextQuery(title, join: .any, isLoose: true)
-        // The results of the other two strategies depend on other namespaces' content, which a restricted key must not
-        // learn about.
+        // The results of `bestByRank` and `bestOfRecent` depend on other namespaces' content, which a restricted API
+        // key must not learn about.
         guard namespaces == nil else {
             return try bestInReach(match, title: title, in: storedSpelling(namespace), among: own, limit: limit)
         }
@@ -147,8 +147,8 @@ extension StoreReader {
                 left -= 1
             }
         }
-        // Hidden rows count toward the limits too. Otherwise a viewing namespace could cause a scan of the whole
-        // namespace.
+        // Rows hidden from the caller count toward the limits too. Otherwise a caller that can see few rows would cause
+        // a scan of the whole namespace.
         let rest = own.conditions.joined(separator: " AND ") + " FROM memories WHERE namespace = ?"
         for side in ["title >= ? ORDER BY title", "title < ? ORDER BY title DESC"] {
             try add(

@@ -75,17 +75,17 @@ extension StoreReader {
             later += texts.dropFirst().filter { late.vectors[$0] == nil }
             let brought = texts.prefix { late.vectors[$0] != nil }.compactMap { late.vectors[$0] }
             guard !brought.isEmpty else { continue }
-            // Round to the stored precision, so that the score does not change once the backlog has embedded the row.
+            // Round to the stored precision, so that the score does not change once the row's vector has been stored.
             view.late[row] = database.hasModelTables ? brought.map(VectorBytes.roundedToHalves) : brought
         }
         return (view, late.areFinal ? [] : (first + later).reversed())
     }
 }
 
-/// Vectors that a query supplies for memories that the leader's embedding backlog has not reached yet.
+/// Vectors that a query supplies for memories that the leader has not embedded yet.
 ///
 /// If such vectors are needed, the store returns only `wantedTexts`, and the caller embeds those and repeats the query.
-/// This covers only a few rows: after an import, memories are found by full-text search until the backlog reaches them.
+/// This covers only a few rows: after an import, memories are found by full-text search until they are embedded.
 public struct LateVectors: Hashable, Sendable {
     /// The tag of the model that produced these vectors and the query vector; nil for the store's first model.
     public var model: String?

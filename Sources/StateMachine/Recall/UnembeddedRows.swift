@@ -1,7 +1,7 @@
 /// Tracks the rows that have no vector yet, so that a query can embed them on demand while there are few.
 ///
 /// The set either contains all such rows or is marked incomplete. It differs from `EmbeddingQueue`, which feeds the
-/// backlog and forgets rows as they are dequeued.
+/// background embedding job and forgets rows as they are dequeued.
 struct UnembeddedRows {
     /// Maximum number of rows that a query embeds. Each text takes milliseconds, and the caller waits for all of them.
     static let countMax = 32
@@ -33,7 +33,7 @@ struct UnembeddedRows {
 }
 
 /// The most recent rows that were written individually, not in bulk. An agent that writes quickly outpaces the
-/// embedding backlog, but should still find what it has just stored, even during another client's import.
+/// background embedding job, but should still find what it has just stored, even during another client's import.
 struct SinglyWrittenRows {
     /// Maximum number of these rows that a query embeds.
     static let countMax = 256

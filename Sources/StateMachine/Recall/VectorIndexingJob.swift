@@ -32,7 +32,6 @@ final class VectorIndexingJob: @unchecked Sendable {
     private let current: Mutex<RecallIndex?>
     private let lastWarning = Mutex<String?>(nil)
     private var thread: pthread_t?
-    /// Accessed only by the job's thread.
     private var saveNotBefore = ContinuousClock.now
     private var compactNotBefore = ContinuousClock.now
 

@@ -1,4 +1,5 @@
-/// The log position of the snapshot from which a generation was installed, stored in a small file next to the database.
+/// The log position of the snapshot from which a generation (a subdirectory with one set of database files) was
+/// installed. It is stored in a small file next to the database.
 ///
 /// Raft needs it after a crash. A state that is ahead of the log is valid if a snapshot was installed and the log had
 /// not been reset yet; otherwise the log was lost. It is not stored in the database, because all replicas must have

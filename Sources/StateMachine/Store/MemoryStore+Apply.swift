@@ -215,7 +215,8 @@ extension MemoryStore {
 
     private func afterCheckpoint(_ writer: Writer) throws(StoreError) {
         if let bytes = writer.checkpointedWALBytes.take() {
-            // Wait only for short reads. Pinned reads and snapshots take too long, and have their own limits.
+            // Wait only for short reads. Streamed responses (pinned reads) and snapshots take too long, and have their
+            // own limits.
             try writer.restartWriteAheadFile(walBytes: bytes) {
                 pool.hasLoans && pool.pins.isEmpty && outgoing?.isPinned != true
             }

@@ -34,8 +34,8 @@ extension MemoryStore {
     public func compactStep() throws(StoreError) -> CompactionStep {
         try writerLock.withLock { () throws(StoreError) in
             try withWriter("compact the store") { (writer) throws(StoreError) in
-                // A migration measures its steps in pages of the old full-text index, so that index must be identical
-                // on all nodes.
+                // Each step of a row migration deletes a number of pages of the old full-text index, so that index must
+                // stay identical on all nodes.
                 guard writer.context.meta.hasWordIndex, !writer.context.isMigrating, hasAmpleDiskSpace else {
                     return .nothing
                 }
@@ -80,8 +80,8 @@ extension MemoryStore {
         let usedBytes = try writer.database.integer("PRAGMA page_count") * writer.pageBytes - freeBytes
         guard Double(freeBytes) >= options.vacuumFreeFraction * Double(freeBytes + usedBytes),
             freeBytes >= options.vacuumBytes.lowerBound, usedBytes <= options.vacuumBytes.upperBound,
-            // VACUUM writes every used page to the WAL, which could not be truncated while a pinned read or snapshot is
-            // open.
+            // VACUUM writes every used page to the WAL, which could not be truncated while a streamed response or a
+            // snapshot holds a read transaction open.
             pool.pins.isEmpty, outgoing?.isPinned != true,
             diskStatus().freeBytes.map({ $0 >= 2 * usedBytes + options.walCheckpointBytes }) ?? true
         else { return false }

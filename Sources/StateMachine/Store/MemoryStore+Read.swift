@@ -21,7 +21,7 @@ extension MemoryStore {
     }
 
     /// Like `readIfIdle`, but leaves an open transaction uncommitted. Only `StoreReader.similarTitles` sees the
-    /// uncommitted rows, and only if the reader has no viewing namespace.
+    /// uncommitted rows, and only if the reader does not check visibility scopes (see `StoreReader.viewed(from:)`).
     public func readHintIfIdle<Result>(
         _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result? {

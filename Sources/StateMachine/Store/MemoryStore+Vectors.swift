@@ -1,7 +1,8 @@
 /// Access to the in-memory vector indexes, and management of their files.
 ///
-/// An index file is stored in the generation's directory and removed with it, so it can never be combined with a
-/// snapshot from another cluster. Where a `model` parameter is optional, nil means the first loaded model.
+/// An index file is stored in the same directory as the database (the generation) and removed with it, so it can never
+/// be combined with a snapshot from another cluster. Where a `model` parameter is optional, nil means the first loaded
+/// model.
 extension MemoryStore {
     /// Chooses the models whose vectors are loaded into memory at startup.
     /// - Parameter stored: the tags of the models for which the store has vectors.
@@ -87,8 +88,8 @@ extension MemoryStore {
     public func loadVectors(rowsMax: Int64 = 256) throws(StoreError) -> Bool {
         guard index.state.withLock({ $0.models.contains { $0.loadedRow != nil } }) else { return false }
         try writerLock.withLock { () throws(StoreError) in
-            // Changes of an open transaction may be read here. They are delivered again on commit, with the same
-            // result.
+            // The write connection also sees the vectors of an open transaction. The commit adds those to the recall
+            // index again, with the same result.
             let writer = try openWriter("load vectors")
             let begun = index.state.withLock { state in
                 state.models.enumerated().compactMap { modelIndex, kept in

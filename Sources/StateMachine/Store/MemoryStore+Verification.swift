@@ -1,6 +1,6 @@
 /// Whole-store verification: integrity checks, and digests for comparing stores.
 ///
-/// These calls change no rows. They read every page, so they are for tests and drills, not for serving requests.
+/// These calls change no rows. They read every page, so they are for tests and diagnostics, not for serving requests.
 extension MemoryStore {
     /// Checks the store's integrity. It runs SQLite's `integrity_check` and FTS5's `integrity-check`, looks for
     /// orphaned and missing index entries, and compares the in-memory recall index with a freshly loaded one. Call it

@@ -2,7 +2,8 @@ import Synchronization
 
 /// The replicated memory store of one node: applies the log to SQLite, serves reads, makes and installs snapshots.
 ///
-/// The store owns its directory and connections. It does not depend on leadership, clocks or the network.
+/// The store owns its directory and connections. Its data is in one generation, a subdirectory that installing a
+/// snapshot replaces as a whole. It does not depend on leadership, clocks or the network.
 public final class MemoryStore: @unchecked Sendable {
     // Sendable: `writer`, `uncommitted`, `failure`, `outgoing` and `outgoingAttempts` are accessed only while holding
     // `writerLock`. `appliedState` is a mutex, `pool` and `indexingJob` synchronize internally, and the rest is

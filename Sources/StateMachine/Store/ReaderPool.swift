@@ -2,8 +2,8 @@ import Glibc
 
 /// A pool of read-only connections, each used by one thread at a time.
 ///
-/// A connection is handed out together with the recall index. Both must belong to the same generation, and never to one
-/// that has been replaced.
+/// A connection is handed out together with the recall index. Both must belong to the same generation (the set of
+/// database files, which installing a snapshot replaces), and never to one that has been replaced.
 final class ReaderPool: @unchecked Sendable {
     // Sendable: every stored `var` is accessed only while `mutex` is locked. A `Reader` is reachable either from `idle`
     // (under the mutex) or from the one caller that borrowed it, never from both.

@@ -1,4 +1,5 @@
-// Snapshots: copying a pinned state to a file, and installing a received file as a new generation.
+// Snapshots: copying a pinned state to a file, and installing a received file as a new generation, the subdirectory
+// that holds the store's database. The file `CURRENT` names the active generation.
 //
 // A snapshot is never merged into existing data, and the store switches to it only after it is fully durable.
 

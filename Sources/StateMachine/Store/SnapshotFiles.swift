@@ -8,9 +8,9 @@ extension MemoryStore {
         UInt16(BaselineSchema.version)...UInt16(Schema.version)
     }
 
-    /// Returns the snapshot format for a schema version; normally they are equal. The first release labels both schema
-    /// 2 and schema 3 as format 3 and accepts no other format, so a newer node must do the same until the cluster
-    /// reaches the next feature level.
+    /// Returns the snapshot format for a schema version; normally they are equal. Release 0.1.0 (feature level 2)
+    /// labels both schema 2 and schema 3 as format 3 and accepts no other format, so a newer node must label them the
+    /// same way.
     static func snapshotFormat(schemaVersion: Int64) -> UInt16 { UInt16(max(schemaVersion, BaselineSchema.version)) }
 
     /// Returns the disk space that will be free after the next checkpoint, and any problem that the last checkpoint

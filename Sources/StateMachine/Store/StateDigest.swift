@@ -65,7 +65,8 @@ struct StateDigest {
         hashIfLarge()
     }
 
-    /// Hashes only the columns that a touch can change. The rest of the row was hashed when it was written.
+    /// Hashes only the columns that a touch (counting a recall as an access) can change. The rest of the row was hashed
+    /// when it was written.
     mutating func memoryTouched(row: Int64, _ touched: TouchedColumns) {
         effects.byte(Mark.memoryTouched.rawValue)
         effects.signed(row)

@@ -13,7 +13,8 @@ public struct StoreOptions: Hashable, Sendable {
     public var pinnedReadsMax: Int = 64
     /// Pinned reads are aborted when the WAL, which they prevent from being reused, grows beyond this size.
     public var pinnedWALBytesMax: Int64 = 256 << 20
-    /// How long the outcome for an idempotency key is retained, in seconds of log time. Must be equal on all nodes.
+    /// How long the outcome for an idempotency key is retained, in seconds, measured by the timestamps of log entries.
+    /// Must be equal on all nodes.
     public var outcomeTTLSeconds: Int64 = 86_400
     /// Maximum number of retained outcomes; the oldest are evicted first. Must be equal on all nodes.
     public var outcomeRowsMax: Int64 = 100_000

@@ -1,10 +1,10 @@
-/// A search candidate: a slot and its score, packed into one 64-bit word.
+/// A search candidate: a slot (a vector's position in the index) and its score, packed into one 64-bit word.
 ///
 /// Comparing packed words orders candidates by higher score and then by lower slot, so ties break the same way on every
 /// machine. The packing requires slots below 2^31.
 struct Candidate {
-    /// The upper 32 bits are the order-preserving score, the next 31 are the inverted slot, and the last bit is the
-    /// expanded flag.
+    /// The upper 32 bits are the order-preserving score, the next 31 are the inverted slot, and the last bit is set
+    /// once the candidate has been expanded, that is, its neighbours have been visited.
     let word: UInt64
 
     @inline(__always)

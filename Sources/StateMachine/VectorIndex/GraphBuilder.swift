@@ -97,8 +97,8 @@ struct GraphBuilder {
         return count
     }
 
-    /// Whether an already selected neighbour is closer to the candidate than the node is. The candidate's query form
-    /// must be in `scratch.otherQuery`.
+    /// Whether an already selected neighbour is closer to the candidate than the node is. `scratch.otherQuery` must
+    /// hold the candidate's quantized vector, converted by `queryOfCode`.
     private func isCovered(
         _ candidate: Candidate, by chosen: UnsafeMutableBufferPointer<UInt32>, count: Int, querySum: Int32
     ) -> Bool {

@@ -45,7 +45,7 @@ struct GraphWalk {
         return nearest
     }
 
-    /// Collects a node's unvisited neighbours and prefetches their codes.
+    /// Collects a node's unvisited neighbours and prefetches their quantized vectors.
     @inline(__always)
     func gather(_ slot: UInt32, layer: Int, into found: UnsafeMutablePointer<UInt32>) -> Int {
         let list = storage.list(Int(slot), layer: layer)

@@ -1,6 +1,6 @@
 import CVectorKernels
 
-/// Quantizes single-precision vectors to one byte per component.
+/// Quantizes single-precision vectors to one byte per component. A quantized vector is called a code.
 ///
 /// All stored vectors share one scale, which depends only on the dimension: the largest representable value is five
 /// times the root mean square of a unit vector's components. On MiniLM vectors this was measured to rank as well as a

@@ -16,7 +16,7 @@ final class SearchScratch {
     /// The quantization scale of the query.
     var queryScale: Float = 1
     let code: UnsafeMutablePointer<UInt8>
-    /// A second query form, for comparing stored codes with one another.
+    /// A second quantized query, for comparing stored vectors with one another.
     let otherQuery: UnsafeMutablePointer<Int8>
     private(set) var pool: CandidatePool
     private(set) var best: CandidatePool

@@ -1,4 +1,4 @@
-/// A bit set of slots, used to restrict which vectors a search may return.
+/// A bit set of slots (positions of vectors in the index), used to restrict which vectors a search may return.
 ///
 /// A slot beyond the end of the bitmap counts as absent; looking it up does not grow the bitmap.
 public struct SlotBitmap: Sendable, Equatable {

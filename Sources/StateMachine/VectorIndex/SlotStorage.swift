@@ -1,6 +1,7 @@
 import CVectorKernels
 
-/// The per-slot arrays of an index, in memory ranges that grow in place.
+/// The per-slot arrays of an index, in memory ranges that grow in place. A slot holds one vector, both in single
+/// precision and quantized (its code).
 ///
 /// Searches read without a lock, so a slot's bytes are never moved or freed while the index exists. These rules make
 /// lock-free reads safe:

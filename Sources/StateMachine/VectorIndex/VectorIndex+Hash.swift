@@ -2,7 +2,7 @@ import Synchronization
 
 /// A hash for checking whether two graphs are identical.
 ///
-/// The hash depends only on links and codes, so it can be compared between machines.
+/// The hash depends only on links and codes (quantized vectors), so it can be compared between machines.
 extension VectorIndex {
     /// FNV-1a over layer 0: each linked slot's links in order, and its code. Equal on every machine for the same
     /// vectors under the same keys in the same order.

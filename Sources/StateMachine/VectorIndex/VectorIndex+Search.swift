@@ -15,7 +15,7 @@ extension VectorIndex {
         let mode: Mode
     }
 
-    /// Costs in nanoseconds, measured on 384-dimensional codes and 10,000 to 100,000 slots; only their ratios matter.
+    /// Costs in nanoseconds, measured on 10,000 to 100,000 vectors of 384 dimensions; only their ratios matter.
     enum Cost {
         static let scan = 8_000.0
         static let scannedSlot = 16.0

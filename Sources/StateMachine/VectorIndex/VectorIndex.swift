@@ -3,9 +3,10 @@ import Synchronization
 
 /// An HNSW index of unit vectors by key, for approximate nearest-neighbour search.
 ///
-/// The index is derived data and can always be rebuilt from the rows. A vector is searchable as soon as `append`
-/// returns: every search scans it until the owner's background thread has linked it into the graph (`linkNext`). A
-/// search never waits for an insertion and never returns a removed vector.
+/// The index is derived data and can always be rebuilt from the rows. Each appended vector takes the next position,
+/// called a slot. It is searchable as soon as `append` returns: every search scans it until the owner's background
+/// thread has linked it into the graph (`linkNext`). A search never waits for an insertion and never returns a removed
+/// vector.
 ///
 /// Three kinds of operations can run concurrently:
 /// - `append` and `remove` are serialized by the registry mutex, which they hold for a few microseconds.
@@ -123,8 +124,8 @@ public final class VectorIndex: Sendable {
         var done = 0
         while done < limit {
             let slot = linkedCount.load(ordering: .relaxed)
-            // Load `count` before `linkPauses`. A capture whose pause is not seen here then reads `count` later, so it
-            // includes this slot.
+            // Load `count` before `linkPauses`. A concurrent `capture` whose pause is not seen here then reads `count`
+            // later, so the saved file includes this slot.
             let appended = count.load(ordering: .sequentiallyConsistent)
             guard slot < appended, linkPauses.load(ordering: .sequentiallyConsistent) == 0 else { break }
             try reserveUpperLists(slot)
