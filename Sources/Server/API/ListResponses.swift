@@ -5,7 +5,8 @@ import HTTPServer
 import JSON
 import Operations
 
-/// The elements of one JSON array in a response, either in memory or streamed from a pinned snapshot.
+/// The elements of one JSON array in a response, either in memory or streamed from a pinned snapshot (a read
+/// transaction that stays open between chunks).
 enum ListMember: Sendable {
     case loaded(weightBytes: Int, write: @Sendable (inout JSONWriter) -> Void)
     case pinned(send: @Sendable (RouteCall, BodyWriter) async throws -> Void)
@@ -73,7 +74,7 @@ extension RouteCall {
         }
     }
 
-    /// Returns a 200 response with the JSON that `write` produces. `estimatedBytes` is its estimated size.
+    /// Returns a 200 response with the JSON that `write` produces. `weightBytes` is its estimated size.
     func response(
         weightBytes: Int, at stamp: StateStamp?, _ write: @escaping @Sendable (inout JSONWriter) -> Void
     ) async throws -> APIResponse {

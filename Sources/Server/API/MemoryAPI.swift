@@ -54,8 +54,8 @@ public struct MemoryAPI: Sendable {
         var caller = unauthenticatedCaller(request)
         caller.tracedIndexes = entries
         let credentials = Credentials(request)
-        // A cross-site page can use the browser's address and client certificate, but not an API key, so only a key
-        // exempts it.
+        // A cross-site page can use the browser's address and client certificate, but has no API key. So a request that
+        // the browser policy rejects is allowed only if it has a valid key.
         let pageRefusal = browsers.refusal(of: request).map { APIFailure.error(403, $0).response }
         if let pageRefusal, credentials.secrets.isEmpty { return unrouted(pageRefusal) }
         if pageRefusal == nil, let page = ConsolePage.respond(to: request) { return page }

@@ -6,7 +6,7 @@ import Operations
 /// Strict parsing for destructive requests. Unknown fields are rejected, because ignoring a condition would remove more
 /// than intended.
 extension RouteCall {
-    /// The fields that every route accepts, because they either restrict nothing or are always applied.
+    /// The fields that every route accepts. `api_key` is not a condition, and `as_agent` is never ignored.
     private static let alwaysAllowed = ["api_key", "as_agent"]
 
     /// Returns the caller with the viewing namespace from the body's `as_agent` field.

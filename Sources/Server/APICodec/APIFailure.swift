@@ -45,7 +45,8 @@ public struct APIFailure: Error {
                 "Failed to buffer the request body: length limit exceeded (\(bytesMax) bytes)"
                     + (hint.map { "; \($0)" } ?? "")))
     }
-    /// Returns the failure for a body that is not valid JSON. A duplicate key is reported as a shape error.
+    /// Returns the failure for a body that is not valid JSON. A duplicate key gets a 422, like a field of the wrong
+    /// type.
     public static func syntax(_ error: JSONError) -> APIFailure {
         if case .duplicateKey = error.kind { return shape(error.description) }
         return APIFailure(response: .text(400, "Failed to parse the request body as JSON: \(error.description)"))

@@ -1,5 +1,5 @@
-// The JSON encoding of `removal_times` and `revival_times`, Mneme's extensions to the sync routes. Each maps ids to
-// timestamps.
+// The JSON encoding of `removal_times` and `revival_times`, Mneme's extensions to the sync routes. They map memory ids
+// to the time at which each was deleted or archived, or brought back.
 
 import JSON
 import Operations

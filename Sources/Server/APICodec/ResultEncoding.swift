@@ -77,7 +77,8 @@ extension NamespaceStandard {
         ]
     }
 
-    /// Returns the standard's policy, or the default policy if it is missing or invalid.
+    /// Returns the policy in the metadata of a namespace's standard (the memory that holds its rules), or the default
+    /// policy if that is missing or invalid.
     private func shownPolicy(_ memory: Memory) -> JSONValue {
         guard let value = memory.metadataObject["governance"] else { return GovernancePolicy.displayDefault.json }
         do throws(GovernancePolicy.ParseError) {

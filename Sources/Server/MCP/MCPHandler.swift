@@ -112,7 +112,7 @@ public final class MCPHandler: Sendable {
     ) async throws -> APIResponse {
         let subscription = try ResourceSubscription(request)
         let resources = ResourceReader(operations: operations, caller: caller)
-        // Read the stream position before acknowledging, so that no later change is missed.
+        // Read the position in the store's change stream before acknowledging, so that no later change is missed.
         let start = try await resources.updated([], after: nil).last
         let slot = try listeners.take(for: caller.name ?? "")
         let headers = [("content-type", "text/event-stream"), ("x-accel-buffering", "no")]

@@ -62,7 +62,8 @@ public struct Caller: Sendable {
     /// The namespaces that the caller may read, or nil if it may read all of them.
     var readableNamespaces: NamespaceSet? { permit?.namespaces(for: .read) }
 
-    /// Throws unless the caller's key grants `role` in `namespace`. Callers without a cluster key always pass.
+    /// Throws unless the caller's key grants `role` in `namespace`. Keyless callers, peers and users of the shared
+    /// v0.6.3 key have no grants, and always pass.
     func authorize(_ role: Access, in namespace: String) throws(OperationError) {
         if let reason = permit?.denialReason(for: role, in: namespace) { throw OperationError(.denied(by: reason)) }
     }

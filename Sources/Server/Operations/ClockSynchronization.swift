@@ -28,8 +28,8 @@ extension MemoryOperations {
         return moment
     }
 
-    /// Returns the current time for a time-based deletion. Throws if that time is not trusted yet, because apply would
-    /// then silently delete nothing.
+    /// Returns the current time for a time-based deletion. Throws if the cluster has not confirmed that time yet,
+    /// because the state machine would then silently delete nothing.
     func collectionTime() async throws(OperationError) -> Moment {
         try await synchronizeClock()
         if let obstacle = options.clockSynchronization?.collectionBlocker() {

@@ -1,4 +1,5 @@
-/// Generates ids before a command is proposed, because apply must be deterministic and cannot use randomness.
+/// Generates ids before a command is proposed, because the state machine must be deterministic and cannot use
+/// randomness.
 enum IDGenerator {
     /// Returns a lower-case, hyphenated version 4 UUID (RFC 9562, section 5.4).
     static func uuid(_ random: (high: UInt64, low: UInt64)) -> String {

@@ -46,7 +46,8 @@ public final class MemoryOperations: Sendable {
     /// One reading of the cluster clock.
     struct Moment {
         var nanoseconds: Int64
-        /// This property and `clockDisagreement` are set only while the system clock differs from the cluster time.
+        /// The later of the system time and the cluster time. This property and `clockDisagreement` are set only while
+        /// the two differ.
         var laterClockNanoseconds: Int64?
         var clockDisagreement: String?
 
@@ -143,7 +144,7 @@ public final class MemoryOperations: Sendable {
     ) async throws(OperationError) -> Committed {
         try caller.authorize(access)
         try caller.checkClaim()
-        // Apply checks the command's timestamp against the agreed cluster time.
+        // The state machine checks the command's timestamp against the agreed cluster time.
         try await synchronizeClock()
         var envelope = CommandEnvelope(
             timeNanoseconds: now.nanoseconds, idempotency: commandOptions.isDryRun ? nil : caller.idempotency,
@@ -173,8 +174,8 @@ public final class MemoryOperations: Sendable {
         return committed
     }
 
-    /// Returns the command options that the cluster's feature level supports. While a member runs an older build,
-    /// options that are not binding are dropped.
+    /// Returns the command options that the cluster's feature level supports. While a member runs an older build, the
+    /// options are dropped, unless the command would then affect more than was requested.
     private func supportedOptions(
         _ requested: CommandOptions, _ caller: Caller
     ) async throws(OperationError) -> CommandOptions? {
@@ -187,13 +188,13 @@ public final class MemoryOperations: Sendable {
         if commandOptions != CommandOptions() {
             return try await hasLevel(FeatureLevel.policyEnforcement, caller) ? commandOptions : nil
         }
-        // Even empty options signal to apply that the idempotency key is scoped to its agent.
+        // The presence of options, even empty ones, tells the state machine to scope the idempotency key to its agent.
         return caller.idempotency != nil && service.featureLevel() >= FeatureLevel.policyEnforcement
             ? commandOptions : nil
     }
 
-    /// Waits briefly for a new cluster's first feature level. The cluster accepts writes a few heartbeats before it has
-    /// one, and those writes would otherwise lose their options.
+    /// Waits briefly for a new cluster to raise its feature level for the first time. The cluster accepts writes a few
+    /// heartbeats before that, and those writes would otherwise lose their options.
     private func waitForFirstLevel(_ caller: Caller) async {
         guard !service.hasBaseline() else { return }
         let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: 1_000) / 2)

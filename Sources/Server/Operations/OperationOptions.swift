@@ -3,7 +3,7 @@ import Logging
 
 /// The node-local inputs of operations: the clock, randomness, timeouts and default TTLs.
 ///
-/// Apply never reads these, because replicas must decide based only on the values in a command.
+/// The state machine never reads these, because replicas must decide based only on the values in a command.
 public struct OperationOptions: Sendable {
     /// Returns the wall-clock time in nanoseconds since 1970 UTC.
     public var clockNanoseconds: @Sendable () -> Int64

@@ -1,9 +1,9 @@
 import Foundation
 
-/// Rewords the text that apply writes into an outcome before a caller reads it.
+/// Rewords the text that the state machine writes into an outcome before a caller reads it.
 ///
-/// Outcomes are part of the state digest, so apply must keep writing exactly the text of earlier releases. Otherwise a
-/// replayed log, or a follower in a mixed cluster, would reach a different digest.
+/// Outcomes are part of the state digest, so the state machine must keep writing exactly the text of earlier releases.
+/// Otherwise a replayed log, or a follower in a mixed cluster, would reach a different digest.
 enum OutcomeText {
     typealias Phrase = (stored: String, shown: String)
 

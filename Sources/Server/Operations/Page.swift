@@ -1,5 +1,5 @@
-// Query results from one snapshot of the store. Small results are loaded into memory, and large ones are streamed to
-// the client in chunks.
+// Query results from one snapshot of the store. Small results are loaded into memory. Large ones are streamed to the
+// client in chunks, from a snapshot that is pinned: its read transaction stays open until the last chunk.
 
 /// The rows of a result, either loaded into memory or still to be read from a pinned snapshot.
 public enum Rows<Row: SizedRow>: Sendable {
@@ -32,7 +32,7 @@ public enum PageLimits {
 
 extension StoreReader {
     /// Loads the selected rows, or pins the snapshot if they are too large to load. Returns nil if a pin is needed but
-    /// not available.
+    /// the store allows no more at the moment.
     func page<Row>(_ selection: Selection<Row>, limit: Int) throws(StoreError) -> Page<Row>? {
         let (rows, rest) = try selection.cursor.next(self, PageLimits.loadedBytesMax)
         let isFull = selection.count == limit

@@ -16,7 +16,8 @@ public enum ClusterRefusal: Error, Hashable, Sendable {
 
 /// The result of a membership change, which may still be in progress.
 public struct MembershipOutcome: Hashable, Sendable {
-    /// False if only the first step is committed. The cluster completes the remaining steps automatically.
+    /// False if the change takes several log entries and only the first is committed. The cluster completes the
+    /// remaining steps automatically.
     public var isFinished: Bool
     /// Describes the remaining steps. Empty when the change is finished.
     public var pending: String

@@ -12,7 +12,8 @@ struct FairQueue<Job> {
         var isLong: Bool
 
         /// The CPU time after which a short read is reclassified as long. A read of unknown cost gets a small slice,
-        /// because many can arrive at once. A read that was short last time gets enough to allow for a cold cache.
+        /// because many can arrive at once. A read that was short last time gets a larger one, in case its pages are no
+        /// longer cached.
         var slice: Duration { (cost == FairQueue.unknownCost ? cost : FairQueue.shortCostMax) * 2 }
     }
     private struct Subqueue {
@@ -36,7 +37,7 @@ struct FairQueue<Job> {
 
     /// A read whose expected CPU time exceeds this limit is classified as long.
     static var shortCostMax: Duration { .milliseconds(10) }
-    /// The assumed cost of a client's first read with a given name.
+    /// The assumed cost of a client's first read of each kind (`ReadContext.name`).
     static var unknownCost: Duration { .milliseconds(1) }
     /// The nominal cost of encoding a response. Encoding frees memory, so it runs before all reads except those known
     /// to be tiny, which use little memory.
@@ -86,7 +87,7 @@ struct FairQueue<Job> {
 
     mutating func record(cost: Duration, of context: ReadContext) {
         guard !context.isEncoding, let key = costKey(context) else { return }
-        // Most entries belong to closed connections, and each of the others is relearned by a single read.
+        // Clearing is cheap: most entries belong to closed connections, and any other is learned again from one read.
         if costs.count >= Self.costsCountMax { costs.removeAll(keepingCapacity: true) }
         costs[key] = cost
         if cost > Self.unknownCost * 2 { longCosts[context.name] = cost }

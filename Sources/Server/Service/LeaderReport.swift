@@ -21,7 +21,7 @@ public struct LeaderReport: Hashable, Sendable {
     /// The state of the leader's store, as reported by its last heartbeat.
     public struct State: Hashable, Sendable {
         public var appliedIndex: UInt64
-        /// The first eight bytes of the leader's digest at `appliedIndex`.
+        /// The first eight bytes of the leader's digest (the hash of everything that it has applied) at `appliedIndex`.
         public var digestPrefix: [UInt8]
         public var heardMillisecondsAgo: UInt64
         /// Whether this node had the same digest at `appliedIndex`. Nil if this node has not applied that entry yet, or

@@ -174,7 +174,8 @@ public protocol MemoryService: Sendable {
     func readIfIdle<Result: Sendable>(
         _ body: @Sendable (StoreReader) throws(StoreError) -> Result
     ) throws(ServiceError) -> Result?
-    /// Like `readIfIdle`, but only for `StoreReader.similarTitles`. Any other lookup may miss the latest writes.
+    /// Like `readIfIdle`, but also works while the store's latest writes are in an open SQLite transaction. Only
+    /// `StoreReader.similarTitles` sees those writes, so use it for no other lookup.
     func readHintIfIdle<Result: Sendable>(
         _ body: @Sendable (StoreReader) throws(StoreError) -> Result
     ) throws(ServiceError) -> Result?

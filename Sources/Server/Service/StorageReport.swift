@@ -6,7 +6,8 @@ public struct StorageReport: Hashable, Sendable {
         case writeAhead = "write_ahead"
     }
 
-    /// The capacity that the budget is divided from: the node's disk usage at startup plus the free space at that time.
+    /// The total that the budget divides among the parts: the node's disk usage at startup plus the free space at that
+    /// time.
     public var capacityBytes: UInt64 = 0
     /// The free disk space, or nil if the file system does not report it.
     public var freeBytes: UInt64?

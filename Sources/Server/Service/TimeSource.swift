@@ -1,4 +1,4 @@
-/// The clock of background jobs that work through the service.
+/// The clock of background jobs that read and write through `MemoryService`.
 public protocol TimeSource: Sendable {
     /// For measuring intervals. It never goes back.
     func monotonicNanoseconds() -> UInt64

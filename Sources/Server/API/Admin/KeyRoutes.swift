@@ -3,8 +3,8 @@ import HTTPServer
 import JSON
 import Operations
 
-/// The routes that manage API keys and whether they are required. Unknown fields are rejected, because they may have
-/// been meant to restrict the key.
+/// The routes that manage API keys and whether they are required. Unknown fields are rejected, because ignoring a
+/// misspelled limit or TTL would create a key with fewer restrictions than intended.
 enum KeyRoutes {
     static let all = [
         Route("GET", "/cluster/v1/keys", .admin, list),

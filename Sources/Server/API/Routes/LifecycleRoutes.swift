@@ -52,7 +52,8 @@ enum LifecycleRoutes {
             let result = try await call.operations.collectExpired(isDryRun: isDryRun, call.caller)
             return result.response(counting: "expired_deleted", isDryRun: isDryRun)
         } catch {
-            // Report a deferred collection as success. Released clients collect before they read, and would fail on an
+            // A conflict means that collection is deferred because the cluster has not confirmed the time. Report it as
+            // success, because clients of earlier releases call this route before they read, and would fail on an
             // error.
             guard case .conflict(let reason) = error.reason else { throw error }
             return .json(

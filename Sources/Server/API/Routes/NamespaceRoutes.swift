@@ -3,7 +3,8 @@ import HTTPServer
 import JSON
 import Operations
 
-/// The routes for namespaces and their standards. The namespace comes from the path, or else from the query or body.
+/// The routes for namespaces and their standards, the memories that hold their rules and policies. The namespace comes
+/// from the path, or else from the query or body.
 enum NamespaceRoutes {
     static let all = [
         Route("GET", "/api/v1/namespaces", .read, list),

@@ -1,6 +1,6 @@
 import JSON
 
-/// The two prompts of v0.6.3. They mention only tools that are in the active profile.
+/// The two prompts of v0.6.3. They mention only tools in the active profile, the set of tools that the server lists.
 enum Prompts {
     static var list: JSONValue {
         let namespace: JSONValue = [

@@ -38,7 +38,8 @@ public struct RPCError: Error, Sendable {
 ///
 /// The subset of JSON-RPC 2.0 that MCP uses: single requests and notifications, without batches.
 public struct RPCMessage: Sendable {
-    /// The request id, or nil for a notification. Ids restart in every session, so only the reply may depend on them.
+    /// The request id, or nil for a notification. Ids restart in every session, so they only match a reply to its
+    /// request and cannot identify a retry.
     public let id: JSONValue?
     public let method: String
     public let parameters: JSONValue

@@ -13,7 +13,7 @@ public struct ServerCapabilities: Sendable {
         case full
     }
 
-    /// The feature tiers of v0.6.3.
+    /// The feature tiers of v0.6.3, which select the models in use. They are unrelated to the tier of a memory.
     public enum FeatureTier: String, Sendable { case keyword, semantic, smart, autonomous }
 
     public var profile = Profile.full

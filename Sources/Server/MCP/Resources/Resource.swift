@@ -2,7 +2,8 @@ import APICodec
 import JSON
 import Operations
 
-/// An MCP resource, identified by a `memory://` URI.
+/// An MCP resource, identified by a `memory://` URI. A standard is the memory that holds a namespace's rules and
+/// policy.
 enum Resource: Hashable {
     case memory(id: String)
     case namespaces

@@ -11,8 +11,8 @@ struct ResourceReader: Sendable {
     let operations: MemoryOperations
     let caller: Caller
 
-    /// Lists the namespace and standard resources. Individual memories are too numerous, and are reached through URI
-    /// templates.
+    /// Lists a resource for each namespace and for each standard (the memory that holds a namespace's rules).
+    /// Individual memories are too numerous, and are reached through URI templates.
     /// - Parameter cursor: The last URI of the previous page.
     func list(after cursor: String?) async throws -> JSONValue {
         var all = [(uri: Resource.namespaces.uri, name: "namespaces")]
@@ -74,8 +74,8 @@ struct ResourceReader: Sendable {
         return ["completion": completion]
     }
 
-    /// Returns the URIs that may have changed after a stream position, and the latest position. With nil, only the
-    /// latest position is returned.
+    /// Returns the URIs that may have changed after a position in the store's change stream, and the latest position.
+    /// With nil, only the latest position is returned.
     func updated(_ uris: [String], after position: Int?) async throws -> (updated: [String], last: Int) {
         let changed = try await operations.changed(after: position.map { Int64($0) }, caller).value
         var updated: [String] = []
@@ -94,7 +94,8 @@ struct ResourceReader: Sendable {
         case .namespace(let name): return changed.namespaces.contains(name)
         case .standard(let name):
             if changed.standards.contains(name) { return true }
-            // Removing a memory also removes the standard that it holds, without a separate change record.
+            // Removing a memory that is a namespace's standard also clears the standard, without a separate change
+            // record.
             guard let standard = try await operations.standard(of: name, caller.afterBarrier).value else {
                 return changed.hasRemovals
             }

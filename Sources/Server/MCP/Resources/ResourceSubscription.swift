@@ -2,8 +2,8 @@ import JSON
 
 /// One subscription to resource changes. It encodes notifications in the format of the request's protocol version.
 public struct ResourceSubscription: Sendable {
-    /// Mneme's own method, which `mneme mcp` calls to poll for resources that changed after a stream position.
-    /// Positions are the same on all nodes, so no notification is lost when it switches nodes.
+    /// Mneme's own method, which `mneme mcp` calls to poll for resources that changed after a position in the store's
+    /// change stream. Positions are the same on all nodes, so no notification is lost when it switches nodes.
     public static let method = "mneme/updated"
     /// The polling interval. Changes to a resource within one interval produce a single notification.
     public static let interval = Duration.milliseconds(250)

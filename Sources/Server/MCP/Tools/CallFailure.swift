@@ -6,7 +6,7 @@ public struct CallFailure: Error, Sendable, CustomStringConvertible {
     public var description: String
     var outcome = MCPHeaders.Outcome.answered
 
-    /// A relay recognizes this failure by its text, which is all that a tool result carries.
+    /// `mneme mcp` recognizes this failure by its text, which is all that a tool result carries.
     public static let memoryNotFound = CallFailure("memory not found")
 
     public init(_ description: String, outcome: MCPHeaders.Outcome = .answered) {

@@ -1,7 +1,8 @@
 import JSON
 import Operations
 
-/// The MCP tools for namespaces, their standards, and actions that await approval.
+/// The MCP tools for namespaces, their standards (the memories that hold their rules and policies), and actions that
+/// await approval.
 enum NamespaceTools {
     static let taxonomy = Tool(
         "get_taxonomy", .reads, "Show the namespace tree with counts, to learn where memories are stored.",

@@ -10,7 +10,8 @@ struct Property: Sendable {
     let type: String
     private(set) var schema: JSONValue
     private(set) var isRequired = false
-    /// Whether the core profile omits the argument from the schema. The argument is still accepted.
+    /// Whether the `core` profile, the short tool list, omits the argument from the schema. The argument is still
+    /// accepted.
     private(set) var isAdvanced = false
 
     private init(_ name: String, type: String, _ summary: String?) {

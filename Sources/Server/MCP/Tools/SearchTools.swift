@@ -115,8 +115,8 @@ enum SearchTools {
         ]
     }
 
-    /// Encodes a page of memories. A table does not show content, so it is dropped to keep it from using up the list's
-    /// size limit.
+    /// Encodes a page of memories. The table formats do not show content, so for them the content is dropped and does
+    /// not count toward the list's size limit.
     private static func memories(_ key: String, _ page: Page<Memory>, _ call: ToolCall) async throws -> JSONValue {
         let isTable = call.table != nil
         return try await call.list(key, page) { writer, row in

@@ -129,7 +129,8 @@ struct Tool: Sendable {
         var arguments = call.arguments
         let given = arguments[Property.idempotencyKey.name].flatMap { $0.isNull || $0 == "" ? nil : $0 }
         arguments[Property.idempotencyKey.name] = nil
-        // Exclude a generated summary, because a language model words it differently on each attempt.
+        // `mneme mcp` sets `auto_summary` if a language model wrote the summary. Exclude such a summary, because it
+        // differs on each attempt.
         if call.flag("auto_summary") { arguments["summary"] = nil }
         guard let key = given.map({ $0.stringValue ?? $0.text }) ?? call.caller.idempotency?.key else { return nil }
         guard key.utf8.count <= 128, key.utf8.allSatisfy(ASCII.isVisible) else {

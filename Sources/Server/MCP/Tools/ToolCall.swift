@@ -2,10 +2,11 @@ import APICodec
 import JSON
 import Operations
 
-/// The argument of a tool handler: the call's arguments, its caller and the operations. As in v0.6.3, an argument of
-/// the wrong type counts as absent.
+/// The input of a tool handler: the call's arguments, its caller and the operations. As in v0.6.3, an argument of the
+/// wrong type counts as absent.
 struct ToolCall: Sendable {
-    /// The size limit of a list result. No model reads more, and the whole result is held in memory.
+    /// The size limit of a list result. More would not fit a language model's context, and the whole result is held in
+    /// memory.
     private static let listBytesMax = 2 << 20
 
     let arguments: JSONObject
@@ -18,7 +19,7 @@ struct ToolCall: Sendable {
     /// The `tier` argument. An unknown tier is treated as absent.
     var tier: Tier? { text("tier").flatMap(Tier.init(name:)) }
 
-    /// The TOON format of the result, or nil for JSON. `explain` forces JSON, because a table cannot show score
+    /// The table format (TOON) of the result, or nil for JSON. `explain` forces JSON, because a table cannot show score
     /// components.
     var table: TOONTable? { TOONTable(rawValue: flag("explain") ? "json" : text("format") ?? "toon_compact") }
 

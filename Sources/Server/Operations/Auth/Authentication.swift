@@ -1,7 +1,7 @@
 // Authentication: resolves the API key or client certificate of a request to a `Caller`.
 //
-// An interface calls `authenticate` once per request. Reads (`reauthenticate`) and apply check the key again against
-// the state that they use. Permissions are checked by `Caller.authorize`.
+// The HTTP and MCP interfaces call `authenticate` once per request. Reads (`reauthenticate`) and the state machine
+// check the key again against the state that they use. Permissions are checked by `Caller.authorize`.
 
 /// The authentication settings in this node's local configuration.
 public struct AuthOptions: Sendable {
@@ -30,8 +30,8 @@ public struct AuthOptions: Sendable {
 ///
 /// Not to be confused with `Credential`, the verified identity that is written to the log with a command.
 public struct Credentials: Sendable {
-    /// The prefix of every secret that Mneme generates. A secret with this prefix is never ignored as a placeholder
-    /// from a client that needs no key.
+    /// The prefix of every secret that Mneme generates. While keys are optional, an unknown secret is ignored, because
+    /// some clients always send a placeholder. An unknown secret with this prefix is rejected instead.
     public static let secretPrefix = "mneme_"
 
     public var secrets: [String] = []
@@ -128,7 +128,8 @@ extension MemoryOperations {
         guard let permit = found.first(where: { $0.key.isActive(at: now) }) else { throw authenticationFailure() }
         caller.identity = .key(permit)
         caller.permissions = unverified.permissions.intersection(permit.permissions)
-        // In a sync request the name selects a sync clock. It is not a claim of authorship.
+        // In a sync request the name is not a claim of authorship. It only selects the record of how far the sender has
+        // synced.
         if access != .sync {
             // The CLI and `mneme mcp` generate a name for each process. The key's agent id replaces such a name.
             if let name = unverified.name, name != permit.key.agentID, !name.contains(":pid-") {
@@ -157,15 +158,15 @@ extension MemoryOperations {
         }
     }
 
-    /// Waits on a linearizable read barrier, then reauthenticates the caller. Used for requests that apply does not
-    /// check.
+    /// Waits on a linearizable read barrier, then reauthenticates the caller. Used for requests whose key the state
+    /// machine does not check.
     func reauthenticateAfterBarrier(_ caller: Caller) async throws(OperationError) {
         try await barrier(.linearizable, caller)
         try reauthenticate(caller)
     }
 
-    /// Returns whether the command must carry a `Credential`. A cluster without keys encodes client commands as
-    /// releases without key support did.
+    /// Returns whether the command must carry a `Credential`. In a cluster without keys, client commands omit it, so
+    /// that they are encoded exactly as in releases without key support.
     func needsCredential(_ command: Command, _ caller: Caller) -> Bool {
         !caller.isKeyless || command.isProposedByNodes || service.keyRing().mode != .open
     }

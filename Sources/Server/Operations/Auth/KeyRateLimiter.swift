@@ -28,7 +28,7 @@ struct TokenBucket {
 
 /// Enforces each key's limits on request rate, byte rate and concurrent requests.
 ///
-/// Per-key rate limits, enforced by each node separately. Keys without limits are not tracked.
+/// Each node counts separately. Keys without limits are not tracked.
 final class KeyRateLimiter: Sendable {
     fileprivate struct Meter {
         var limits: AccessKey.Limits

@@ -110,8 +110,8 @@ extension MemoryOperations {
         return page
     }
 
-    /// Returns whether the caller may access keys, the audit log and secrets. While keys are optional, a keyless caller
-    /// can still access memories, but not these.
+    /// Returns whether the caller may access keys, the audit log and webhook secrets. While keys are optional, a
+    /// keyless caller can still access memories, but not these.
     func isTrusted(_ caller: Caller) -> Bool { !caller.isKeyless || service.keyRing().mode == .open }
 
     /// Throws unless the caller is a trusted administrator according to the cluster's latest state.
@@ -159,8 +159,8 @@ extension MemoryOperations {
         return made
     }
 
-    /// Returns the time from which a key's TTL is counted. While a clock jump is unresolved, counting from the earlier
-    /// time could lock out the key's owner.
+    /// Returns the time from which a key's TTL is counted. After a jump of this node's clock, either the system time or
+    /// the cluster time may be right. The later one is used, because the key could otherwise be expired from the start.
     private func ttlStart(of key: AccessKey) -> Int64 {
         guard let clock = options.clockSynchronization, clock.disagreement() != nil else {
             return key.createdNanoseconds

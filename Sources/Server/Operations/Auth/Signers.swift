@@ -19,7 +19,8 @@ extension MemoryOperations {
             .with(name)
     }
 
-    /// Revokes a signer, so that new signatures from it are rejected. Existing attestations remain valid.
+    /// Revokes a signer, so that new signatures from it are rejected. Signatures that were already verified remain
+    /// valid.
     public func revokeSigner(_ name: String, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
         try await submitCounting(.signer(SignerCommand(name: name, publicKey: nil)), caller, at: now())
     }

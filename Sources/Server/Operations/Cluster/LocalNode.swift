@@ -13,8 +13,8 @@ extension MemoryOperations {
     /// The name of the reranker currently used for English queries, or nil if this node has no reranker.
     public var rerankerName: String? { (hasMultilingualModel ? reranking?.multilingualName : nil) ?? reranking?.name }
 
-    /// Probes one row and the full-text index. The cost does not depend on the size of the store, so the probe runs as
-    /// a brief read instead of queueing behind others.
+    /// Probes one row and the full-text index. The cost does not depend on the size of the store, so the probe runs on
+    /// the calling thread if possible, instead of queueing behind other reads.
     public func isHealthy(_ caller: Caller) async -> Bool {
         // The node performs this read on its own behalf, so the caller needs no key.
         var node = caller

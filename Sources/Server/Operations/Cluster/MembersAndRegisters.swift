@@ -15,7 +15,7 @@ extension MemoryOperations {
     public func change(
         _ plan: MembershipPlan, waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> MembershipOutcome {
-        // A membership change is not a store command, so apply does not check its key.
+        // A membership change is not a store command, so the state machine does not check the caller's key.
         do { try await reauthenticateAfterBarrier(caller) } catch {
             guard case .service(.unavailable(let cause)) = error.reason else { throw error }
             throw OperationError(
@@ -33,8 +33,8 @@ extension MemoryOperations {
     public func transferLeadership(
         to target: UInt64?, waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> TransferOutcome {
-        // Skip the barrier for callers without a key. They cannot be revoked, and a node that cannot apply entries must
-        // still be able to transfer leadership.
+        // Skip the read barrier for callers without a key. They have nothing that could have been revoked, and a node
+        // that cannot apply entries must still be able to transfer leadership.
         if caller.permit != nil { try await reauthenticateAfterBarrier(caller) }
         let cluster = try authorizedCluster(for: caller)
         let wait = caller.milliseconds(atMost: waitMilliseconds)
@@ -83,7 +83,7 @@ extension MemoryOperations {
         }
     }
 
-    /// Validates the size of a register key and value. An interface calls this directly when a body was too large to
+    /// Validates the size of a register key and value. The HTTP route calls this directly when a body was too large to
     /// buffer.
     public static func checkRegister(key: String, valueBytes: Int) throws(OperationError) {
         guard (1...registerKeyBytesMax).contains(key.utf8.count) else {

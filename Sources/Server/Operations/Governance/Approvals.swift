@@ -1,5 +1,5 @@
-// Agent registration and the approval of pending actions. Apply decides who may approve, so that the check cannot race
-// with other writes.
+// Agent registration and the approval of pending actions, which are writes that a namespace policy has queued. The
+// state machine decides who may approve, so that the check cannot race with other writes.
 
 /// The result of approving a pending action.
 public enum Approval: Sendable {

@@ -1,4 +1,5 @@
-/// Splits a large removal into several commands, each of which fits the storage budget.
+/// Splits a large removal into several commands, called steps, so that none needs more disk space than the node keeps
+/// free.
 ///
 /// Each step derives its idempotency key from that of the request. A retry on any node therefore gets the outcomes of
 /// the completed steps, resumes after them, and reports the same total.

@@ -10,7 +10,8 @@ public struct RecallResponse: Sendable {
     public struct Reranked: Hashable, Sendable {
         /// The model's output, or nil if the model did not score this memory.
         public var logit: Double?
-        /// The amount added to the score for the logit, the speaker and the preceding conversation turn.
+        /// The amount added to the score: for the logit, for a speaker whom the query names, and for replying to a
+        /// conversation turn that scores higher.
         public var boost: Double
         /// The 1-based rank among the candidates before reranking.
         public var originalRank: Int
@@ -45,7 +46,8 @@ public struct RecallResponse: Sendable {
         let shares = Self.boosts(of: candidates.hits, logits: read, byNamed: byNamed)
         let sums = zip(candidates.hits, shares).map { $0.parts.sum + $1 }
         func score(_ index: Int) -> Double { sums[index] * candidates.hits[index].parts.nearness }
-        // As without a reranker, nearness only reorders the selected hits. It does not affect which are selected.
+        // `nearness` is a multiplier for how close a memory's namespace is to the queried one. As without a reranker,
+        // it only reorders the selected hits and does not affect which are selected.
         let chosen = sums.indices.sorted { (sums[$0], $1) > (sums[$1], $0) }.prefix(query.limit)
         for index in chosen.sorted(by: { (score($0), $1) > (score($1), $0) }) {
             var hit = candidates.hits[index]
@@ -59,8 +61,8 @@ public struct RecallResponse: Sendable {
     }
 
     /// Returns the score boost of each hit. A boost is never negative, so scored candidates are not penalized when the
-    /// reranker runs out of time before the rest. The model sees neither a memory's neighbours nor its date, so those
-    /// parts of the score are added a second time.
+    /// reranker runs out of time before the rest. The model sees neither the memories stored next to a hit nor its
+    /// date, so those parts of the score are added a second time to keep their weight.
     private static func boosts(of hits: [RecallHit], logits: [Double?], byNamed: [Bool]) -> [Double] {
         let own = zip(hits, logits).map { hit, logit -> Double in
             guard let logit else { return 0 }

@@ -1,6 +1,6 @@
 /// Operations that read, update, promote or delete a single memory, identified by its id or a unique id prefix.
 extension MemoryOperations {
-    /// The link count at which a lookup becomes too expensive to run as a brief read.
+    /// The link count at which a lookup becomes too expensive for a brief read, which runs on the calling thread.
     private static let briefLinksMax = 64
 
     /// Returns a memory and its links, read from the same snapshot.
@@ -110,8 +110,8 @@ extension MemoryOperations {
         }
     }
 
-    /// Resolves the id of a write. A full id is not looked up, because apply checks whether the row exists. An
-    /// unmatched prefix may be the retry of a delete, so with an idempotency key the command is still submitted to
+    /// Resolves the id of a write. A full id is not looked up, because the state machine checks whether the row exists.
+    /// An unmatched prefix may be the retry of a delete, so with an idempotency key the command is still submitted to
     /// retrieve its original outcome.
     private func target(_ id: String, _ caller: Caller) async throws(OperationError) -> WriteTarget {
         try caller.authorize(.write)

@@ -93,8 +93,8 @@ extension MemoryOperations {
                 }
                 continue
             }
-            // A retry returns the original outcomes. They may not line up with `commands`, because different inputs may
-            // have failed the expiry check then.
+            // A retry returns the outcomes of the first attempt. They may not line up with `commands`, because an
+            // input's `expires_at` may have passed in between, which makes that input invalid.
             let title = outcomes.count == commands.count ? "\(commands[position].title): " : ""
             errors.append(title + bulkReason(outcome))
         }
@@ -111,8 +111,8 @@ extension MemoryOperations {
 
     /// Wraps an action in a command that is checked against namespace policies.
     ///
-    /// A new cluster has no policies until every member has been heard from, and gets the plain command instead. A node
-    /// that has just joined also sees a low feature level, so it catches up first.
+    /// A new cluster stays below the feature level that supports policies until every member has been heard from, and
+    /// gets the plain command until then. A node that has just joined also sees a low level, so it catches up first.
     func governed(
         _ action: GovernedCommand.Action, by agentID: String, _ caller: Caller, at now: Moment
     ) async throws(OperationError) -> Command {

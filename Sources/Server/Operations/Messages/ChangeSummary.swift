@@ -3,7 +3,7 @@
 public struct ChangeSummary: Sendable {
     public var memoryIDs = Set<String>()
     public var namespaces = Set<String>()
-    /// The namespaces whose standard was set or cleared.
+    /// The namespaces whose standard (the memory that holds a namespace's rules and policy) was set or cleared.
     public var standards = Set<String>()
     public var hasRemovals = false
     /// Whether some changes were no longer retained or exceeded the limit, so that anything may have changed.

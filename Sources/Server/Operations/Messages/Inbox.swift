@@ -11,7 +11,8 @@ public struct SentMessage: Sendable {
     public var deliveredAt: String
 }
 
-/// The memories and namespace standards that an agent receives when it starts a session.
+/// The memories that an agent receives when it starts a session, and the standards, which are the memories that hold a
+/// namespace's rules.
 public struct SessionStart: Sendable {
     public var id: String
     public var memories: [Memory]

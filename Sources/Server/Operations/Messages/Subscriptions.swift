@@ -3,7 +3,8 @@
 /// The fields of a new webhook subscription.
 public struct SubscriptionInput: Sendable {
     public var url: String?
-    /// Used only without `url`. It then creates a subscription that has both filters set and is never delivered.
+    /// Used only if `url` is nil. The subscription then gets a placeholder URL, to which nothing is delivered, and is
+    /// filtered by this namespace and by an agent.
     public var namespace: String?
     /// A comma-separated list of event names.
     public var events = "*"

@@ -71,7 +71,7 @@ public struct ImportBatch: Sendable {
         if passes("alias of \(alias.entityID)", Validation.alias(alias)) { rows.aliases.append(alias) }
     }
 
-    /// Adds a namespace standard.
+    /// Adds a namespace standard, which names the memory that holds the namespace's rules and policy.
     /// - Parameter steward: The agent that set the standard's policy.
     public mutating func add(_ standard: ImportedStandard, steward: String? = nil) {
         let problem = Validation.timestamp(standard.updatedAt, "updated_at") ?? steward.flatMap(Validation.agentID)
@@ -87,7 +87,7 @@ public struct ImportBatch: Sendable {
         }
     }
 
-    /// Adds an exported request to the import without validating it.
+    /// Adds an exported pending action (a write that awaits approval) to the import without validating it.
     public mutating func add(_ request: ExportExtras.Request) { rest.requests.append(request) }
 
     /// Adds a subscription. Its URL is validated like a new one. Its event names are not, because older builds accepted

@@ -1,5 +1,5 @@
-/// The contents of one sync push from a peer. Invalid items are skipped and counted, and apply decides the effect of
-/// the valid ones.
+/// The contents of one sync push from a federation peer. Invalid items are skipped and counted, and the state machine
+/// decides the effect of the valid ones.
 public struct PeerPush: Sendable {
     static let itemsMax = 1_000
 
@@ -46,8 +46,7 @@ extension PeerPush {
     /// A pending action is numbered by its log index, so each needs its own command. Items that v0.6.3 processes after
     /// pending actions go into the last command.
     /// - Parameters:
-    ///   - receiver: The name under which the sender's sync clock is stored.
-    ///   - freshID: Generates the id for a memory that an approved action creates.
+    ///   - receiver: The name under which the sender's sync clock (the latest `updated_at` received from it) is stored.
     func commands(receiver: String, at: String, freshID: () -> String) -> (commands: [PushCommand], skipped: Int) {
         var skipped = 0
         func valid<Item>(_ items: [Item], _ reason: (Item) -> String?) -> [Item] {

@@ -114,8 +114,9 @@ extension Validation {
 
     /// Validates an imported or synced row, including its timestamps and access count.
     ///
-    /// - Parameter allowsAnySource: Accept any source, because the miners and curators of v0.6.3 write sources that its
-    ///   API rejects. Also raises the tag and metadata limits, which merges in the original store may have exceeded.
+    /// - Parameter allowsAnySource: Accept any source, because the `mine` and `curator` commands of v0.6.3 write
+    ///   sources that its API rejects. Also raises the tag and metadata limits, which merges in the original store may
+    ///   have exceeded.
     public static func importedMemory(_ memory: Memory, allowsAnySource: Bool = false) -> String? {
         if let reason = id(memory.id) { return reason }
         if let reason = title(memory.title) { return reason }

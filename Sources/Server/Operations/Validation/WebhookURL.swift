@@ -2,7 +2,7 @@ import MnemeHTTPClient
 
 /// Validates webhook URLs to prevent requests to private networks (SSRF).
 ///
-/// The rules are those of v0.6.3, with two gaps closed: user names in the URL, and IPv6 forms of IPv4 addresses. Host
+/// The rules are those of v0.6.3, and also reject user names in the URL and IPv6 forms of private IPv4 addresses. Host
 /// names are not resolved here. The delivery code checks the resolved addresses with `refusal(of:allowsLoopback:)`.
 public enum WebhookURL {
     public static let bytesMax = 2_048
