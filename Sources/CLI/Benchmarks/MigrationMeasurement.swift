@@ -2,7 +2,7 @@ import Foundation
 import StateMachine
 
 /// Measures how long it takes to migrate a store written by an earlier release, in total and for the longest single
-/// step.
+/// step. A step is one log entry that converts a batch of rows.
 ///
 /// A node pauses between migration steps. This measurement does not, so that it reports only the work.
 public struct MigrationMeasurement: Sendable {
@@ -25,7 +25,8 @@ public struct MigrationMeasurement: Sendable {
     /// - Parameter directory: A scratch directory that must not exist yet. `run` creates and removes it.
     public init(directory: String) { self.directory = directory }
 
-    /// Fills a store at the baseline feature level, then raises the level and times the migration.
+    /// Fills a store at the feature level (the version of the commands and formats) of the first release, then raises
+    /// the level and times the migration.
     /// - Parameter rows: The number of 500-byte memories to store.
     public func run(rows: Int) throws -> Result {
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false)

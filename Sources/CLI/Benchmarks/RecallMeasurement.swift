@@ -20,7 +20,7 @@ public struct RecallMeasurement: Sendable {
     /// The timings of filling the store.
     public struct FillResult: Sendable {
         public var applySeconds: Double
-        /// The time from the first apply until the last vector was linked into the graph.
+        /// The time from the first apply until the last vector was linked into the HNSW graph.
         public var linkedSeconds: Double
     }
 
@@ -30,14 +30,15 @@ public struct RecallMeasurement: Sendable {
         /// The duration of the first recall after the store was opened.
         public var firstRecallMilliseconds: Double
         public var vectors: Int
+        /// The number of vectors that are not yet linked into the HNSW graph.
         public var unlinked: Int
         /// The process's resident anonymous memory and resident file-backed memory, in bytes.
         public var anonymousBytes: Int
         public var fileBytes: Int
     }
 
-    /// `compat` ranking visits every row that contains any query word, which is slow in a large store, so it runs fewer
-    /// queries.
+    /// `compat` ranking, which uses the formulas of ai-memory v0.6.3, visits every row that contains any query word.
+    /// That is slow in a large store, so fewer queries are run with it.
     private static let compatQueriesMax = 50
 
     private let directory: String

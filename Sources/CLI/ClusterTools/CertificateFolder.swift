@@ -11,8 +11,8 @@ public struct CertificateFolder: Sendable {
     public struct Holder: Hashable, Sendable {
         public var name: String
         public var kind: CertificateAuthority.Holder
-        /// Colons become `+`, because a colon would end the path in `curl --cert`. Names cannot contain `+`, so two
-        /// clients never share a directory.
+        /// The name of the holder's subdirectory. Colons become `+`, because a colon would end the path in `curl
+        /// --cert`. Names cannot contain `+`, so two clients never share a directory.
         var directoryName: String { kind == .client ? "client-" + name.replacingOccurrences(of: ":", with: "+") : name }
 
         public init(name: String, kind: CertificateAuthority.Holder) {

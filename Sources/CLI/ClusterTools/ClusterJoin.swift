@@ -11,9 +11,10 @@ public struct ClusterJoin: Sendable {
     /// The node ID that the cluster assigned to the new node, and the cluster's identity and members.
     public struct JoinResult: Hashable, Sendable {
         public var nodeID: UInt64
+        /// The cluster's name.
         public var clusterID: String
         public var members: [ClusterMember]
-        /// The cluster's identity, or zero if it has none yet.
+        /// The random number that distinguishes clusters of the same name, or zero if the cluster has none yet.
         public var identity: UInt64
 
         init(nodeID: UInt64, of cluster: ClusterMembers) {
@@ -29,6 +30,7 @@ public struct ClusterJoin: Sendable {
     public struct ClusterEvidence: Sendable {
         /// The cluster's identity, or zero if the directory does not record it. An initial member's directory does not.
         var identity: UInt64
+        /// The incarnations (random IDs of data directories) of this directory and of the peers it has connected to.
         var incarnations: Set<UInt64>
         var addresses: Set<String>
 
@@ -85,7 +87,7 @@ public struct ClusterJoin: Sendable {
         }
     }
 
-    /// Adds a node that starts again with empty state. It replaces the previous node, if that node is still a member.
+    /// Adds a node that starts with empty state in place of a damaged one, which is removed if it is still a member.
     /// - Parameters:
     ///   - old: The previous node's ID, or nil if the directory no longer records it. With nil, the call succeeds only
     ///     if the cluster has already added the new node.

@@ -1,8 +1,8 @@
 import Client
 import JSON
 
-/// The embedding model section of `cluster status`. It appears once the cluster has chosen a model or its nodes use
-/// different ones.
+/// The embedding model section of `cluster status`. It is empty unless the cluster has chosen a model, is changing it,
+/// or warns that its nodes use different ones.
 extension ClusterStatusView {
     var model: String {
         let reports = results.compactMap(\.report).filter { $0.document["model"] != nil }

@@ -79,8 +79,8 @@ public struct ClusterStatusView: Sendable {
         return "\nother members: " + names.joined(separator: ", ").escapedLine
     }
 
-    /// The v0.6.3 federation peers, as reported by the leader, or by the first responding node if the leader did not
-    /// respond.
+    /// The federation peers (other stores that the cluster exchanges changes with outside Raft), as reported by the
+    /// leader, or by the first responding node if the leader did not respond.
     private var peers: String {
         let reports = results.compactMap(\.report)
         let source = reports.first { $0.leaderID == $0.nodeID } ?? reports.first

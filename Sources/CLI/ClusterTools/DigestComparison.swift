@@ -4,9 +4,9 @@ import Posix
 
 /// Implements `mneme cluster verify`, which checks that all nodes hold the same state.
 ///
-/// It compares the nodes' rolling digests at a common log index, which also works under load. If the digests differ, or
-/// on request, it also compares table contents to find the first differing row. It only reads, and it never reports
-/// nodes as equal if it could not compare them.
+/// Each node keeps a digest, a running hash of everything it has applied. The digests are compared at a common log
+/// index, which also works under load. If they differ, or on request, table contents are compared too, to find the
+/// first differing row. The comparison only reads, and never reports nodes as equal if it could not compare them.
 public struct DigestComparison: Sendable {
     /// The digests that were compared and the differences found.
     public struct Report: Sendable {

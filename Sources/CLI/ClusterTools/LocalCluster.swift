@@ -13,8 +13,8 @@ public final class LocalCluster: Sendable {
     /// The processes in the order of the layout. An entry is nil until that node is first started.
     private let children: Mutex<[ChildProcess?]>
 
-    /// - Parameter embeds: Whether the nodes may use an embedding model if one is installed. Consensus drills turn this
-    ///   off so that they do not measure embedding time.
+    /// - Parameter embeds: Whether the nodes may use an embedding model if one is installed. Fault-injection tests of
+    ///   consensus turn this off, so that they do not measure embedding time.
     public init(layout: ClusterLayout, executable: String, embeds: Bool = true) {
         environment = embeds ? [:] : ["MNEME_EMBEDDINGS": "off"]
         self.layout = layout

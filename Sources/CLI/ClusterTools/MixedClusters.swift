@@ -8,7 +8,8 @@ public enum MixedClusters {
         cluster and never start them from their old directories again; otherwise pass --endpoints of one cluster only
         """
 
-    /// Returns an error message if the nodes report different cluster names or identities, or nil if they agree.
+    /// Returns an error message if the nodes report different cluster names or identities, or nil if they agree. An
+    /// identity is a random number that distinguishes clusters of the same name.
     public static func problem(_ reports: [NodeReport]) -> String? {
         var clusters = Set(reports.map(\.clusterID))
         if clusters.count == 1 {

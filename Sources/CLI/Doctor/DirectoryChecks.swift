@@ -181,7 +181,7 @@ struct DirectoryChecks {
     static func freeSpace(freeBytes: Int, dataBytes: Int, wantedBytes: Int) -> Finding {
         let text =
             "\(ProgressEstimate.text(bytes: freeBytes)) free, with \(ProgressEstimate.text(bytes: dataBytes)) of data"
-        // A database copy must leave 1.5 times as much free space as writes must.
+        // A node copies its database only if 1.5 times the minimum free space would remain afterwards.
         let missing = dataBytes + wantedBytes * 3 / 2 - freeBytes
         guard missing > 0 else { return .ok(.disk, text) }
         let advice =

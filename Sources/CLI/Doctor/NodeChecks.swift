@@ -4,7 +4,7 @@ import JSON
 
 /// Checks one endpoint using the status that it reports. Fields that older versions do not send are skipped.
 enum NodeChecks {
-    /// The largest offset at which the nodes still consider two clocks to agree.
+    /// The largest clock offset that is not reported. The nodes use the same tolerance when they agree on the time.
     private static let clockSecondsMax = 10
 
     /// - Parameter isExpected: Whether a node should be running at the endpoint.
@@ -87,7 +87,7 @@ enum NodeChecks {
         let space = DirectoryChecks.freeSpace(
             freeBytes: bounded(free), dataBytes: bounded(storage["parts"]?["database"]?["bytes"]?.integerValue),
             wantedBytes: bounded(storage["wanted_bytes"]?.integerValue))
-        // On a full disk, the node's first problem says that the disk is full, which would repeat the finding above.
+        // On a full disk, the first problem that the node reports only repeats the `space` finding, so it is dropped.
         let waiting = texts(storage["problems"]).dropFirst(space.level == .problem ? 1 : 0)
         return [space]
             + waiting.map { .warning(.disk, $0, "free disk space on that node; it will resume automatically") }

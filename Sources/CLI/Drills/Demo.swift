@@ -2,7 +2,7 @@ import Client
 import ClusterTools
 import Posix
 
-/// Implements `make demo`: starts three real nodes, stores real text, kills the leader during the writes, and verifies
+/// Implements `mneme demo`: starts three real nodes, stores real text, kills the leader during the writes, and verifies
 /// that nothing was lost.
 ///
 /// The demo reports success only if the verification passed, and removes its processes and files.

@@ -18,7 +18,7 @@ struct LeaderKill: Sendable {
     }
 
     struct Leader: Sendable {
-        /// The node's index in the layout.
+        /// The node's index in `ClusterLayout.members`.
         var index: Int
         var nodeID: UInt64
         var term: UInt64

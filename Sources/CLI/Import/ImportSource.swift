@@ -18,15 +18,16 @@ public protocol ImportSource {
 
 /// The tables in the order of import. Their raw values are the keys in the request.
 public enum ImportTable: String, Sendable, CaseIterable {
-    /// Signers come first, because a signature is checked when its row arrives.
+    /// Signers (registered public keys) come first, because a signature is checked when its row arrives.
     case signers
-    /// Aliases follow the archive, because their entity may be archived.
+    /// Aliases follow the archive, because the memory that an alias names may be archived.
     case memories, links, archived, aliases, pending, subscriptions
     case explicitExpiries = "set_lives"
     case archivedLinks = "archived_links"
     case linkHistory = "link_history"
     case linkSignatures = "link_signatures"
-    /// Standards come last, because their policies would otherwise apply to the rows imported after them.
+    /// Standards (the memories that hold namespace policies) come last, because their policies would otherwise apply to
+    /// the rows imported after them.
     case standards
 }
 

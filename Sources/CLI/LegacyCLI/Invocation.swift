@@ -7,7 +7,7 @@ import MCPRelay
 import Posix
 import TextFormats
 
-/// One run of a table-driven command: its parsed arguments, access to its store, and its output.
+/// One run of a command declared as a `Subcommand`: its parsed arguments, access to its store, and its output.
 struct Invocation: Sendable {
     let arguments: Arguments
     let settings: LegacySettings
@@ -84,8 +84,8 @@ struct Invocation: Sendable {
         return try await database.open(options)
     }
 
-    /// Connects to the store and removes expired memories. A cluster does that periodically, but a database's node
-    /// rarely runs long enough.
+    /// Connects to the store and, if it is a local database, removes expired memories. A cluster does that
+    /// periodically, but a database's node rarely runs long enough.
     func collectedStore() async throws -> StoreClient {
         let store = try await store()
         if usesDatabase, try await store.send("POST", "/api/v1/gc", ["dry_run": true]).integer("would_delete") > 0 {
@@ -144,7 +144,7 @@ struct Invocation: Sendable {
     }
 
     /// Formats rows as a table if `mneme` is printing to a terminal. Returns nil for scripts and for `ai-memory`.
-    /// - Parameter whole: passed on to `Terminal.table`.
+    /// - Parameter whole: the titles of columns that are never truncated.
     func table(_ rows: [JSONValue], _ fields: KeyValuePairs<String, String>, whole: [String] = []) -> String? {
         guard !host.isCalledAsAIMemory, let columns = Terminal.columns, !rows.isEmpty else { return nil }
         let cells = rows.map { row in

@@ -5,11 +5,12 @@ import MCPRelay
 import PersonalNode
 import Posix
 
-/// Services that the executable provides to the table-driven commands.
+/// Services that the executable provides to the commands that `Program` declares.
 package struct HostContext: Sendable {
     /// Whether the program was started as `ai-memory`.
     let isCalledAsAIMemory: Bool
-    /// The user's personal node. Database nodes are started from the same executable.
+    /// The node that starts on demand for this user. The nodes of `--db` databases are started from the same
+    /// executable.
     let personal: PersonalNode
     /// Finds the nodes to talk to, given the connection options as command-line words.
     let connect: @Sendable ([String]) async throws -> (endpoints: [Endpoint], options: ClientOptions)
@@ -108,7 +109,7 @@ public enum Program {
         return rest
     }
 
-    /// Whether this table handles the command line, rather than the ArgumentParser commands of `mneme`.
+    /// Whether `Program` handles the command line, rather than the ArgumentParser commands of `mneme`.
     /// - Parameter own: the names of those commands. They also work under the name `ai-memory`, unless v0.6.3 has a
     ///   command of the same name.
     public static func handles(_ words: [String], isCalledAsAIMemory: Bool, own: () -> [String]) -> Bool {
@@ -122,7 +123,8 @@ public enum Program {
     }
 
     /// Parses and runs a command line.
-    /// - Returns: nil when done. If `mneme` was asked for help or its version: the words that make it print them.
+    /// - Returns: nil if the command has run. If `mneme` was asked for its help or version, the arguments with which
+    ///   ArgumentParser prints that.
     /// - Throws: `CommandFailure`, or another error whose description is to be printed after `Error:`.
     package static func run(_ words: [String], in host: HostContext) async throws -> [String]? {
         let environment = ProcessInfo.processInfo.environment

@@ -8,8 +8,9 @@ import Posix
 
 /// Imports the database named in a v0.6.3 configuration, once. It never writes to that database.
 ///
-/// A register in the store records the import, so a deleted memory does not reappear in the next session, while a new
-/// store imports the file again. The register is written last, so an interrupted import is repeated.
+/// A register (a small value stored under a key) in the store records the import, so a deleted memory does not reappear
+/// in the next session, while a new store imports the file again. The register is written last, so an interrupted
+/// import is repeated.
 package struct LegacyImport {
     let path: String
     let destination: Destination
@@ -29,8 +30,8 @@ package struct LegacyImport {
         }
     }
 
-    /// Returns whether a session has already imported the file into this node. If so, the node holds all newer
-    /// memories.
+    /// Returns whether an MCP session has already imported the file into this node. If so, the memories written since
+    /// then are in the node and not in the file.
     package static func wasImported(_ path: String, into node: PersonalNode) async throws -> Bool {
         guard access(node.directory.path + "/data", F_OK) == 0 else { return false }
         let file = open(path, O_RDONLY | O_CLOEXEC)

@@ -107,7 +107,7 @@ public struct LegacySettings: Sendable {
         return PersonalDirectory.home(environment) + path.dropFirst()
     }
 
-    /// Returns the Ollama model for the smart and autonomous tiers, or nil for any other tier.
+    /// Returns the Ollama model for ai-memory's feature tiers `smart` and `autonomous`, or nil for any other tier.
     public func languageModel(for tier: ServerCapabilities.FeatureTier?) -> LanguageModel? {
         guard tier == .smart || tier == .autonomous else { return nil }
         return LanguageModel(

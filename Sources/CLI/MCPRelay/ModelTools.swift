@@ -188,7 +188,8 @@ struct ModelTools {
         return memory
     }
 
-    /// Returns nil if the memory does not exist. A tool result carries only text, so that error is decoded here.
+    /// Returns nil if the memory does not exist. A tool result has no error code, so that case is recognized by its
+    /// text.
     private func memory(_ id: String) async throws -> JSONValue? {
         do { return try await call("get", ["id": .string(id)]) } catch {
             guard "\(error)" == CallFailure.memoryNotFound.description else { throw error }

@@ -5,7 +5,8 @@ import MCP
 import NIOPosix
 import PersonalNode
 
-/// Where the relay sends its calls: to a cluster's endpoints or to the user's personal node.
+/// Where the relay sends its calls: to a cluster's endpoints, or to the personal node that starts on demand for this
+/// user.
 public enum Destination: Sendable {
     case cluster([Endpoint])
     case personal(PersonalNode)

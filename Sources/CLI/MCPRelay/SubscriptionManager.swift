@@ -1,8 +1,8 @@
 import JSON
 import MCP
 
-/// Manages the resource subscriptions of a session. All of them share one position in the cluster's change stream,
-/// which stays valid if a node fails.
+/// Manages the resource subscriptions of a session. All of them share one position in the cluster's replicated record
+/// of recent changes, so the position stays valid if a node fails.
 actor SubscriptionManager {
     enum Key: Hashable {
         /// A `subscriptions/listen` request, identified by its request ID.

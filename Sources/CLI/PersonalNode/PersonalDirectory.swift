@@ -3,7 +3,8 @@ import ClusterTools
 import Foundation
 import Posix
 
-/// The directory of a user's personal node, which holds its data, socket, lock and log.
+/// The directory of a personal node, the single node that starts on demand for one user's agents and commands. It holds
+/// the node's data, socket, lock and log.
 ///
 /// The socket is here and not in `$XDG_RUNTIME_DIR`, because MCP clients pass on few variables other than `$HOME`, and
 /// all of a user's agents must compute the same socket path.

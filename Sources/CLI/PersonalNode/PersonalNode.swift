@@ -5,7 +5,8 @@ import JSON
 import NIOPosix
 import Posix
 
-/// Finds the user's personal node, or starts it in the background.
+/// Finds the user's personal node, the single node that all of their agents and commands share, or starts it in the
+/// background.
 ///
 /// A file lock decides which process starts the node. That process passes the locked descriptor to the node as its
 /// standard input, so the lock is never free in between, and the kernel releases it however the node exits. There is no
@@ -64,8 +65,8 @@ public struct PersonalNode: Sendable {
                 defer { close(lock) }
                 var newer = directory.newestBuild.flatMap { $0.generation > build.generation ? $0.executable : nil }
                 if newer != nil, started.count == 1, started[0].exit?.isErrorExit == true {
-                    // That path may now hold an older build, so try this build. It refuses to start on data that it
-                    // cannot read.
+                    // The recorded path of the newer build may now hold an older one, so try this build instead. That
+                    // is safe, because a build refuses to start on data that it cannot read.
                     newer = nil
                 } else if let exit = started.last?.exit, exit.isErrorExit || started.count == Self.startsMax {
                     throw ToolError("the node in \(directory.path) exited with \(exit): \(lastLogLine)")

@@ -47,7 +47,8 @@ struct BackupCommand: ParsableCommand {
             report(outcome)
         }
 
-        /// Never creates a personal node, because an empty backup would hide that the server is down.
+        /// Returns the endpoints to back up. It never creates a personal node (the user's on-demand local node),
+        /// because an empty backup would hide that the server is down.
         private func endpoints() async throws -> [Endpoint] {
             let hasOwnNode = FileManager.default.fileExists(atPath: PersonalCommand.node.directory.path + "/data")
             let named = try client.parsedEndpoints()

@@ -1,7 +1,7 @@
 // In a test build, `MNEME_MUTANT=M12` selects the bug that is injected into this process.
 //
-// The mutant lists exist only in the source copy that `scripts/mutants build` makes. In any other build this file is
-// empty and the variable has no effect.
+// These injected bugs are called mutants. Their lists exist only in the source copy that `scripts/mutants build` makes.
+// In any other build this file is empty and the variable has no effect.
 
 #if MUTANTS
 import Foundation
@@ -15,7 +15,8 @@ enum ChosenMutant {
         guard let label = ProcessInfo.processInfo.environment["MNEME_MUTANT"], !label.isEmpty else { return }
         let inStore = StoreMutant.all.first { $0.label == label }
         let inConsensus = Mutant.all.first { $0.label == label }
-        // A label in both lists is a store bug; the consensus list has it only for the simulator's state machine.
+        // A label in both lists is a bug in the store. The consensus list repeats it only so that the simulator can
+        // inject it into its own state machine.
         guard let number = inStore?.number ?? inConsensus?.number,
             let description = inStore?.description ?? inConsensus?.description
         else { throw ServeFailure(message: "MNEME_MUTANT: there is no mutant '\(label)'") }

@@ -7,7 +7,8 @@ import PersonalNode
 import Posix
 import WebConsole
 
-/// `mneme console`: prints the URL of the web console, and serves it for the personal node.
+/// `mneme console`: prints the URL of the web console. For the user's personal node, which has no TCP port, it also
+/// serves the console.
 struct ConsoleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "console", abstract: "Print the URL of the web console.",

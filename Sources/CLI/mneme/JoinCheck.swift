@@ -6,8 +6,9 @@ import Server
 
 /// Checks that `--join` leads to the cluster that an existing data directory belongs to.
 ///
-/// Otherwise the repaired nodes of a cluster that was restored elsewhere would elect a leader of their own, and both
-/// clusters would acknowledge writes. An address that does not respond proves nothing, so it never prevents a start.
+/// This matters after a cluster was restored elsewhere from a backup. If its old nodes came back, they would elect a
+/// leader of their own, and both clusters would acknowledge writes. An address that does not respond proves nothing, so
+/// it never prevents a start.
 struct JoinCheck {
     struct OtherCluster {
         var endpoint: Endpoint
@@ -63,8 +64,8 @@ struct JoinCheck {
 
     /// Keeps polling the endpoints that were down at the start, until all have responded or the task is cancelled.
     ///
-    /// Only a restored cluster is reported. An unrelated one may simply have taken over an old address, which is no
-    /// reason to stop a running node.
+    /// Only a cluster created by `mneme restore` is returned. An unrelated one may simply have taken over an old
+    /// address, which is no reason to stop a running node.
     func waitForRestoredCluster() async -> OtherCluster? {
         var check = self
         while !check.pending.isEmpty {
@@ -93,7 +94,7 @@ struct JoinCheck {
 
     private func isOther(_ cluster: ClusterMembers) -> Bool {
         if !bootstrap.clusterName.isEmpty, cluster.clusterID != bootstrap.clusterName { return true }
-        // A node that does not know the cluster's identity yet may not know all members either.
+        // A node that does not yet know the cluster's identity (its random ID) may not know all members either.
         guard cluster.identity != nil else { return false }
         let traces = ClusterJoin.ClusterEvidence(
             identity: bootstrap.identity, incarnations: directory.incarnations, addresses: [])

@@ -44,7 +44,8 @@ struct ModelUseCommand: AsyncParsableCommand {
     /// - Returns: whether the cluster has switched to the model in time.
     private func wait(for tag: String, _ client: MemoryClient) async throws -> Bool {
         let deadline = ContinuousClock.now + .seconds(change.wait)
-        // A lagging node may not know of the change yet, so a missing change means cancelled only if it was seen earlier.
+        // A lagging node may not know of the change yet, so its absence means that it was cancelled only if an earlier
+        // poll saw it.
         var wasSeen = false
         while ContinuousClock.now < deadline {
             let model = try await client.document("GET", "/cluster/v1/status")["model"]

@@ -15,7 +15,8 @@ struct PersonalCommand: ParsableCommand {
         commandName: "personal", abstract: "Inspect or stop your automatically started node.",
         subcommands: [Status.self, Stop.self, Run.self], defaultSubcommand: Status.self)
 
-    /// A newer generation replaces a running node. A release that keeps the feature level must increment the last term.
+    /// This build's generation. A build replaces a running node of a lower generation. A release that does not raise
+    /// `FeatureLevel.max` must increment the number that is added here.
     static let generation = Int(FeatureLevel.max) * 1_000 + 1
     static let node = PersonalNode(
         .standard(ProcessInfo.processInfo.environment),

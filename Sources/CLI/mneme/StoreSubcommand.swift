@@ -119,7 +119,8 @@ struct StoreSubcommand: AsyncParsableCommand {
         }
     }
 
-    /// Returns the stored row, with the submitted values in the fields that a merge may have changed.
+    /// Returns the stored row. Fields that may have been merged with those of an existing memory of the same title show
+    /// the submitted values.
     private static func document(
         _ request: StoreRequest, _ receipt: StoreReceipt, _ cluster: MemoryClient
     ) async -> JSONObject {

@@ -35,8 +35,8 @@ public final class BackupDownload: Sendable {
     private let progress: ProgressLine
     private let opened = Mutex<BackupOutput?>(nil)
 
-    /// - Parameter client: Its call timeout limits the wait for an available node and each period of inactivity of that
-    ///   node. It does not limit the total duration of the backup.
+    /// - Parameter client: Its call timeout limits both the wait for an available node and the time for which that node
+    ///   may be silent. It does not limit the total duration of the backup.
     public init(_ client: MemoryClient, progress: ProgressLine) {
         self.client = client
         self.progress = progress

@@ -51,7 +51,7 @@ public struct ProgressEstimate: Sendable {
 
     /// Returns the rate in units per second.
     private mutating func rate(_ done: Int, at now: ContinuousClock.Instant) -> Double? {
-        // The work has restarted.
+        // A falling count means that the work has restarted, so the earlier samples no longer apply.
         if let last = samples.last, last.done > done { samples = [] }
         samples.append((now, done))
         while samples.count > 2, now - samples[1].at >= Self.window { samples.removeFirst() }

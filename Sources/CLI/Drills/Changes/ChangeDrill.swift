@@ -64,7 +64,7 @@ struct ChangeDrill: Sendable {
         var failure: String?
     }
 
-    /// The load runs from before the first step to after the last.
+    /// Starts the cluster, runs the plan's steps under continuous load, and then verifies the writes.
     private func drill(_ cluster: LocalCluster) async -> Outcome {
         var outcome = Outcome()
         let nodes = NodeRotation(Array(cluster.layout.initialMembers.indices))

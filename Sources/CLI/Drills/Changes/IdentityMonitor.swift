@@ -2,8 +2,9 @@ import Client
 import ClusterTools
 import Posix
 
-/// Checks that requests keep succeeding while a running cluster is assigned its identity. That happens when its last
-/// node restarts with the new build.
+/// Checks that requests keep succeeding while a running cluster is assigned its identity, the random number that
+/// distinguishes it from other clusters of the same name. That happens when the last node of a rolling upgrade restarts
+/// with the new build.
 ///
 /// The drill's other clients retry, which would hide a rejected request. These requests are sent only once, and each
 /// must succeed.
@@ -12,7 +13,7 @@ struct IdentityMonitor: Sendable {
     private static let target = "/cluster/v1/registers/identity-watch"
 
     let context: ChangeDrillContext
-    /// The layout index of the node that is restarting.
+    /// The index in `ClusterLayout.members` of the node that is restarting.
     let returning: Int
 
     private var write: ClientRequest {

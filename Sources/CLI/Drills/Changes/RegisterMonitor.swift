@@ -2,7 +2,8 @@ import Client
 import JSON
 import Synchronization
 
-/// Detects stale reads by incrementing one register continuously and reading it through every node.
+/// Detects stale reads by continuously incrementing one register (a small value stored under a key) and reading it
+/// through every node.
 ///
 /// There is one writer. A linearizable read that begins after value n was acknowledged or read must return at least n,
 /// and at most the last value whose write had begun when the read ended (Herlihy and Wing, 1990). A read that returns a
@@ -123,7 +124,7 @@ final class RegisterMonitor: Sendable {
     }
 }
 
-/// The layout indexes of the currently active nodes. Load is distributed over them round-robin.
+/// The indexes in `ClusterLayout.members` of the currently active nodes. Load is distributed over them round-robin.
 final class NodeRotation: Sendable {
     private let indexes: Mutex<[Int]>
 

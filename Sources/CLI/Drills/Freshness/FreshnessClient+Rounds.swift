@@ -64,7 +64,7 @@ extension FreshnessClient {
 
     /// Records a fault for a write that had to succeed but was rejected.
     private mutating func recordRejectedWrite(_ done: CompletedWrite, _ id: String) {
-        // A 404 means that the cluster cannot find an acknowledged memory, so it counts as a miss.
+        // A 404 means that the cluster cannot find an acknowledged memory, so the fault is a miss (a missing memory).
         let kind: FreshnessFault.Kind = if case .responded(404, _, _) = done.reply.outcome { .miss } else { .wrong }
         ledger.recordFault(
             kind,

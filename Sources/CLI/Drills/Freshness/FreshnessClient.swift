@@ -116,7 +116,7 @@ struct FreshnessClient: Sendable {
         return query
     }
 
-    /// In half of the calls, adds random filters that the memory passes.
+    /// With a probability of 50%, adds random filters that the memory passes.
     private mutating func filter(_ query: inout FreshnessQuery, _ memory: FreshnessMemory) {
         guard random.chance(50) else { return }
         if random.chance(50) {

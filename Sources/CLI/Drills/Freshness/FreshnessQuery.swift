@@ -101,7 +101,7 @@ enum FreshnessWrite {
         request("DELETE", "/api/v1/memories/\(memory.id)", nil)
     }
 
-    /// Forgets the memory by the word that only it contains.
+    /// Builds a request that forgets the memory by its marker, the word that no other memory contains.
     static func forget(_ memory: FreshnessMemory) -> ClientRequest {
         request(
             "POST", "/api/v1/forget",

@@ -2,7 +2,8 @@ import Client
 import ClusterTools
 import JSON
 
-/// The results of a freshness drill: counts, latencies, misses and ghosts.
+/// The results of a freshness drill: counts, latencies and faults. A miss is an acknowledged write that a recall did
+/// not find, and a ghost is deleted or replaced content that a recall returned.
 ///
 /// A run fails if it found a fault, and also if it observed too little to prove anything.
 public struct FreshnessReport: Hashable, Sendable {

@@ -7,8 +7,7 @@ import Posix
 /// another.
 ///
 /// It runs against real processes in the drill and against in-process nodes in tests. It first waits until every node
-/// accepts all command types, including those with vectors, so that a cluster that is still starting raises no false
-/// alarm.
+/// accepts all command types, so that a cluster that is still starting raises no false alarm.
 public struct FreshnessRun: Sendable {
     /// The size, seed and read consistency of the workload.
     public struct Options: Hashable, Sendable {
@@ -82,8 +81,9 @@ public struct FreshnessRun: Sendable {
             consistency: options.consistency)
     }
 
-    /// Waits until every node has processed a command of the newest feature level. From then on, nodes include vectors
-    /// in their writes.
+    /// Waits until every node returns 404 for the promotion of an unknown ID. A new cluster rejects that command until
+    /// it has raised its feature level (the version of the commands in use), and only from then on do writes include
+    /// vectors.
     /// - Returns: Whether all nodes have an embedding model.
     private func waitUntilReady() async throws(ToolError) -> Bool {
         let poller = ClusterPoller(endpoints: endpoints)

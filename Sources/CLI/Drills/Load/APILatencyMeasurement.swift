@@ -6,9 +6,9 @@ import Posix
 /// Measures the latency of each kind of API request on a store of a given size, with one client that sends one request
 /// at a time to real nodes.
 ///
-/// The request kinds and budgets are those that v0.6.3 publishes for its in-process calls. Here each is an HTTP
-/// request, and each read is linearizable. The measurement writes its own data, so do not run it on a cluster that is
-/// in use.
+/// The request kinds and latency budgets are those that ai-memory v0.6.3 publishes for its in-process calls. Here each
+/// call is an HTTP request, and each read is linearizable. The measurement writes its own data, so do not run it on a
+/// cluster that is in use.
 public struct APILatencyMeasurement: Sendable {
     /// The latency percentiles of one kind of request.
     public struct Row: Sendable {

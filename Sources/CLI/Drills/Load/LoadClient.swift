@@ -15,7 +15,7 @@ final class LoadClient {
         var histogram = LatencyHistogram()
         var errors: UInt64 = 0
         var firstError: String?
-        /// The next key to write in a fill operation.
+        /// The next key to write in a fill, an operation that writes every key once.
         var nextKey = 0
 
         init(options: LoadOptions) { self.options = options }

@@ -11,7 +11,8 @@ import Posix
 /// run looks up IDs, connects all clients and warms up before it counts anything.
 public enum LoadGenerator {
     /// Validates the options and performs one load run.
-    /// - Returns: The counts and quantiles of the measurement window, or of the whole run for a fill.
+    /// - Returns: The counts and quantiles of the time after the warm-up, or of the whole run for a fill, which writes
+    ///   every key once.
     /// - Throws: If an option is out of range, a node is unreachable, or no operation succeeded.
     public static func run(_ options: LoadOptions) async throws(ToolError) -> LoadReport {
         try options.validate()

@@ -6,7 +6,7 @@ import Posix
 public enum LoadOperation: String, Sendable, CaseIterable {
     /// `POST /api/v1/memories`: title and content, keys chosen uniformly.
     case memory
-    /// `PUT /cluster/v1/registers/{key}`: sets a register, keys chosen uniformly.
+    /// `PUT /cluster/v1/registers/{key}`: sets a register (a small value stored under a key), keys chosen uniformly.
     case register
     /// `GET /api/v1/memories/{id}`, linearizable, IDs chosen uniformly among those that `fillMemory` stored.
     case getMemory = "get-memory"
@@ -36,8 +36,8 @@ public struct LoadOptions: Hashable, Sendable {
     public var sizeBytes: Int
     /// Size of the key space.
     public var keys: Int
-    /// The number of words from a shared vocabulary in each title, in addition to its unique word. Each one makes a
-    /// store's search for similar titles examine all memories that contain that word.
+    /// The number of words from a shared vocabulary in each title, in addition to its unique word. Storing a memory
+    /// searches for similar titles, and each shared word makes that search examine all memories that contain it.
     public var titleWords: Int
     public var seed: UInt64
     /// Seconds after which an operation counts as an error.

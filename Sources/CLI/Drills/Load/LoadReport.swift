@@ -2,7 +2,7 @@ import JSON
 
 /// The throughput, latencies and errors of a load run.
 ///
-/// Its JSON has the same shape as that of the etcd load generator, so that the two can be compared.
+/// Its JSON has the same shape as that of the etcd load generator in bench/etcd, so that the two can be compared.
 public struct LoadReport: Hashable, Sendable {
     public var operation: LoadOperation
     public var clients: Int
@@ -17,7 +17,7 @@ public struct LoadReport: Hashable, Sendable {
     public var p999Microseconds: UInt64
     public var firstError: String?
 
-    /// The report as one line of JSON, with the same keys as in bench/etcd.
+    /// The report as one line of JSON.
     public var jsonLine: String {
         var writer = JSONWriter(capacity: 256)
         writer.beginObject()

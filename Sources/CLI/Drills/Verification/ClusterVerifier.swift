@@ -24,7 +24,8 @@ public struct ClusterVerifier: Sendable {
 
     private var client: MemoryClient { poller.client }
 
-    /// Waits for the nodes to converge, then checks each node's rows and compares their digests.
+    /// Waits for the nodes to converge, then checks each node's rows and compares the nodes' digests (hashes of
+    /// everything that they have applied).
     /// - Parameters:
     ///   - acknowledged: Every acknowledged write. Each title must have been written by only one request.
     ///   - unacknowledgedTitles: The titles of writes whose outcome is unknown. Each may be present at most once.

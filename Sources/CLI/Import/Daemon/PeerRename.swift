@@ -3,10 +3,11 @@ import ClusterTools
 import JSON
 import Posix
 
-/// Propagates a change of title or namespace to a v0.6.3 node, which skips the renamed row while it has the old one.
+/// Propagates a change of title or namespace to an ai-memory v0.6.3 node, which ignores a renamed row as long as it has
+/// the row under its old name.
 ///
 /// The old row is deleted and the new one is sent, followed by the links that the deletion removed. The peer's row is
-/// never deleted if it is newer than the cluster's or already has the same name.
+/// deleted only if it is older than the cluster's and has a different name.
 struct PeerRename {
     let connection: SyncPeerConnection
     let delivery: RowDelivery

@@ -120,7 +120,7 @@ struct PeerSync {
 
     // MARK: Helpers
 
-    /// Returns the rows that the other side needs. Expired rows are skipped, because their own side is about to collect
+    /// Returns the rows that the other side needs. Expired rows are skipped, because their own side is about to remove
     /// them and the other side would treat them as new.
     private func unsyncedRows(
         among rows: [SyncRow], of side: SyncLedger.Side, _ pair: SyncLedger.Pair, without refused: Set<Int64>

@@ -15,7 +15,8 @@ public struct SyncDaemon: Sendable {
         public var clusterAPIKey: String?
         /// The API key that is sent to the peers.
         public var apiKey: String?
-        /// The daemon's agent id on both sides. A stable id keeps the peers' sync clock tables small.
+        /// The daemon's agent id on both sides. It should stay the same, because peers keep a row of sync progress for
+        /// every id that they see.
         public var agentID = "mneme-sync"
         public var interval: Duration = .seconds(2)
         public var batchSize = 500

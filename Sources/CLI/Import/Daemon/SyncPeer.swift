@@ -6,7 +6,7 @@ import Posix
 public struct SyncPeer: Hashable, Sendable, CustomStringConvertible {
     let url: HTTPURL
 
-    /// The URL with scheme and host in lower case and no trailing slash. The ledger saves progress under this text.
+    /// The URL with scheme and host in lower case and no trailing slash. `SyncLedger` saves progress under this text.
     public var description: String { (url.isTLS ? "https://" : "http://") + url.authority + url.pathAndQuery }
 
     private init(_ peer: PeerURL) { url = peer.url }

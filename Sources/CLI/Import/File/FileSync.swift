@@ -146,7 +146,7 @@ public struct FileSync: Sendable {
     }
 
     private func post(_ target: String, _ body: [UInt8]) async throws(ToolError) -> HTTPResponse {
-        // Use a new key each time, because rows that an earlier run imported may have to be imported again.
+        // Use a new idempotency key each time, because rows that an earlier run imported may have to be imported again.
         let request = ClientRequest(
             method: "POST", target: target, body: body, idempotencyKey: IdempotencyKey.random())
         do throws(ClientError) { return try await client.send(request).response } catch {

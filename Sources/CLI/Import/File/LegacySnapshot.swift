@@ -5,8 +5,8 @@ import Posix
 
 /// Writes an export as a schema 16 database file, which v0.6.3 and any SQLite tool can open.
 ///
-/// Lists that have no table in that schema are stored as JSON in the table `mneme_rows`. v0.6.3 ignores that table, and
-/// `DatabaseImportSource` reads it.
+/// The export's arrays that have no table in that schema are stored as JSON in the table `mneme_rows`. v0.6.3 ignores
+/// that table, and `DatabaseImportSource` reads it.
 public enum LegacySnapshot {
     /// Writes the database file, without fsync.
     /// - Parameter path: A file that is empty or does not exist. A new file is readable only by its owner.

@@ -24,7 +24,7 @@ struct RowPageReader {
 
     /// - Parameters:
     ///   - since: The timestamp to read after, or nil to read from the beginning.
-    ///   - peer: The reader's name in the store's sync clock table.
+    ///   - peer: The name under which the store records this reader's sync progress.
     init(since: String?, pageSize: Int, peer: String, fetch: @escaping Fetch) {
         self.since = since
         self.pageSize = min(max(1, pageSize), Self.rowsMax)

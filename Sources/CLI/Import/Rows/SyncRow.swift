@@ -8,8 +8,8 @@ struct SyncRow: Sendable {
         "id", "tier", "namespace", "title", "content", "tags", "priority", "confidence", "source", "access_count",
         "created_at", "updated_at", "last_accessed_at", "expires_at", "metadata",
     ]
-    /// The sources that v0.6.3 accepts in a push. It silently skips rows with any other, even those that its own tools
-    /// write.
+    /// The values of `source` that v0.6.3 accepts in a push. It silently skips rows with any other value, even one that
+    /// its own tools write.
     private static let sources: Set<String> = [
         "user", "claude", "hook", "api", "cli", "import", "consolidation", "system", "chaos", "notify",
     ]
@@ -19,8 +19,8 @@ struct SyncRow: Sendable {
     let namespace: String
     /// The row's `updated_at` in nanoseconds, or nil if it cannot be parsed.
     let changedAt: Int64?
-    /// A hash of namespace and title, which identifies the memory in both stores. Its ids differ if it was created in
-    /// both.
+    /// A hash of namespace and title, which identifies the memory in both stores. The id cannot do that, because a
+    /// memory that was created in both stores has two ids.
     let key: Int64
     /// A hash that identifies this version. It excludes counters, priority and expiry, because each store changes those
     /// without changing `updated_at`, and rows would be exchanged forever.

@@ -5,7 +5,8 @@ import MCP
 import MCPRelay
 import Posix
 
-/// The `curator` command: runs the curator once or periodically, or rolls back its changes.
+/// The `curator` command: has a language model tag and merge memories, once or periodically, or rolls back those
+/// changes.
 enum CuratorCommand {
     static let command = Subcommand(
         "curator", "Tag and merge memories with a language model",

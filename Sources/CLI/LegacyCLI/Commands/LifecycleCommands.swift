@@ -176,7 +176,7 @@ enum LifecycleCommands {
         var groups: [Group] = []
         for namespace in namespaces {
             func tags(_ row: JSONValue) -> [String] { row.texts("tags").isEmpty ? [Group.untagged] : row.texts("tags") }
-            // Merging a memory that holds a policy would remove the policy.
+            // Skip memories that hold a namespace's write policy, because merging one would remove the policy.
             var left = try await store.memories(
                 namespace: namespace, tier: call.flag("short-only") ? "short" : nil, limit: 200
             )
@@ -223,7 +223,8 @@ enum LifecycleCommands {
         [.argument("id", help: "Id of the memory; mneme also accepts a unique prefix")]
     ) { call in
         let store = try await call.store()
-        // The full id of a live memory is not a prefix, or restoring `note-1` twice would also restore `note-10`.
+        // Do not treat the full id of a live memory as a prefix, or restoring `note-1` twice would also restore
+        // `note-10`.
         let id = try await call.listedID(in: store, "/api/v1/archive", "archived") {
             try await store.find($0)?["memory"]?.string("id") == $0
         }

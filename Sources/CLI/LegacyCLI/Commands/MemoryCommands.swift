@@ -43,7 +43,7 @@ enum MemoryCommands {
             return MemoryOutput.stored(
                 id: id, tier: receipt.string("tier"), namespace: namespace, similarCount: similar.count)
         }
-        // The stored row has the timestamps and the author. It may already be deleted, for example by a hook that tests
+        // Read the row back for its timestamps and author. It may already be deleted, for example by a hook that tests
         // the store.
         var row = try await store.find(id)?["memory"] ?? ["access_count": 0, "metadata": receipt.keeping("agent_id")]
         for key in ["created_at", "updated_at"] where row[key] == nil { row = row.adding(key, .string(Now.text)) }
@@ -169,7 +169,7 @@ enum MemoryCommands {
         let loserID = try await call.memoryID(call.text("loser-id"), in: store)
         try await store.send("POST", "/api/v1/links", edge(winnerID, "supersedes", loserID))
         try await store.send("PUT", StoreClient.path("memories", loserID), ["confidence": 0.1, "priority": 1])
-        // Only a recall increments the access count. These filters match only the winner.
+        // Count one access of the winner. Only a recall does that, so send one whose filters match only the winner.
         let winner = try await store.memory(winnerID)
         let request = JSONValue.present([
             "context": .string(winner.string("title") + " " + winner.string("content").prefix(200)), "limit": 1,

@@ -8,7 +8,7 @@ import Posix
 ///
 /// A snapshot is first loaded into a separate node, so a restore that fails or is interrupted at that stage changes
 /// nothing. The new data waits in `data.next` while the old data is moved away. The next command that opens the
-/// database completes an interrupted swap.
+/// database completes an interrupted swap. The setup lock, taken by `lock()`, keeps other commands out meanwhile.
 extension Database {
     /// - Returns: the name of the database that holds the previous data, or nil if there was none.
     func restore(from snapshot: String, _ options: ClientOptions) async throws -> String? {
@@ -58,7 +58,8 @@ extension Database {
         return try moveAside(as: reason)
     }
 
-    /// Takes over the store of a file that was moved onto this one. The setup lock must be held.
+    /// Adopts the store in `other`, whose database file was moved onto this database's file. The setup lock must be
+    /// held.
     func replace(by other: PersonalDirectory) async throws {
         let nodeLock = try await stopAndLock(ownNode)
         defer { close(nodeLock) }
@@ -75,7 +76,8 @@ extension Database {
         try Files.remove(other.path)
     }
 
-    /// The files of a store. `source` is moved last, so that an interrupted move is resumed.
+    /// The files of a store, in the order in which they are moved. `source`, which marks a store as set up, is last, so
+    /// that an interrupted move is resumed.
     private static var entries: [String] {
         // The sync state moves with the old data, so that peers send everything again to the new data.
         let ledger: [String] = ([""] + sideSuffixes).map { "/" + syncStateName + $0 }

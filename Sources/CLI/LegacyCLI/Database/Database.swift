@@ -29,7 +29,8 @@ struct Database: Sendable {
     let path: String
     let settings: NodeSettings
     let personal: PersonalNode
-    /// Whether the caller is an MCP session, whose earlier sessions may have written to the personal node.
+    /// Whether the caller is an MCP session. Earlier sessions may have stored this database's memories in the personal
+    /// node, the node that all of a user's agents share by default.
     var isForAgent = false
 
     init(_ name: String, settings: NodeSettings, personal: PersonalNode) throws(ToolError) {
@@ -188,6 +189,8 @@ struct Database: Sendable {
 // MARK: Detecting changes to the source file
 
 extension Database {
+    /// The record in `FILE.mneme/source` of the database file as it was last seen. The stamp holds the inode, size and
+    /// modification time, and the digest is a hash of the content.
     private struct Source {
         var stamp: String
         var digest: String

@@ -12,10 +12,11 @@ import TextFormats
 /// The node therefore has the same settings whichever process starts it, and a command can detect that they are
 /// outdated.
 public struct NodeSettings: Equatable, Sendable {
-    /// The generation of an `ai-memory serve` node. It is the maximum, so that a newer build never replaces the node.
+    /// The generation of an `ai-memory serve` node. A build replaces a running node whose generation is lower than its
+    /// own, so this maximum ensures that the node is never replaced.
     public static let servingGeneration = Int.max
-    /// The idle timeout of a database's node. It is shorter than the personal node's, because scripts create many
-    /// databases.
+    /// The idle timeout of a database's node. It is shorter than that of the user's default (personal) node, because
+    /// scripts create many databases.
     public static let idleSeconds: UInt32 = 30
     private static let ttlSecondsMax = 315_360_000
 
