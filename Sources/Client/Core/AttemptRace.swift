@@ -36,7 +36,7 @@ struct AttemptRace: Sendable {
     /// Whether every endpoint has failed in a way that makes an immediate retry pointless.
     var allFailedPersistently: Bool { inFlight.isEmpty && !hasPersistentFailure.contains(false) }
 
-    /// An ambiguous 404, which is accepted once no better response can arrive.
+    /// A 404 that may come from a server other than Mneme. It is accepted once no better response can arrive.
     var lastResort: Winner? { allFailedPersistently && !mayHaveTakenEffect ? ambiguousResponse : nil }
 
     mutating func begin(_ index: Int, _ attempt: @escaping @Sendable () async -> Attempt) {

@@ -130,7 +130,7 @@ public struct NewMember: Hashable, Sendable {
 }
 
 extension JSONValue {
-    /// Integers that fit 64 signed bits are written and compared as such.
+    /// The value with an `.unsigned` number that fits `Int64` converted to `.integer`, as the parser would return it.
     fileprivate var canonical: JSONValue {
         guard case .unsigned(let number) = self, let small = Int64(exactly: number) else { return self }
         return .integer(small)

@@ -37,7 +37,7 @@ extension MemoryClient {
     }
 
     /// Sends a change while probing the node. The wait for completion may be far longer than the call timeout, but the
-    /// attempt fails if the node ignores probes for that long.
+    /// attempt fails if a probe gets no response within the call timeout.
     private func sendWhileProbing(
         _ request: ClientRequest, index: Int, timeoutMilliseconds: Int64
     ) async throws(ClientError) -> Attempt {

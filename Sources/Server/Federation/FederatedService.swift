@@ -8,8 +8,8 @@ struct FederatedService<Base: MemoryService>: MemoryService {
     let base: Base
     let gate: QuorumGate
     private let startedAt = ContinuousClock.now
-    /// How long after startup writes wait for peers regardless of the feature level. A new cluster reaches
-    /// `FeatureLevel.changes` as soon as it has a leader.
+    /// How long after startup writes wait for peers regardless of the feature level. This covers a new cluster, which
+    /// reaches `FeatureLevel.changeStream` as soon as it has a leader.
     private static var startupPeriod: Duration { .seconds(5) }
 
     func submit(
@@ -31,8 +31,8 @@ struct FederatedService<Base: MemoryService>: MemoryService {
         return first ?? committed.index
     }
 
-    /// Whether changes can be pushed to peers. Below `FeatureLevel.changes` there is no change stream, so nothing is
-    /// pushed and writes do not wait for peers until every member is upgraded.
+    /// Whether changes can be pushed to peers. Below `FeatureLevel.changeStream` changes are not recorded, so nothing
+    /// is pushed and writes do not wait for peers until every member is upgraded.
     private var canPushToPeers: Bool {
         featureLevel() >= FeatureLevel.changeStream || ContinuousClock.now - startedAt < Self.startupPeriod
     }

@@ -5,12 +5,12 @@ import Service
 import StateMachine
 import TLS
 
-/// Replicates between this cluster and its federation peers: separate stores, either v0.6.3 nodes or other Mneme
-/// clusters, that speak the sync protocol of v0.6.3.
+/// Replicates between this cluster and its federation peers: separate stores, either ai-memory v0.6.3 nodes or other
+/// Mneme clusters, that speak the sync protocol of v0.6.3.
 ///
 /// A change reaches a peer in these steps:
 ///
-/// 1. The state machine appends it to the change stream when the write is applied.
+/// 1. When the write is applied, the state machine appends it to the change stream, a table of recent changes.
 /// 2. On the leader, the peer's `PeerReplicator` reads it and converts it to a `PushItem`.
 /// 3. `PushPlanner` adds the precautions that the merge rules of v0.6.3 require.
 /// 4. `PushDelivery` posts it to `/api/v1/sync/push` through `PeerClient` and `PeerConnection`.

@@ -26,8 +26,8 @@ public struct FederationOptions: Sendable {
         sender = "host:" + Self.sanitizedAgentID(from: hostName)
     }
 
-    /// Replaces the characters that are invalid in an agent id with `-`. v0.6.3 sends the host name unchanged, and its
-    /// peers then reject the push.
+    /// Replaces the characters that are invalid in an agent id with `-`. ai-memory v0.6.3 sends the host name
+    /// unchanged, and its peers then reject the push.
     private static func sanitizedAgentID(from name: String) -> String {
         let allowed = name.utf8.map { byte in
             Validation.agentID(String(decoding: [byte], as: UTF8.self)) == nil ? byte : UInt8(ascii: "-")

@@ -1,7 +1,7 @@
 import StateMachine
 
 /// The position of a full copy of the store to a peer. A peer needs one if it is new, or so far behind that the change
-/// stream has dropped changes that it lacks.
+/// stream (the numbered record of recent changes) has dropped changes that it lacks.
 ///
 /// The copy proceeds in stages, and its position is persisted as text so that a new leader can resume it. A new peer
 /// receives only rows that it can merge. A known peer also receives the deletions and archivings that it missed.
@@ -48,7 +48,7 @@ struct FullCopyCursor: Hashable, Sendable {
     /// - Returns: The items to push, and the position after them, which is nil when the copy is complete.
     func page(_ reader: StoreReader) throws(StoreError) -> (items: [PushItem], next: FullCopyCursor?) {
         let (found, next) = try content(reader)
-        // Give each item its own change number, so that each rejected item gets its own dead letter.
+        // Give each item its own change number, because rejected items are recorded for retry under that number.
         let items = found.map { item in
             var item = item
             item.changes[0].number = number(for: item)
@@ -57,9 +57,9 @@ struct FullCopyCursor: Hashable, Sendable {
         return (items, next)
     }
 
-    /// Derives a change number that is the same if the copy is repeated. The sequence part is a truncated FNV-1a hash
-    /// of the item. The log index is that of the write that created the item, so that a retry of that write sees a
-    /// rejection.
+    /// Derives a change number that is the same if the copy is repeated. A change number consists of a log index and a
+    /// sequence number. The sequence number is a truncated FNV-1a hash of the item. The log index is that of the write
+    /// that created the item, so that a retry of that write learns if the peer rejected the item.
     private func number(for item: PushItem) -> Int64 {
         var hash: UInt64 = 0xcbf2_9ce4_8422_2325
         for byte in item.json { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }

@@ -3,7 +3,7 @@ import Operations
 import Service
 import StateMachine
 
-/// Pulls a peer's changes from `GET /sync/since` and merges them, as v0.6.3 nodes do with each other.
+/// Pulls a peer's changes from `GET /sync/since` and merges them, as ai-memory v0.6.3 nodes do with each other.
 ///
 /// Pulling is driven by timestamps, so one row from a fast clock would hide all later rows. Each pass therefore reads
 /// the last few minutes again. The state machine ensures that a pulled row does not undo a local deletion.

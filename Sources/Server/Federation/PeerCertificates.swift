@@ -2,7 +2,7 @@ import TLS
 
 /// The client certificate and CA files that this node uses to connect to `https` peers.
 ///
-/// Unusable files are reported with the error messages of v0.6.3. Server verification cannot be turned off.
+/// Unusable files are reported with the error messages of ai-memory v0.6.3. Server verification cannot be turned off.
 public struct PeerCertificates: Sendable {
     /// The client certificate (PEM). As in v0.6.3, it is used only if `keyFile` is also set.
     public var certificateFile: String?

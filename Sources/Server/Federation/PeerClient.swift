@@ -8,14 +8,15 @@ package struct PeerRequest: Sendable {
     /// The path and query, relative to the peer's base URL.
     package var target: String
     package var body: [UInt8] = []
-    /// The `Idempotency-Key` header. As in v0.6.3 it is the item's id, which may contain non-ASCII characters.
+    /// The `Idempotency-Key` header. As in ai-memory v0.6.3 it is the item's id, which may contain non-ASCII
+    /// characters.
     var key: String?
     var timeoutMilliseconds: Int64 = 0
 }
 
 /// Calls the sync routes of one peer. From the responses it learns the kind of store and adapts its request timeout.
 package final class PeerClient: Sendable {
-    /// Sends one request. The server uses `PeerConnection`, and the mesh simulator supplies its own.
+    /// Sends one request. The server uses `PeerConnection`, and the federation simulator supplies its own.
     package typealias Transport = @Sendable (PeerRequest) async throws(ExchangeError) -> HTTPResponse
 
     enum Kind: Hashable {

@@ -1,7 +1,8 @@
 import Service
 import StateMachine
 
-/// The dependencies for pushing to and pulling from one peer. The mesh simulator supplies its own transport and clock.
+/// The dependencies for pushing to and pulling from one peer. The federation simulator supplies its own transport and
+/// clock.
 package struct PeerContext: Sendable {
     let address: String
     let client: PeerClient

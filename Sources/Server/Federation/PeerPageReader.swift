@@ -7,15 +7,15 @@ import StateMachine
 
 /// Reads a peer's rows from `GET /sync/since` page by page, in order of `updated_at`.
 ///
-/// v0.6.3 can end a page in the middle of rows with the same timestamp, and a request for later rows would skip the
-/// rest. The last timestamp of a full page is therefore requested again.
+/// ai-memory v0.6.3 can end a page in the middle of rows with the same timestamp, and a request for later rows would
+/// skip the rest. The last timestamp of a full page is therefore requested again.
 struct PeerPageReader {
     struct Page {
         /// The rows that passed validation.
         var rows: [Memory] = []
         /// The latest `updated_at` of all rows.
         var latest: String?
-        /// The peer's store id. Only Mneme stores send it and `revivals`.
+        /// The peer's store id. Only Mneme stores send it and `revivals`, the times at which removed ids came back.
         var storeID: String?
         var revivals: [PresenceTime] = []
     }

@@ -4,8 +4,8 @@ import Service
 import StateMachine
 import Synchronization
 
-/// Commits the replicators' progress (positions and dead letters) to the Raft log, so that other nodes and the next
-/// leader see it.
+/// Commits the replicators' progress to the Raft log, so that other nodes and the next leader see it. Progress consists
+/// of each peer's position and the changes that it rejected (dead letters).
 ///
 /// One proposal is in flight at a time, and updates that arrive meanwhile are merged per peer. A busy replicator
 /// therefore adds one log entry per Raft round trip and never waits for it.

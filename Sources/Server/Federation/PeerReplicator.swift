@@ -4,9 +4,10 @@ import StateMachine
 
 /// Pushes every change to one peer in log order, for as long as this node is the leader.
 ///
-/// Each step reads a page of the change stream after the peer's position, converts it to `PushItem`s and passes them to
-/// `PushPlanner`, which sends them through `PushDelivery`. The new position and any dead letters then go to
-/// `PeerProgressMonitor`, which wakes waiting writes, and to `PeerProgressRecorder`, which commits them to the log.
+/// Each step reads a page of the change stream (the numbered record of recent changes) after the peer's position,
+/// converts it to `PushItem`s and passes them to `PushPlanner`, which sends them through `PushDelivery`. The new
+/// position and any rejected changes (dead letters) then go to `PeerProgressMonitor`, which wakes waiting writes, and
+/// to `PeerProgressRecorder`, which commits them to the log.
 ///
 /// A peer that is new or too far behind also receives a full copy (`FullCopyCursor`). Pages of the copy alternate with
 /// new changes, so that new writes do not wait for it.
@@ -16,7 +17,7 @@ import StateMachine
 struct PeerReplicator: Sendable {
     /// The maximum number of changes in one page.
     private static let pageMax = 500
-    /// The delay before the first retry, the same as in v0.6.3.
+    /// The delay before the first retry, the same as in ai-memory v0.6.3.
     private static let retryMilliseconds: Int64 = 250
     private static let backoffMillisecondsMax: Int64 = 10_000
     /// The longest time that an idle replicator sleeps before it checks for work again.
@@ -30,7 +31,8 @@ struct PeerReplicator: Sendable {
     /// ignored, because a hung peer fails only at the timeout.
     private static let retryWindowNanoseconds: UInt64 = 2_000_000_000
 
-    /// A new leader takes over postponed rows only if they are this recent, since the peer may have deleted older ones.
+    /// `PushPlanner` briefly postpones relayed rows, those that came from another store. A new leader takes them over
+    /// only if they are this recent, since the peer may have deleted older ones.
     private static let takeoverNanoseconds: Int64 = 60_000_000_000
 
     let peer: PeerContext
@@ -105,7 +107,8 @@ struct PeerReplicator: Sendable {
         }
     }
 
-    /// Restarts with a full copy that includes deletions, because the contents of a removed peer are unknown.
+    /// Restarts with a full copy that includes deletions, because the contents of a peer whose record was removed are
+    /// unknown.
     private func restartWithFullCopy() -> Progress {
         let last = monitor.current.lastChange
         let copy = FullCopyCursor(through: last, isKnown: true, acked: 0, ackedAt: nil)
@@ -263,7 +266,7 @@ struct PeerReplicator: Sendable {
         }
     }
 
-    /// Trims a full page to complete log entries, because a quorum write waits for all changes of its entry.
+    /// Trims a full page to complete log entries, because a write that waits for peers needs all changes of its entry.
     private static func trimmedToEntries(_ changes: [Change]) -> (changes: [Change], end: Int64) {
         guard let last = changes.last else { return ([], 0) }
         let index = Change.index(ofNumber: last.number)

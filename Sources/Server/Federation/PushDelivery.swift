@@ -13,8 +13,8 @@ package struct PeerFailure: Error, CustomStringConvertible {
 
 /// Sends items to one peer in batches and interprets its responses.
 ///
-/// If the peer rejects a batch, the batch is bisected and the rejected item is dead-lettered, so that it does not block
-/// later items. A failure of the peer itself must never be attributed to an item.
+/// If the peer rejects a batch, the batch is bisected and the rejected item is dead-lettered (set aside for a later
+/// retry), so that it does not block later items. A failure of the peer itself must never be attributed to an item.
 struct PushDelivery: Sendable {
     typealias Post =
         @Sendable (_ body: [UInt8], _ key: String?, _ itemsCount: Int) async throws(ExchangeError) -> HTTPResponse
@@ -38,7 +38,7 @@ struct PushDelivery: Sendable {
         try await deliver(items, isDryRun: false).deadLetters
     }
 
-    /// Deletes a v0.6.3 node's rows of these memories, so that their current versions can replace them.
+    /// Deletes an ai-memory v0.6.3 node's rows of these memories, so that their current versions can replace them.
     /// - Returns: The items whose old rows remain because the node rejects the new version or the deletion, and whether
     ///   any row was deleted.
     func removeRows(of items: [PushItem]) async throws(PeerFailure) -> (refused: [DeadLetter], foundAny: Bool) {

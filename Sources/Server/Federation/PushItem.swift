@@ -16,7 +16,7 @@ enum PushList: String, CaseIterable, Sendable {
     case decisions = "pending_decisions"
     case standards = "namespace_meta"
     case clears = "namespace_meta_clears"
-    // v0.6.3 does not know the following lists and ignores them.
+    // ai-memory v0.6.3 does not know the following lists and ignores them.
     case linkRemovals = "link_removals"
     case linkEnds = "link_ends"
     case aliases = "entity_aliases"
@@ -37,11 +37,11 @@ package struct PushItem: Hashable, Sendable {
     var memory: Memory?
     /// A memory as JSON that is stored first in the same push, so that no other store can pull it in between.
     ///
-    /// An archive item has one if the peer lacks the memory. A restore item for a v0.6.3 node has one, and the push
-    /// archives it before the restore: that node gives its archived copy a new timestamp, so an outdated copy would
-    /// override every other version.
+    /// An archive item has one if the peer lacks the memory. A restore item for a v0.6.3 node has the current row,
+    /// which the same push stores, archives and then restores. That node gives a restored row a new timestamp, so
+    /// restoring its outdated archived copy would override every other version.
     var precedingRow: [UInt8]?
-    /// When the id was deleted, archived or revived.
+    /// When the id was deleted, archived or brought back after a removal.
     var presenceTime: PresenceTime?
     /// The peer may have the memory under a previous title, which a v0.6.3 node cannot change.
     var isOutdatedAtPeer = false

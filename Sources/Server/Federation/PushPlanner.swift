@@ -4,7 +4,8 @@ import StateMachine
 
 /// Decides which items a peer receives, and when, so that its merge rules lose no data. `PushDelivery` sends them.
 ///
-/// A Mneme store receives every item except those that it sent itself. A v0.6.3 node needs three precautions:
+/// A Mneme store receives every item except those that it sent itself. An ai-memory v0.6.3 node needs three
+/// precautions:
 ///
 /// - It merges by title and cannot rename. Its row of a renamed memory is therefore deleted before any row of the page
 ///   is sent, after a check that the row has no newer text.
@@ -112,8 +113,9 @@ package struct PushPlanner: Sendable {
         var items = try await mergeNewerRows(remoteRows, into: page)
         // An earlier Mneme release handles renames itself, and would treat the deletion as permanent.
         if peer.client.kind != .legacy { for index in items.indices { items[index].isOutdatedAtPeer = false } }
-        // Resend the links and standards of replaced rows even if the node already has the new row, because an earlier
-        // attempt may have failed after sending the row.
+        // Deleting a row also deletes its links and its role as a namespace's standard (standing instructions). Resend
+        // those even if the node already has the new row, because an earlier attempt may have failed after sending the
+        // row.
         var replaced = items.filter { $0.list == .memories && $0.isOutdatedAtPeer }
         items.removeAll { item in
             guard item.list == .memories, item.relayedAt != nil, let own = item.memory else { return false }

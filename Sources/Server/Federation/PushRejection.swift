@@ -4,7 +4,7 @@ import StateMachine
 enum PushRejection: Equatable {
     /// The peer has no live memory to archive.
     case missing
-    /// A v0.6.3 node skipped the item, which is how it refuses a new title.
+    /// An ai-memory v0.6.3 node skipped the item, which is how it refuses a new title.
     case skippedByLegacyNode
     case skipped
     /// The peer responded with an error; the text begins with the status. Only this case counts against a quorum.

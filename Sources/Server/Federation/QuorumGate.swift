@@ -3,9 +3,9 @@ import StateMachine
 
 /// Delays the response to a write until a quorum of federated stores has it.
 ///
-/// As in v0.6.3, this store counts toward the quorum, and a missed quorum is reported with v0.6.3's reasons. The wait
-/// ends at the quorum timeout. The write is committed locally whatever the peers do, so the response must never claim
-/// that it did not happen.
+/// As in ai-memory v0.6.3, this store counts toward the quorum, and a missed quorum is reported with v0.6.3's reasons.
+/// The wait ends at the quorum timeout. The write is committed locally whatever the peers do, so the response must
+/// never claim that it did not happen.
 struct QuorumGate: Sendable {
     let options: FederationOptions
     let monitor: PeerProgressMonitor
@@ -19,8 +19,8 @@ struct QuorumGate: Sendable {
         // does not.
         guard needed > 1 else { return QuorumStatus(got: 1, needed: needed) }
         let addresses = options.peers.map(\.text)
-        // A write just after bootstrap precedes the change stream and reaches a peer through the full copy. A peer that
-        // has accepted nothing is at position zero, so zero must not satisfy the wait.
+        // A write just after bootstrap is not in the change stream, and reaches a peer only through the initial copy of
+        // the whole store. A peer that has accepted nothing is at position zero, so zero must not satisfy the wait.
         let newest = max(1, monitor.current.lastChange)
         // The range of the entry's changes. If it made none, wait for the newest change.
         let end = min(newest, Change.number(index: index + 1) - 1)

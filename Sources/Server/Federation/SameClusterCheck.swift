@@ -6,9 +6,9 @@ import Synchronization
 
 /// Detects a configured peer that is really a node of this cluster.
 ///
-/// In v0.6.3 every node lists the others as peers, and an operator who migrates may keep that configuration. A cluster
-/// member would then acknowledge writes that no other store has. The address does not reveal this. But a push creates a
-/// log entry on the receiver, and only nodes of the same cluster have the same state digest at that index.
+/// In ai-memory v0.6.3 every node lists the others as peers, and an operator who migrates may keep that configuration.
+/// A cluster member would then acknowledge writes that no other store has. The address does not reveal this. But a push
+/// creates a log entry on the receiver, and only nodes of the same cluster have the same state digest at that index.
 ///
 /// The digests are compared once per peer and leader term. A separate store must never be mistaken for a member.
 final class SameClusterCheck: Sendable {

@@ -16,8 +16,9 @@ extension StoreReader {
         return PushItem.merging(items)
     }
 
-    /// Returns the items for dead-lettered changes. If such a change frees a title, a v0.6.3 node has meanwhile merged
-    /// the title's next memory into its outdated row, so that memory is sent again too.
+    /// Returns the items for changes that the peer rejected earlier. If such a change freed a title and another memory
+    /// has taken it, an ai-memory v0.6.3 node, which merges by title, has merged that memory into its outdated row.
+    /// That memory is therefore sent again too.
     package func pushItems(retrying changes: [Change], for address: String) throws(StoreError) -> [PushItem] {
         var items = try pushItems(changes, for: address)
         for change in changes {
@@ -45,7 +46,8 @@ extension StoreReader {
     }
 
     /// Returns the current state of a memory for a change that freed its title but was superseded by a later change.
-    /// Waiting for the later change would let a v0.6.3 node merge the title's next memory into its outdated row.
+    /// Waiting for the later change would let a v0.6.3 node merge the next memory with that title into its outdated
+    /// row.
     private func itemFreeingTitle(_ change: Change) throws(StoreError) -> [PushItem] {
         if let live = try memory(id: change.id) { return [try item(live, change, isOutdated: true)] }
         if try isDeleted(change.id) { return [try removalItem(.deletions, change)] }
@@ -75,8 +77,8 @@ extension StoreReader {
         return found
     }
 
-    /// Returns the links and namespace standards of these memories, which a v0.6.3 node removes together with their
-    /// rows.
+    /// Returns the links of these memories, and the bindings that make them a namespace's standard (its standing
+    /// instructions). A v0.6.3 node removes both together with the memories' rows.
     func dependents(of memories: [PushItem]) throws(StoreError) -> [PushItem] {
         var found: [PushItem] = []
         for item in memories {
@@ -99,7 +101,7 @@ extension StoreReader {
     func prerequisites(of item: PushItem) throws(StoreError) -> [PushItem] {
         guard let change = item.changes.first else { return [] }
         if item.list == .archives {
-            // The peer would merge the row into the memory that has its title now.
+            // If another memory has taken the title, send nothing: the peer would merge the row into that memory.
             guard let archived = try archivedMemory(id: item.id), try titleHolder(for: archived) == nil else {
                 return []
             }
@@ -136,8 +138,8 @@ extension StoreReader {
         case .archived:
             guard isLocal else { return [] }
             guard try memory(id: change.id) == nil else { return try itemFreeingTitle(change) }
-            // A change under another store's id for the memory has no row in the local archive, so skip the check for
-            // it.
+            // `otherID` marks an id that another store uses for a local memory. The local archive has no row under that
+            // id, so it is not checked.
             if change.detail != Change.otherID, try !isArchived(change.id) { return try itemFreeingTitle(change) }
             return [try removalItem(.archives, change)]
         default: return isLocal ? try localOnlyPushItems(change) : []
@@ -159,8 +161,7 @@ extension StoreReader {
             return try pendingAction(id: change.id).map { [.pending($0, change)] } ?? []
         case .decided:
             // A peer that receives only the decision runs the action as a new write, which would hide later changes
-            // made
-            // here. So the closed action is sent first, and its result is sent as ordinary changes.
+            // made here. So the closed action is sent first, and its result is sent as ordinary changes.
             guard let action = try pendingAction(id: change.id) else { return [] }
             let json: JSONValue = [
                 "approved": .bool(change.detail == "approved"), "decider": .string(change.agentID ?? "anonymous"),

@@ -60,14 +60,15 @@ struct NodeRuntime {
             committed: replicated ?? configuration.bootstrap.configuration,
             joinedIdentity: configuration.bootstrap.identity, peers: seeds, runs: runs, security: certificates.forNodes,
             eventLoop: loop, options: configuration.transportOptions, logger: logger)
-        // Connect to all current members, not only the initial ones, so that each can check this directory for a
-        // rollback.
+        // Connect to all current members, not only the initial ones, so that each can check whether this data directory
+        // was replaced by an older copy.
         if let replicated {
             transport.updatePeers(following: Self.redirected(replicated, namedPeers), seeds: seeds)
         }
     }
 
-    /// Records a new run in the data directory. From now on, peers can detect any other copy of it as diverged.
+    /// Records this process start (a run) in the data directory's run history. Peers remember the runs that they have
+    /// seen, so they can detect a copy of the directory that lacks this one.
     private static func beginRun(disk: PosixDisk, queue: ThreadQueue, logger: Logger) throws -> PeerRuns {
         let met = try PeerMarks.read(disk: disk)
         let own = try RunHistory.begin(disk: disk) { UInt64.random(in: 1 ... .max) }

@@ -3,9 +3,9 @@ import StateMachine
 /// One event to deliver, and its source.
 struct WebhookItem: Hashable, Sendable {
     enum Source: Hashable, Sendable {
-        /// The change stream.
+        /// The change stream, the replicated and numbered record of recent changes.
         case stream
-        /// A dead letter from the change stream that is being redelivered.
+        /// An event that was set aside after a failure (a dead letter) and is being redelivered.
         case redelivery
         /// The outbox table, which clusters use below feature level 3.
         case outbox
@@ -55,7 +55,7 @@ struct SubscriberQueue: Sendable {
     private var nextNanoseconds: UInt64 = 0
     private var probeState = ProbeState.none
     private var reason = ""
-    /// The committed cursor, or nil if none has been committed yet.
+    /// The committed cursor (the last change that needs no further delivery), or nil if none has been committed yet.
     private var committedCursor: Int64?
     private var uncommitted: SubscriberUpdate
     /// The uncommitted results of outbox deliveries by number: true if delivered.

@@ -3,7 +3,8 @@ import NIOCore
 import Service
 import StateMachine
 
-/// Delivers webhook events. The leader sends them and commits each subscriber's cursor to the Raft log.
+/// Delivers webhook events. The leader sends them and commits each subscriber's cursor, its position in the stream of
+/// changes, to the Raft log.
 ///
 /// `WebhookScheduler` decides which deliveries are due, and `WebhookSender` performs them. Because the cursors are
 /// replicated, a new leader resumes where the old one stopped. Events that the old leader sent but did not record are
@@ -132,7 +133,7 @@ public final class WebhookDispatcher: Sendable {
         if !update.settled.isEmpty {
             commands.append(.settleDeliveries(SettleDeliveriesCommand(results: update.settled, at: at)))
         }
-        // Below `FeatureLevel.changes` there is no change stream, so there are no cursors to commit.
+        // Below `FeatureLevel.changeStream` events come only from the outbox table, so there are no cursors to commit.
         if !update.subscribers.isEmpty, service.featureLevel() >= FeatureLevel.changeStream {
             commands.append(.recordProgress(RecordProgressCommand(subscribers: update.subscribers, at: at)))
         }

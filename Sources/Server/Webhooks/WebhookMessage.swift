@@ -3,8 +3,9 @@ import StateMachine
 
 /// The body and headers of a webhook request, including its signature.
 ///
-/// The body and v0.6.3's headers are byte-for-byte those of v0.6.3, and the signature is HMAC-SHA256 (RFC 2104). The
-/// order of the body's keys must never change, because receivers verify the exact bytes.
+/// The body and the headers other than `x-mneme-delivery` are byte-for-byte those of ai-memory v0.6.3, and the
+/// signature is HMAC-SHA256 (RFC 2104). The order of the body's keys must never change, because receivers verify the
+/// exact bytes.
 struct WebhookMessage: Sendable {
     static let userAgent = "ai-memory/0.6.0.0"
 

@@ -5,7 +5,7 @@ enum WebhookResult: Hashable, Sendable {
     case delivered
     /// The subscriber rejected this event permanently.
     case refused(reason: String)
-    /// The outcome is unknown or the error is temporary, so the delivery is retried. `retryAfterSeconds` is the value of
+    /// The outcome is unknown or the error is temporary, so the delivery is retried. `pauseSeconds` is the value of
     /// `Retry-After`.
     case failed(reason: String, pauseSeconds: Int64? = nil)
 

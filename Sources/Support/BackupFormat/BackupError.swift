@@ -2,7 +2,7 @@
 public enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The file is of another type. The text names the type and what to do with it.
     case foreign(String)
-    /// The file ends early. `totalBytes` is the expected size, or nil if the file ends inside its manifest.
+    /// The file ends early. `wholeBytes` is the expected size, or nil if the file ends inside its manifest.
     case truncated(bytes: Int, wholeBytes: Int?)
     case damaged(String)
     case laterFormat(Int)

@@ -30,7 +30,7 @@ public struct BackupManifest: Hashable, Sendable {
     /// The index of the last log entry that the backup includes.
     public var index: UInt64 = 0
     public var term: UInt64 = 0
-    /// The rolling digest after that entry, in hexadecimal, as shown in a node's status.
+    /// The hash of everything applied up to that entry, in hexadecimal, as shown in a node's status.
     public var digest = ""
     /// The version of the node that made the backup.
     public var version = ""

@@ -9,7 +9,7 @@ import Glibc
 /// The process dies only at the one armed point. Without the build flag `MUTANTS`, which no release sets, reaching a
 /// point does nothing and costs nothing.
 public enum Failpoint: String, CaseIterable, Sendable {
-    /// A snapshot install is about to create its generation directory. Nothing has changed yet.
+    /// A snapshot install is about to create the directory for the new database. Nothing has changed yet.
     case installBegin = "install.begin"
     case installGenerationMade = "install.generation-made"
     case installFileMoved = "install.file-moved"

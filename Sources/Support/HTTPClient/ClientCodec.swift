@@ -1,7 +1,7 @@
 import NIOCore
 import NIOHTTP1
 
-/// NIO's HTTP/1.1 client codec for one connection, with our limits and errors.
+/// NIO's HTTP/1.1 client codec for one connection, with this module's limits and errors.
 ///
 /// The decoder drops interim (1xx) responses. It expects no body after `HEAD`, 204 and 304, and ends a body that has
 /// no length when the connection closes.

@@ -31,7 +31,7 @@ public struct APIHeaders: Hashable, Sendable {
 
 /// An HTTP request as handlers see it, independent of any HTTP library.
 public struct APIRequest: Sendable {
-    /// The maximum body size, as in v0.6.3.
+    /// The maximum body size, as in ai-memory v0.6.3.
     public static let bodyBytesMax = 2_097_152
 
     public var method: String

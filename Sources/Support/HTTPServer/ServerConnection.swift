@@ -323,7 +323,8 @@ final class ServerConnection: ChannelDuplexHandler {
     }
 }
 
-/// Responses that are sent before a request reaches the API. Released clients recognize a node by how they begin.
+/// Responses that are sent before a request reaches the API. Released clients recognize them by the beginning of the
+/// body, so that text must not change.
 extension APIResponse {
     static let malformed = text(
         400,

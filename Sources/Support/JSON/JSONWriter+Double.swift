@@ -1,7 +1,7 @@
 /// The formatting of doubles.
 ///
-/// The digits are the shortest that round-trip, taken from Swift's own `description`. Decimal exponents in the range -5
-/// < e <= 16 use positional notation and always have a fraction. Other values are written like `1.5e300` or `1e-7`,
+/// The digits are the shortest that round-trip, taken from Swift's own `description`. Magnitudes from 1e-5 up to, but
+/// excluding, 1e16 use positional notation and always have a fraction. Others are written like `1.5e300` or `1e-7`,
 /// which is the format that existing clients expect.
 extension JSONWriter {
     static func append(_ value: Double, to bytes: inout [UInt8]) {

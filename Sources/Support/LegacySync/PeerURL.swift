@@ -1,7 +1,7 @@
 import MnemeHTTPClient
 import TextFormats
 
-/// The base URL of a store that speaks the sync protocol of v0.6.3. Parsing does not resolve its host name.
+/// The base URL of a store that speaks the sync protocol of ai-memory v0.6.3. Parsing does not resolve its host name.
 public struct PeerURL: Hashable, Sendable, CustomStringConvertible {
     /// The reason why a peer URL or a list of them is invalid.
     public struct Problem: Error, Hashable, Sendable, CustomStringConvertible {

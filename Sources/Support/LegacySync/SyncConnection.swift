@@ -2,7 +2,7 @@ import MnemeHTTPClient
 import MnemeTLSInterface
 import NIOCore
 
-/// Sends requests to one peer with the headers that v0.6.3 sends. The peer may receive any request twice.
+/// Sends requests to one peer with the headers that ai-memory v0.6.3 sends. The peer may receive any request twice.
 package struct SyncConnection: Sendable {
     private let url: HTTPURL
     private let headers: [(String, String)]

@@ -1,6 +1,6 @@
 import MnemeHTTPClient
 
-/// The limits and push rules of v0.6.3's sync protocol, shared by federation and by the sync commands.
+/// The limits and push rules of ai-memory v0.6.3's sync protocol, shared by federation and by the sync commands.
 package enum SyncProtocol {
     /// The largest page that a v0.6.3 node returns from `GET /api/v1/sync/since`.
     package static let pageRowsMax = 10_000

@@ -1,7 +1,7 @@
 /// The client certificates that a server accepts, identified by their SHA-256 fingerprints.
 ///
-/// The file has the format of v0.6.3. Only the fingerprint is checked: a listed certificate is accepted even if it has
-/// expired, and regardless of its issuer.
+/// The file has the format of ai-memory v0.6.3. Only the fingerprint is checked: a listed certificate is accepted even
+/// if it has expired, and regardless of its issuer.
 public struct CertificateAllowlist: Sendable {
     private static let digestBytes = 32
 

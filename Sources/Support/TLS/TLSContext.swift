@@ -39,7 +39,7 @@ public final class TLSContext: Sendable {
     ///   - allowlist: The client certificates to accept, regardless of their issuer.
     ///   - authorityFile: The CAs that verify client certificates. Without an allowlist, other certificates are
     ///     refused.
-    ///   - requiresCertificate: With `caFile`, also refuses a client that presents no certificate.
+    ///   - requiresCertificate: With `authorityFile`, also refuses a client that presents no certificate.
     public static func server(
         certificateFile: String, keyFile: String, allowlist: CertificateAllowlist?, authorityFile: String? = nil,
         requiresCertificate: Bool = false
@@ -57,12 +57,12 @@ public final class TLSContext: Sendable {
         return context
     }
 
-    /// Creates a client context that trusts the system's CAs and those in `caFile`.
+    /// Creates a client context that trusts the system's CAs and those in `authorityFile`.
     /// - Parameters:
     ///   - authorityFile: A PEM file with CA certificates. It may also contain a server's self-signed certificate.
     ///   - certificateFile: The client certificate to present on request. It requires `keyFile`.
     ///   - verifiesServer: If false, any server certificate is accepted.
-    ///   - trustsSystem: If false, only `caFile` is trusted.
+    ///   - trustsSystem: If false, only `authorityFile` is trusted.
     public static func client(
         authorityFile: String?, certificateFile: String?, keyFile: String?, verifiesServer: Bool = true,
         trustsSystem: Bool = true

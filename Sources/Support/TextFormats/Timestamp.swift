@@ -1,4 +1,5 @@
-/// Formats and parses RFC 3339 timestamps in the exact form of v0.6.3: `+00:00`, and 0, 3, 6 or 9 fractional digits.
+/// Formats and parses RFC 3339 timestamps in the exact form of ai-memory v0.6.3: `+00:00`, and 0, 3, 6 or 9 fractional
+/// digits.
 ///
 /// Dates use the proleptic Gregorian calendar; `WrittenTime` parses other formats. The state machine depends on this
 /// code, so it must not read a clock or locale, and its parsing must never change, or replicas would diverge.

@@ -10,7 +10,7 @@ public struct WrittenTime: Hashable, Sendable {
     /// Examples of the accepted formats, for error messages.
     public static let forms =
         "2026-12-21T15:59:42+01:00, 2026-12-21 15:59, 2026-12-21, Mon, 21 Dec 2026 15:59:42 +0100 or seconds since 1970"
-    /// The input size limit. It exceeds the length of every format, because a fraction may have any number of digits.
+    /// The input size limit. It is generous, because a fraction of a second may have any number of digits.
     public static let bytesMax = 128
 
     /// The parsed instant. A date without a time gives the first instant of that day.

@@ -173,7 +173,8 @@ public struct BackupRestore: Sendable {
             isJoining: false, nodeID: nodeID, clusterName: clusterName, address: address, members: initialMembers)
         let incarnation = UInt64.random(in: 1 ... .max)
         var members = bootstrap.configuration.members
-        // With several initial members, the incarnations come from the first leader, whose election must be unanimous.
+        // An incarnation is the random ID of a data directory. A sole member records its own here. With several
+        // members, the first leader records them all, which is safe because its election needs every vote.
         if members.count == 1 { members[0].incarnation = incarnation }
         let applied = machine.appliedPosition()
         let level = try NodeRecovery.configuration(of: applied)?.configuration.featureLevel ?? 0

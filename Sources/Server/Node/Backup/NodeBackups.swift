@@ -95,7 +95,8 @@ final class NodeBackups: BackupSource {
         return Copy(manifest: manifest, path: snapshot.path, owner: self)
     }
 
-    /// Returns the cluster's feature level, which a restore inherits. It can be higher than the store's schema level.
+    /// Returns the cluster's feature level, which a restored cluster inherits. It is read from the Raft configuration,
+    /// because the level that the store records can be lower.
     private static func featureLevel(of applied: AppliedState) throws(StoreError) -> UInt16 {
         guard let stored = applied.configuration else { return 0 }
         do throws(ConfigurationDecodingError) { return try Configuration.decode(stored.bytes).featureLevel } catch {

@@ -4,7 +4,8 @@ import Logging
 import NIOCore
 import Synchronization
 
-/// The Unix socket listener of a personal node. It stops the node on request, or after a period without use.
+/// The Unix socket listener of a personal node, a single node that starts on demand for one user's agents and commands.
+/// The listener stops the node on request, or after a period without use.
 public final class PersonalListener: Sendable {
     private static let interval = Duration.milliseconds(250)
     private static let yearSeconds: Int64 = 365 * 86_400
@@ -17,8 +18,10 @@ public final class PersonalListener: Sendable {
 
     /// Creates the listener. The process must hold the lock on `directory` and use it as its working directory. The
     /// socket is bound by its relative name, so a long directory path cannot exceed the limit for socket paths.
-    /// - Parameter idleTime: How long the node may be unused before it stops. Nil is for a server, which has no idle
-    ///   timeout and also listens on its TCP port.
+    /// - Parameters:
+    ///   - idleTime: How long the node may be unused before it stops. Nil is for a server, which has no idle timeout
+    ///     and also listens on its TCP port.
+    ///   - generation: The build's rank, reported at `/personal`. A client with a higher one replaces the node.
     public init(directory: String, socketName: String, idleTime: Duration?, generation: Int) {
         self.directory = directory
         self.socketName = socketName

@@ -44,7 +44,7 @@ public struct ServeConfiguration: Sendable {
     /// The embedding model for semantic recall.
     public var model = ModelChoice.automatic
     public var reranker = RerankerChoice()
-    /// The options for federation with v0.6.3 peers, or nil if there are none.
+    /// The options for federation (exchanging changes with other stores outside Raft), or nil if there are no peers.
     public var federation: FederationOptions?
     /// The client certificate presented to `https` peers, and the CA that verifies them.
     public var peerCertificates = PeerCertificates()
@@ -93,9 +93,9 @@ public struct ServeConfiguration: Sendable {
         self.bootstrap = record
     }
 
-    /// Chooses the host for the Raft listener. Different advertised and listen ports imply NAT, so the node listens on
-    /// `--host`. It keeps the advertised host if `--host` is a wildcard or loopback address, which would expose or hide
-    /// the port and break command lines that rely on the advertised host.
+    /// Chooses the host for the Raft listener. If the advertised and listen ports differ, the node is behind NAT and
+    /// listens on `--host`. It listens on the advertised host instead if `--host` is a wildcard address, which would
+    /// open the port on every network, or a loopback address, which would make it unreachable.
     private static func listenHost(_ flags: ServeFlags, dialled: PeerAddress) -> String {
         if let host = flags.raftHost { return ServeFlags.unbracketed(host) }
         guard flags.advertise != nil, let port = flags.raftPort, port != dialled.port else { return dialled.host }

@@ -6,7 +6,7 @@ import StateMachine
 ///
 /// The record is stored in the file `members`. A node uses it until it has a replicated configuration; after that, only
 /// the node's own address in the file matters. Later membership changes are recorded only in the log, so that
-/// membership has a single source of truth (catalogue bug 30).
+/// membership has a single source of truth.
 public struct BootstrapRecord: Hashable, Sendable {
     /// An initial member, or an existing member through which a joining node finds the cluster.
     public struct Member: Hashable, Sendable {
@@ -24,8 +24,8 @@ public struct BootstrapRecord: Hashable, Sendable {
     public var nodeID: UInt64
     /// Empty if the file was written by a version that did not record the name.
     public var clusterName: String
-    /// The identity of the cluster that this node joined, used to recognise the leader before the node has a log. Zero
-    /// for an initial member, or if the cluster had no identity yet.
+    /// The random number that identifies the cluster that this node joined, used to recognise the leader before the
+    /// node has a log. Zero for an initial member, or if the cluster had no identity yet.
     public var identity: UInt64 = 0
     /// The address at which other nodes reach this node.
     public var address: PeerAddress?

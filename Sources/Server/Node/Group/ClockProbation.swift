@@ -1,15 +1,16 @@
 import Raft
 
-/// The time for which a node distrusts its wall clock, saved in the file `clock-probation`.
+/// The period for which a node distrusts its wall clock after a jump or a long downtime, saved in the file
+/// `clock-probation`.
 ///
-/// A personal node often runs for less than one probation, so the wait has to continue across restarts.
+/// A node that starts on demand often runs for less than one probation, so the wait has to continue across restarts.
 struct ClockProbation: Equatable, Sendable {
     static let nanoseconds: Int64 = 600 * 1_000_000_000
     /// A longer apparent downtime could equally be caused by a wrong clock.
     private static let downtimeNanosecondsMax: Int64 = 7 * 86_400 * 1_000_000_000
     private static let fileName = "clock-probation"
 
-    /// The store's agreed time. A newer agreement makes this record obsolete.
+    /// The time that a majority of the nodes last agreed on. A newer agreement makes this record obsolete.
     var agreed: Int64
     /// The wall-clock time at which `remainingNanoseconds` was measured.
     var wall: Int64

@@ -5,9 +5,12 @@ import Synchronization
 
 /// This node's wall clock, corrected to the time that the cluster has agreed on.
 ///
-/// Only a clock comparison that this node requested corrects the clock, because another node's comparison may be stale
-/// by the time it is applied here. After the wall clock jumps, it is on probation (distrusted) for a while. This type
-/// does no I/O; `ClockSyncJob` drives it.
+/// In a clock comparison, one node proposes a request, the voters report their times, and the state machine computes
+/// the time that a majority agrees on. A comparison's round is the log index of its request.
+///
+/// Only a comparison that this node requested corrects the clock, because another node's comparison may be stale by the
+/// time it is applied here. After the wall clock jumps, it is on probation (distrusted) for a while. This type does no
+/// I/O; `ClockSyncJob` drives it.
 final class ClusterClock: Clock, TimeSource {
     private static let second: UInt64 = 1_000_000_000
     /// A clock within this distance of the agreed time is not corrected. A comparison that takes longer is discarded.

@@ -6,7 +6,8 @@ import StateMachine
 /// The `MemoryService` of a running node. It is the only place where client commands become Raft proposals.
 ///
 /// A write returns only after this node has applied it. A proposal is retried only if it was refused before being
-/// appended to the log, because retrying a write with an unknown outcome could apply it twice (catalogue bug 70).
+/// appended to the log, because retrying a write with an unknown outcome could apply it twice (bug 70 in
+/// docs/internals/bug-catalogue.md).
 final class ReplicatedMemoryService: MemoryService {
     private let node: RaftNode
     private let store: MemoryStore
@@ -41,7 +42,7 @@ final class ReplicatedMemoryService: MemoryService {
         let level = envelope.options == nil ? envelope.command.featureLevel : envelope.featureLevel
         try await waitForLevel(level, until: deadline)
         var envelope = envelope
-        // Below this feature level the caller has no effect, and omitting it lets older members decode the entry.
+        // The caller's name is unused below this feature level, and omitting it lets older members decode the entry.
         if store.featureLevel() < FeatureLevel.changeStream { envelope.caller = nil }
         // Check that the command decodes before proposing it: an undecodable entry would stop every node.
         let command = CommandCodec.encode(envelope)
@@ -306,7 +307,8 @@ final class ReplicatedMemoryService: MemoryService {
         guard !configuration.isNone else {
             return "node \(context.nodeID) is joining a cluster and has not heard from the leader yet"
         }
-        // Until the log records the incarnations of a majority, an election needs every member's vote.
+        // Until the log records the incarnations (data directory IDs) of a majority, an election needs every member's
+        // vote.
         guard configuration.hasQuorum(of: { configuration.member($0)?.incarnation != 0 }) else {
             let initialMembers = configuration.members.map { "\($0.id.rawValue)=\($0.address)" }.joined(separator: ", ")
             return

@@ -3,8 +3,8 @@ import Synchronization
 /// An upper bound on the staleness of a node's state: the time since a quorum last confirmed that it was current.
 ///
 /// Once the node has applied the index of a confirmed read, its state contains every write acknowledged before that
-/// read was requested (thesis §6.4). Contact with the leader is not enough, because a lagging follower also gets
-/// heartbeats. A confirmation therefore counts from the time it was requested, never from a later time.
+/// read was requested (Ongaro's Raft thesis, §6.4). Contact with the leader is not enough, because a lagging follower
+/// also gets heartbeats. A confirmation therefore counts from the time it was requested, never from a later time.
 final class StateAge: Sendable {
     private struct State {
         var asOfNanoseconds: UInt64?

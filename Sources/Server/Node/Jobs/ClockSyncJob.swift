@@ -8,8 +8,8 @@ import Synchronization
 /// Runs clock comparisons: each node requests them, every voter reports its time, and the state machine computes the
 /// time that a majority agrees on.
 ///
-/// A node whose clock is on probation does not report its time, so that it cannot help form a majority for a wrong
-/// time.
+/// A node distrusts its own clock for a while after a jump or a long downtime (`ClockProbation`). It does not report
+/// its time then, so that it cannot help form a majority for a wrong time.
 final class ClockSyncJob: ClockSynchronization {
     private static let tick = Duration.seconds(2)
     private static let ticksPerSave = 5

@@ -19,7 +19,8 @@ struct Housekeeping: Sendable {
     private static let batch = 500
     /// The delay after start-up, and between checks while the cluster has no agreed time.
     private static let shortPauseSeconds: Int64 = 10
-    /// The maximum age of the last clock agreement. Clock comparisons normally run more often than this.
+    /// Passes are skipped if a majority of the nodes last agreed on the time longer ago than this. The nodes normally
+    /// compare their clocks more often.
     private static let agreementNanosecondsMax: UInt64 = 900 * 1_000_000_000
     private static let nanosecondsPerDay: Int64 = 86_400_000_000_000
 
@@ -29,8 +30,8 @@ struct Housekeeping: Sendable {
     let clock: ClusterClock
     let logger: Logger
 
-    /// Runs until the task is cancelled. The first pass comes soon after the start, because a personal node rarely
-    /// runs for a whole interval.
+    /// Runs until the task is cancelled. The first pass comes soon after the start, because a node that starts on
+    /// demand rarely runs for a whole interval.
     func run() async {
         let shortPause = min(options.intervalSeconds, Self.shortPauseSeconds)
         var pause = shortPause

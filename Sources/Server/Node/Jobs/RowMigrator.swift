@@ -3,7 +3,8 @@ import Raft
 import Service
 import StateMachine
 
-/// Drives the migration of stored rows to completion. The leader proposes one step at a time, as ordinary writes.
+/// Migrates all stored rows to the format of feature level 3. The leader proposes one batch of rows (a step) at a time,
+/// as ordinary writes.
 ///
 /// This type only sets the pace: it leaves half of the time to other writes, and no step takes longer than a slow
 /// write. It does not need to know what a step does, and a new leader resumes from the replicated state.

@@ -31,10 +31,10 @@ struct EmbeddingBacklog: Sendable {
 
     /// The current leader's progress. It is not replicated, so a new leader starts over.
     private struct Progress {
-        /// For each model whose full scan is done: the next row of the scan for long memories, or nil once that has
-        /// finished.
+        /// For each model whose scan for rows without a vector is done: the next row of the scan for long memories, or
+        /// nil once that has finished too.
         var longRows: [String: Int64?] = [:]
-        /// The next model, and the time since which its vectors have been complete.
+        /// The model that the cluster is switching to, and the time since which its vectors have been complete.
         var complete: (tag: String, since: ContinuousClock.Instant)?
         /// The models to keep, set once the vectors of all other models have been dropped.
         var keptTags: Set<String>?
@@ -114,8 +114,8 @@ struct EmbeddingBacklog: Sendable {
         progress.longRows[tag] = 0
     }
 
-    /// Scans one range of rows for long memories. Those embedded below feature level 6 have one vector, not one per
-    /// passage.
+    /// Scans one range of rows for long memories, which need one vector per passage (section of the text). Those that
+    /// were embedded below feature level 6 have only a single vector.
     /// - Returns: Whether a range was scanned.
     private func scanLongRows(_ tag: String, _ progress: inout Progress) async throws -> Bool {
         guard let first = progress.longRows[tag] ?? nil else { return false }

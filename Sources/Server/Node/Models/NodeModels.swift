@@ -6,7 +6,7 @@ import Synchronization
 
 /// The models that a node can load while it runs.
 struct ModelFiles: Sendable {
-    /// Returns the tags of the models whose files are currently installed.
+    /// Returns the tags (identifiers stored with the vectors) of the models whose files are currently installed.
     var tags: @Sendable () -> [String] = { [] }
     var open: @Sendable (_ tag: String) throws -> any TextEmbedding = { throw ModelProblem("\($0) is not installed") }
     /// Default models of earlier releases. If the store has vectors of one of these and none of the node's own model,

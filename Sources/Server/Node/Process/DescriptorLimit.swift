@@ -33,6 +33,7 @@ package enum DescriptorLimit {
         return min(wanted, available - reserve - 2 * pinnedReadsMax(connections: available - reserve))
     }
 
-    /// The maximum number of large responses that may each hold a database connection, which uses two descriptors.
+    /// The maximum number of large responses that may each hold a database connection while they are sent. Each such
+    /// connection uses two descriptors.
     static func pinnedReadsMax(connections: Int) -> Int { min(StoreOptions().pinnedReadsMax, connections / 16) }
 }

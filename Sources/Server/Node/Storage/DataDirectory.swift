@@ -24,7 +24,7 @@ struct DataDirectory {
         let identity = try LogIdentity.readOrCreate(
             disk: disk, clusterID: configuration.clusterIDBytes, nodeID: NodeID(configuration.nodeID),
             random: { UInt64.random(in: .min ... .max) })
-        // On a full disk, removing the spare log segments frees the space that the store needs to open.
+        // On a full disk, removing the preallocated (spare) log segments frees the space that the store needs to open.
         try WriteAheadLog.removeSpares(disk: disk)
         var directory = DataDirectory(
             storePath: "\(root)/store", logDisk: disk, identity: identity, storage: NodeStorage(configuration))
@@ -48,7 +48,7 @@ struct DataDirectory {
         guard try disk.exists(BootstrapRecord.fileName) else { return nil }
         let file = try disk.open(BootstrapRecord.fileName, mode: .readOnly)
         defer { file.close() }
-        // 64 members of 320 bytes each take a third of this size.
+        // Even a record with 64 members of 320 bytes each takes only a third of this size.
         let bytes = try file.read(atBytes: 0, count: 65_536)
         return try BootstrapRecord.decode(bytes, path: "\(disk.path)/\(BootstrapRecord.fileName)", nodeID: nodeID)
     }

@@ -3,7 +3,7 @@ import Raft
 /// Information about a data directory's cluster, read before a node opens it, to compare with the target of `--join`.
 public struct ExistingDirectory: Sendable {
     private let path: String
-    /// The incarnations of this directory and of the peers that it has connected to.
+    /// The incarnations (random IDs) of this data directory and of those of the peers that it has connected to.
     public private(set) var incarnations: Set<UInt64>
     /// Whether the node started as an initial member but never voted or received an entry. This happens when a node
     /// that lost its disk is started with its old flags.

@@ -13,8 +13,8 @@ public enum NodeRebuild {
         public var nodeID: UInt64
     }
 
-    /// Returns the incarnations of a directory and of the peers it has connected to. They are random, so they identify
-    /// the cluster.
+    /// Returns the incarnations (random IDs) of a data directory and of those of the peers that it has connected to. A
+    /// cluster whose members include one of them is the directory's own cluster.
     /// - Returns: An empty set if the directory never connected to a peer, as after a wipe, or if its records are
     ///   unreadable.
     public static func knownIncarnations(in dataDirectory: String) -> Set<UInt64> {

@@ -22,7 +22,8 @@ struct NodeStorage: Sendable {
         checkpointBytes = budget.fit(configuration.nodeOptions).checkpointBytes
     }
 
-    /// Returns the options for a new log in `root`, sized to the free space only, because the existing files stay.
+    /// Returns the options for a new log in `root`. They are sized to the free space alone, because the files that are
+    /// already there are not deleted.
     static func newLogOptions(in root: String, segmentBytesMax: Int) -> LogOptions {
         StorageBudget(capacityBytes: freeBytes(near: "\(root)/log"), segmentBytesMax: segmentBytesMax).fit(LogOptions())
     }
