@@ -81,7 +81,8 @@ public struct FreshnessRun: Sendable {
             consistency: options.consistency)
     }
 
-    /// Waits until every node returns 404 for the promotion of an unknown ID. A new cluster rejects that command until
+    /// Waits until every node returns 404 for the promotion of an unknown ID. A new cluster cannot run that command
+    /// until
     /// it has raised its feature level (the version of the commands in use), and only from then on do writes include
     /// vectors.
     /// - Returns: Whether all nodes have an embedding model.
