@@ -82,9 +82,8 @@ public struct FreshnessRun: Sendable {
     }
 
     /// Waits until every node returns 404 for the promotion of an unknown ID. A new cluster cannot run that command
-    /// until
-    /// it has raised its feature level (the version of the commands in use), and only from then on do writes include
-    /// vectors.
+    /// until it has raised its feature level (the version of the commands in use), and only from then on do writes
+    /// include vectors.
     /// - Returns: Whether all nodes have an embedding model.
     private func waitUntilReady() async throws(ToolError) -> Bool {
         let poller = ClusterPoller(endpoints: endpoints)
