@@ -42,7 +42,8 @@ public struct ClusterView: Sendable {
 }
 
 extension RaftCore {
-    /// Returns a view for `ClusterInvariants`. Release it before the next step, because it shares the log's storage.
+    /// Returns a view for `ClusterInvariants`. Release it before the next call to `step`, because it shares the log's
+    /// storage.
     public func clusterView(incarnation: UInt64 = 0, applied: LogIndex, appliedDigest: UInt64? = nil) -> ClusterView {
         ClusterView(
             nodeID: nodeID, incarnation: incarnation, isRunning: true, role: role, term: hardState.term,

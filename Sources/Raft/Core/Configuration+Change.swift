@@ -1,7 +1,8 @@
 // Membership change requests and the configurations they produce.
 //
 // This file has the rules that need neither the log nor a clock. The quorums of consecutive configurations must
-// intersect (invariant 11), so every change of voters goes through a joint configuration (thesis §4.3).
+// intersect (invariant 11 in Invariants.swift), so every change of voters goes through a joint configuration (thesis
+// §4.3).
 
 /// A membership change requested by an operator. It is applied atomically.
 public struct MembershipChange: Hashable, Sendable {
@@ -85,8 +86,8 @@ extension Configuration {
     /// The highest allowed node id. The limit ensures that computing the next id cannot overflow.
     public static let nodeIDMax = NodeID(1 << 62)
 
-    /// The id assigned to a new member that does not request one. Skipped ids are not assigned, because other nodes may
-    /// already hold certificates for them.
+    /// The id assigned to a new member that does not request one. Skipped ids (unused ids below `usedThrough`) are not
+    /// assigned, because other nodes may already hold certificates for them.
     public var nextFreeID: NodeID { NodeID(usedThrough.rawValue &+ 1) }
 
     /// Returns the configuration that results from `change`. It is a joint configuration if the voters change.
@@ -110,7 +111,7 @@ extension Configuration {
         }
         let newVoters = (voters + change.promote).filter { !leaving.contains($0) }
         guard !newVoters.isEmpty else { throw .noVoterLeft }
-        // Learners are removed immediately. Voters stay until the second step, because they count in the outgoing half.
+        // Learners are removed immediately. Voters stay until `leavingJoint`, because they count in the outgoing half.
         next.removeAll { leaving.contains($0.id) && !isVoter($0.id) }
         guard next.count <= Configuration.membersMax else { throw .tooManyMembers(next.count) }
         let votersChange = newVoters.sorted() != voters
@@ -131,8 +132,8 @@ extension Configuration {
             skipped: skipped, featureLevel: featureLevel, identity: identity)
     }
 
-    /// Returns a copy with unknown incarnations filled in and the feature level raised to `level`. The voters do not
-    /// change.
+    /// Returns a copy with unknown incarnations (data directory ids) filled in and the feature level raised to `level`.
+    /// The voters do not change.
     public func refining(incarnations: [(id: NodeID, incarnation: UInt64)], featureLevel level: UInt16) -> Configuration
     {
         var next = members

@@ -17,7 +17,7 @@ public struct ConfigurationDecodingError: Error, Hashable, Sendable, CustomStrin
 }
 
 extension Configuration {
-    /// The maximum number of members. It exceeds any practical cluster size and bounds decoding (invariant 13).
+    /// The maximum number of members. It exceeds any practical cluster size and bounds the memory used for decoding.
     public static let membersMax = 64
     private static let version: UInt8 = 2
     private static let identityVersion: UInt8 = 3

@@ -1,6 +1,7 @@
 // Quorum arithmetic for elections, commits and read rounds, including joint configurations (thesis §4.3).
 //
-// This is the only definition of a majority (catalogue bug 14). It must not depend on the log, the role or a clock.
+// This is the only definition of a majority, so no caller can miscount one (bug 14 in docs/internals/bug-catalogue.md).
+// It must not depend on the log, the role or a clock.
 
 /// The result of an election so far.
 public enum VoteOutcome: Hashable, Sendable {
@@ -15,7 +16,8 @@ extension Configuration {
         return outgoing.isEmpty || Configuration.hasMajority(of: outgoing, predicate)
     }
 
-    /// Returns the highest index that a quorum has reached. `matchOf` is called only for voters (bug 15).
+    /// Returns the highest index that a quorum has reached. `matchOf` is called only for voters, so learners can never
+    /// commit an entry (bug 15).
     public func quorumIndex(matchOf: (NodeID) -> LogIndex) -> LogIndex {
         guard !isNone else { return .zero }
         let incoming = Configuration.majorityIndex(of: voters, matchOf)
@@ -57,7 +59,7 @@ extension Configuration {
     }
 }
 
-// MARK: Intersection (invariant 11)
+// MARK: Quorum intersection
 
 extension Configuration {
     /// Returns true if the two configurations have an identical voter set (incoming or outgoing), so that their quorums

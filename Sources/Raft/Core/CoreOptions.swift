@@ -1,5 +1,5 @@
 /// The limits and timeouts of a Raft core. Times are in ticks and sizes in bytes of `Entry.costBytes`. Every resource
-/// has a limit (invariant 13).
+/// has a limit (invariant 13 in Invariants.swift).
 public struct CoreOptions: Hashable, Sendable {
     /// The leader's heartbeat interval. Must be at least 1.
     public var heartbeatTicks: Int
@@ -11,7 +11,8 @@ public struct CoreOptions: Hashable, Sendable {
     /// The maximum bytes sent to one peer and not yet acknowledged.
     public var inflightBytesMax: Int
     public var inflightMessagesMax: Int
-    /// The maximum bytes appended but not yet committed. Above it, the leader rejects proposals (catalogue bug 71).
+    /// The maximum bytes appended but not yet committed. Above it, the leader rejects proposals, so that the
+    /// uncommitted tail cannot grow without limit (bug 71 in docs/internals/bug-catalogue.md).
     public var uncommittedBytesMax: Int
     /// The maximum bytes committed but not yet applied. Above it, a leader rejects proposals and a follower rejects
     /// entries (bug 72).
@@ -40,7 +41,7 @@ public struct CoreOptions: Hashable, Sendable {
     /// Whether a node with an empty log needs the votes of all voters instead of a majority, so that a new cluster
     /// starts only when all initial members are present. Otherwise two nodes that lost their data directories and
     /// restarted with the initial member list could elect each other and serve an empty cluster alongside the real one
-    /// (catalogue bug 9).
+    /// (bug 9).
     public var bootstrapsUnanimously: Bool
     /// Identifies this node's data directory (`Member.incarnation`). Zero if there is none.
     public var incarnation: UInt64

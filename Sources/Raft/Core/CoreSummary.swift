@@ -1,5 +1,5 @@
 /// The key fields of a core's state. The simulator compares them after every event, where building a full `CoreStatus`
-/// would cost more than the step itself.
+/// would cost more than handling the event.
 public struct CoreSummary: Hashable, Sendable {
     public var role: Role
     public var term: Term

@@ -14,9 +14,9 @@ public enum Input: Hashable, Sendable {
     case read(ReadID)
     /// A read that is served under the leader lease if the lease is valid (thesis §6.4.1), and otherwise like `read`.
     case leaderLeaseRead(ReadID)
-    /// The monotonic time, including time spent suspended. Pass it before the other inputs of a step, but read the
-    /// clock after they arrived: the leader lease is checked against this time, so no read may be later. A node without
-    /// leader lease reads can omit it.
+    /// The monotonic time, including time spent suspended. Pass it first among the inputs to `RaftCore.step`, but read
+    /// the clock after the others arrived: the leader lease is checked against this time, so no read request may have
+    /// arrived later. A node without leader lease reads can omit it.
     case clock(nanoseconds: UInt64)
     /// Transfers leadership to `target`, or to the best voter if nil. Followers forward the request. There is no
     /// response; the caller observes the status.
@@ -35,7 +35,7 @@ public enum Input: Hashable, Sendable {
     /// failed.
     case snapshotSent(peer: NodeID, position: LogPosition?)
     /// A snapshot from the leader has been verified and durably installed in the state machine. The core keeps its log
-    /// if it matches the snapshot, and otherwise requests a log reset (invariant 14).
+    /// if it matches the snapshot, and otherwise requests a log reset (invariant 14 in Invariants.swift).
     case snapshotInstalled(position: LogPosition, configuration: LoggedConfiguration?)
     /// The durable log has been compacted and now starts after `through`.
     case compacted(through: LogPosition)

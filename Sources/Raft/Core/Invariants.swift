@@ -1,4 +1,4 @@
-// The numbered Raft safety invariants and the inexpensive checks that run after each step.
+// The numbered Raft safety invariants and the inexpensive checks that run at the end of each `RaftCore.step`.
 //
 // Messages, tests and documentation use the same numbers. The checks must never be compiled out. A violation stops the
 // node, because continuing would spread the damage.

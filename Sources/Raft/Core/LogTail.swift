@@ -10,8 +10,9 @@ public struct LogTail: Sendable {
     private(set) var runs: [TermRun]
     /// Entries from `head` on are live. Earlier ones have had their payloads released and are removed by `reclaim`.
     private var storage: [Entry]
-    /// Prefix sums: `costs[i]` is the total cost of the entries added through `storage[i]`. The cost of any range is a
-    /// difference of two sums, so there is no separate byte counter to reset on a term change (catalogue bug 71).
+    /// Prefix sums: `costs[i]` is the total `costBytes` of the entries added through `storage[i]`. The cost of any
+    /// range is a difference of two sums, so there is no separate byte counter to reset on a term change (bug 71 in
+    /// docs/internals/bug-catalogue.md).
     private var costs: [Int]
     private var head: Int
     private var costBeforeHead: Int
@@ -34,7 +35,7 @@ public struct LogTail: Sendable {
         checkLoaded()
     }
 
-    /// Checks that the log loaded from disk is consistent before it is used (catalogue bugs 3, 64).
+    /// Checks that the indexes and terms loaded from disk are consistent before they are used (bugs 3, 64).
     private func checkLoaded() {
         var previous = base
         for (runIndex, run) in runs.enumerated() {
@@ -223,7 +224,7 @@ public struct LogTail: Sendable {
         base = through
     }
 
-    /// Empties the log; the next entry comes after `position` (invariant 14).
+    /// Empties the log for a snapshot that does not match it. The next entry comes after `position`.
     public mutating func reset(to position: LogPosition) {
         base = position
         lastIndex = position.index

@@ -11,7 +11,8 @@ public struct Member: Hashable, Sendable {
     /// The `host:port` of the node's Raft listener. Empty if it has none, as in a single-node or simulated cluster.
     public var address: String
     /// Identifies the node's data directory. It is zero until a leader first hears from the node and records it. After
-    /// that, messages from a different directory with the same node id are ignored (catalogue bug 9).
+    /// that, messages from a different directory with the same node id are ignored, because a wiped node has lost its
+    /// votes (bug 9 in docs/internals/bug-catalogue.md).
     public var incarnation: UInt64
     /// The voters with the highest priority are preferred as leader.
     public var priority: UInt8

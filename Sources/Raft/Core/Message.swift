@@ -6,8 +6,9 @@ public struct Message: Hashable, Sendable {
     public var from: NodeID
     public var to: NodeID
     public var term: Term
-    /// Identifies the sender's data directory, or is zero if unspecified. A member that lost its directory restarts
-    /// with a different incarnation, and its messages are ignored (catalogue bug 9).
+    /// Identifies the sender's data directory, or is zero if unspecified. A member that lost its directory, and with it
+    /// its votes, restarts with a different incarnation, and its messages are ignored (bug 9 in
+    /// docs/internals/bug-catalogue.md).
     public var incarnation: UInt64
     public var body: MessageBody
 
@@ -93,11 +94,11 @@ public struct AppendReply: Hashable, Sendable {
     /// Whether the follower's log matched.
     public enum Result: Hashable, Sendable {
         /// The follower's log is durable and matches the leader's through this index. A follower that cannot keep up
-        /// may acknowledge less than was sent (catalogue bug 72).
+        /// may acknowledge less than was sent, which bounds its memory (bug 72).
         case matched(LogIndex)
         /// The follower has no matching entry at `rejected`. `hint` tells the leader where to resume: the follower's
-        /// term at that index (or at `lastIndex` if its log is shorter) and the first index of that term (catalogue bug
-        /// 23).
+        /// term at that index (or at `lastIndex` if its log is shorter) and the first index of that term. This avoids
+        /// probing one entry at a time (bug 23).
         case conflict(rejected: LogIndex, hint: LogPosition, lastIndex: LogIndex)
     }
     public var result: Result
@@ -216,8 +217,7 @@ public enum RefusalReason: UInt8, Sendable, CaseIterable {
     case invalidChange = 9
     /// The learner to promote has not caught up.
     case notCaughtUp = 10
-    /// Too few voters of the new configuration are responding, so the change would stall the cluster (catalogue bug
-    /// 28).
+    /// Too few voters of the new configuration are responding, so the change would stall the cluster (bug 28).
     case quorumUnreachable = 11
     /// Leader lease reads are disabled in this cluster.
     case leasesOff = 12
@@ -274,8 +274,8 @@ public struct SnapshotChunk: Hashable, Sendable {
 /// The receiver's progress or final result for a snapshot transfer.
 public struct SnapshotReply: Hashable, Sendable {
     public var identifier: UInt64
-    /// The offset of the next byte that the receiver expects. It equals the total size only once the snapshot is
-    /// durably installed.
+    /// The offset of the next byte that the receiver expects. It equals the total size once all bytes are stored, which
+    /// may be before the snapshot is `installed`.
     public var nextOffsetBytes: UInt64
     public var installed: Bool
     /// The receiver gave up on this snapshot (bad digest, disk error, or it no longer needs it).

@@ -1,6 +1,7 @@
 /// The leader's replication state for one peer: the match and next indexes and the in-flight window.
 ///
-/// `match` never decreases within a term (invariant 8). Every wait has a timeout (catalogue bug 39).
+/// `match` never decreases within a term. Every wait has a timeout, so that a stalled follower cannot block the
+/// pipeline (bug 39 in docs/internals/bug-catalogue.md).
 public struct Progress: Hashable, Sendable {
     /// How the leader is currently replicating to the peer.
     public enum State: String, Sendable {
@@ -34,7 +35,7 @@ public struct Progress: Hashable, Sendable {
     package var catchUp: CatchUp
     /// Set once the peer has been removed. The leader then replicates to it only so that it learns of its removal.
     package var departure: Departure?
-    /// The incarnation from the peer's first response, or zero before that.
+    /// The incarnation (data directory id) from the peer's first response, or zero before that.
     package var incarnation: UInt64 = 0
     /// The highest feature level that the peer last announced, or zero if it has not announced one.
     public internal(set) var featureLevelMax: UInt16 = 0
@@ -51,7 +52,8 @@ public struct Progress: Hashable, Sendable {
     package var confirmedRound: UInt64 = 0
     /// The highest round whose response promised not to vote for at least as long as the leader lease requires.
     package var promisedRound: UInt64 = 0
-    /// Whether the peer last reported that it is rejecting entries. If so, only essential entries are sent.
+    /// Whether the peer last reported that it is rejecting entries. If so, it is sent only those that a new leader must
+    /// commit (`RaftCore.isEssential`).
     package var isRejectingEntries = false
     public internal(set) var storageIsLow = false
     /// The number of failed leadership transfers to the peer in this term.
@@ -132,7 +134,7 @@ public struct InflightWindow: Hashable, Sendable {
 
     public var count: Int { items.count - head }
     public var isEmpty: Bool { count == 0 }
-    /// Bytes that may still be sent; meaningless while `isFull`.
+    /// Bytes that may still be sent. Meaningful only if `isFull` returns false.
     var availableBytes: Int { max(0, bytesMax - bytes) }
 
     /// Returns true if a message of `bytesNeeded` bytes cannot be sent now.

@@ -67,6 +67,6 @@ extension RaftCore {
     package mutating func ageTransfer() { transfer?.deadlineTicks = nowTicks + 1 }
 
     /// Makes read request contexts deterministic and unique within an exploration.
-    /// - Parameter start: the number of this start of the process. Must be below 2¹⁶.
+    /// - Parameter start: counts this node's process starts. Must be below 2¹⁶.
     package mutating func seedReadContexts(start: UInt64) { reads.nextContext = nodeID.rawValue << 32 | start << 16 }
 }

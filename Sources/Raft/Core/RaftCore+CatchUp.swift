@@ -1,8 +1,8 @@
 // Automatic configuration changes by the leader: tracking how far learners lag, promoting joining learners, and
-// recording the members' incarnations and feature level.
+// recording the members' incarnations (data directory ids) and the cluster's feature level.
 //
-// A node that is far behind (catalogue bug 36) or unresponsive must never be promoted. None of this is urgent, so it
-// runs on ticks.
+// A node that is far behind or unresponsive must never be promoted, because it would stall commits (bug 36 in
+// docs/internals/bug-catalogue.md). None of this is urgent, so it runs on ticks.
 
 /// Tracks a learner's catch-up rounds (thesis §4.2.1). A round ends when the peer has every entry that the log had when
 /// the round started. A peer that finishes a round within an election timeout would not delay commits for longer than
@@ -31,7 +31,7 @@ package struct CatchUp: Hashable, Sendable {
 
 extension RaftCore {
     /// Returns true if the peer has not responded for an election timeout, or never has. A new leader that assumed that
-    /// all peers were alive could enter a joint configuration that it can never leave (bug 28, at the start of a term).
+    /// all peers were alive could enter a joint configuration that it can never leave (bug 28).
     func isSilent(peerAt peerIndex: Int) -> Bool {
         !peers[peerIndex].hasResponded || peers[peerIndex].silentTicks >= options.electionTimeoutTicks
     }
@@ -92,8 +92,8 @@ extension RaftCore {
     }
 
     private mutating func refineConfiguration() {
-        // The incarnation is a good seed: it is random and unique to this data directory, which belongs to only one
-        // cluster.
+        // If the cluster has no random identity yet, derive one from the incarnation, which is random and unique to
+        // this data directory and therefore to this cluster.
         let next = recordingIncarnations(in: configuration).refining(incarnations: [], featureLevel: commonFeatureLevel)
             .identified(seed: options.incarnation)
         if next != configuration { appendConfiguration(next, proposal: .none) }

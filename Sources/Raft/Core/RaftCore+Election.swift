@@ -68,7 +68,7 @@ extension RaftCore {
     // MARK: Roles
 
     /// Becomes a follower of `leader` (nil if unknown) in `term`, which may be the current term. It never changes the
-    /// log (catalogue bug 20), and never changes the vote within a term (bug 2).
+    /// log, and never changes the vote within a term (bugs 20 and 2 in docs/internals/bug-catalogue.md).
     mutating func becomeFollower(term newTerm: Term, leader newLeader: NodeID?) {
         Invariant.require(.termNeverDecreases, newTerm >= term, "term \(term) to \(newTerm)")
         let termChanged = newTerm > term
@@ -196,14 +196,15 @@ extension RaftCore {
 
     /// Returns whether this node may vote. Learners vote, because the candidate may have a newer configuration in which
     /// they are voters. A node without a configuration does not vote. A node always has a configuration before it
-    /// becomes a voter, so the candidate must be counting on a previous data directory:
-    ///  1. n2 and n4 of five lose their directories and restart with no configuration and new incarnations.
+    /// becomes a voter, so the candidate must be mistaking it for a lost data directory with the same node id:
+    ///  1. n2 and n4 of five lose their directories and restart with no configuration and new incarnations
+    ///     (directory ids).
     ///  2. n5 lags. Its log ends before the entry that records the old incarnations, so it accepts the new ones.
     ///  3. With their two votes and its own, n5 would lead without the entries that n1, n3 and the lost disks
-    ///  committed.
+    ///     committed.
     ///
     /// Likewise, an empty node started with the initial member list votes only for candidates with an empty log. A
-    /// candidate that has entries is counting on a previous data directory.
+    /// candidate that has entries is mistaking it for a lost directory.
     private func mayVote(for request: VoteRequest) -> Bool {
         guard !ownStatus.isRemoved, !ownStatus.isDisplaced, !configuration.isNone else { return false }
         return !isFresh || log.lastIndex > .zero || request.last.index == .zero

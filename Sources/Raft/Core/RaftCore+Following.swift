@@ -1,8 +1,9 @@
 /// The follower's side of replication: accepting entries, acknowledging durable ones and advancing the commit index.
 ///
-/// This extension maintains `verified` and `acknowledged`. It must never truncate the log without a real conflict
-/// (catalogue bug 11) or at or below the commit index (invariant 7), and never acknowledge entries that are not durable
-/// (invariant 9).
+/// This extension maintains `verified` and `acknowledged`. It must never truncate the log without a real conflict, or a
+/// delayed append could remove committed entries (bug 11 in docs/internals/bug-catalogue.md). It must also never
+/// truncate at or below the commit index, or acknowledge entries that are not durable (invariants 7 and 9 in
+/// Invariants.swift).
 extension RaftCore {
     mutating func receiveHeartbeat(_ message: Message, _ heartbeat: Heartbeat) {
         guard acceptsLeader(message.from) else { return }
@@ -129,7 +130,8 @@ extension RaftCore {
         return end
     }
 
-    /// The maximum size of a grace entry. It fits the entries that the cluster writes itself, such as clock readings.
+    /// The maximum size of an entry that is still accepted after disk space becomes low
+    /// (`CoreOptions.graceEntriesMax`). It fits the entries that the cluster writes itself, such as clock readings.
     private static let graceEntryBytesMax = 512
 
     private mutating func spendGrace(on entry: Entry) -> Bool {

@@ -1,9 +1,10 @@
 // Leader leases (thesis §6.4.1). A follower that responds to a heartbeat promises not to vote for another node for one
 // election timeout. While a quorum's promises last, the leader serves reads without a confirmation round.
 //
-// Both sides use monotonic time instead of ticks, which can arrive late and in bursts (catalogue bug 48). The leader
-// measures from when it *sent* the round, and followers from the later time at which they handled it. The leader also
-// shortens its lease by the allowed clock drift. The safety of the log must never depend on leases.
+// Both sides use monotonic time instead of ticks, which can arrive late and in bursts (bug 48 in
+// docs/internals/bug-catalogue.md). The leader measures from when it *sent* the round, and followers from the later
+// time at which they handled it. The leader also shortens its lease by the allowed clock drift. The safety of the log
+// must never depend on leases.
 
 /// A heartbeat round and the time at which the leader sent it.
 struct LeaderLeaseRound: Hashable, Sendable {
@@ -102,7 +103,7 @@ extension RaftCore {
         leaderLease.checkNeeded = true
     }
 
-    /// Extends the lease using the newest round that a quorum has acknowledged. Called once per step.
+    /// Extends the lease using the newest round that a quorum has acknowledged. Called once per `step`.
     mutating func extendLeaderLease() {
         guard leaderLease.checkNeeded else { return }
         leaderLease.checkNeeded = false

@@ -2,8 +2,9 @@
 /// automatically.
 ///
 /// This extension maintains the configuration history. The leader must not append a configuration until it has
-/// committed an entry of its own term (the 2015 erratum, catalogue bug 24) and the active configuration is committed
-/// (invariant 11, bug 26).
+/// committed an entry of its own term (Ongaro's 2015 erratum to the thesis; bug 24 in docs/internals/bug-catalogue.md)
+/// and the active configuration is committed (bug 26). Otherwise two configurations could have quorums that do not
+/// intersect.
 extension RaftCore {
     // MARK: The log's configurations
 
@@ -39,7 +40,7 @@ extension RaftCore {
         }
     }
 
-    /// Recomputes `ownStatus` from the configurations. It is cached because every tick and step reads it.
+    /// Recomputes `ownStatus` from the configurations. It is cached because every call to `step` reads it.
     mutating func refreshOwnStatus() {
         ownStatus.isVoter = configuration.isVoter(nodeID)
         ownStatus.mayLead = ownStatus.isVoter || history.isVoterSinceCommitted(nodeID)
@@ -59,8 +60,9 @@ extension RaftCore {
     }
 
     /// Whether this node may campaign. It must be a voter in the active configuration, or in an earlier one whose
-    /// replacement is not known to be committed (bug 35). Its disk must be responsive, and its incarnation must match
-    /// the configuration (bug 9).
+    /// replacement is not known to be committed, so a learner never campaigns (bug 35). Its disk must be responsive,
+    /// and its data directory must be the one that the configuration records, because a wiped node has lost its votes
+    /// (bug 9).
     ///
     /// A node that is not in its own newest configuration must still be able to campaign (thesis §4.2.2):
     ///  1. n1 leads the committed joint configuration {2}/{1}, appends {2} to its own disk only, and restarts.
@@ -122,7 +124,7 @@ extension RaftCore {
     }
 
     /// Leaves a committed joint configuration, or gives up leadership if this node is no longer a voter. The leader
-    /// calls it once per step.
+    /// calls it once per `step`.
     ///
     /// A joint configuration is left only after its own entry is committed (bug 26):
     ///  1. L1 appends joint configuration J and fails. L2 has J in its log but cannot know whether J is committed.

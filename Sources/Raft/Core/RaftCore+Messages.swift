@@ -54,7 +54,8 @@ extension RaftCore {
             if isCurrent {
                 receiveVoteRequest(message, request)
             } else {
-                // A stale sender must learn the current term, or elections can stall forever (catalogue bug 37).
+                // A stale sender must learn the current term, or elections can stall forever (bug 37 in
+                // docs/internals/bug-catalogue.md).
                 send(to: message.from, .voteReply(VoteReply(granted: false)))
             }
         case .voteReply(let reply):
@@ -104,15 +105,15 @@ extension RaftCore {
 
     // MARK: Sender validation
 
-    /// Returns true if the sender is acceptable. The node uses this for messages that it handles itself, such as
+    /// Returns true if the sender is acceptable. `RaftNode` uses this for messages that it handles itself, such as
     /// snapshots.
     public func acceptsSender(of message: Message) -> Bool {
         !hasWrongIncarnation(message) && (!wasRemoved(message.from) || isAcceptedDespiteRemoval(message))
     }
 
-    /// Returns true if the message has a member's id but a different incarnation. That member lost its disk, including
-    /// its votes and acknowledgements (catalogue bug 9). Unknown ids are accepted, because this node's configuration
-    /// may be out of date.
+    /// Returns true if the message has a member's id but a different incarnation (data directory id). That member lost
+    /// its disk, including its votes and acknowledgements (bug 9). Unknown ids are accepted, because this node's
+    /// configuration may be out of date.
     private func hasWrongIncarnation(_ message: Message) -> Bool {
         let bound =
             configuration.incarnation(of: message.from)
@@ -126,7 +127,7 @@ extension RaftCore {
     }
 
     /// Allows two kinds of messages from removed nodes: those of a removed leader until it transfers leadership, and a
-    /// departing peer's responses to the leader.
+    /// removed peer's responses while the leader is still notifying it of its removal.
     private func isAcceptedDespiteRemoval(_ message: Message) -> Bool {
         guard message.term == term else { return false }
         switch message.body {
@@ -140,7 +141,7 @@ extension RaftCore {
     }
 
     /// Tells a removed node that it was removed or that its term is stale. Its messages never change this node's term,
-    /// vote or timers (catalogue bug 34).
+    /// vote or timers, so it cannot depose the leader (bug 34).
     private mutating func respondToRemovedNode(_ message: Message) {
         switch message.body {
         case .preVoteRequest: send(to: message.from, .preVoteReply(VoteReply(granted: false, isRemoved: true)))
@@ -174,7 +175,7 @@ extension RaftCore {
     var protectsLeader: Bool { (options.checkQuorum && hearsLeader) || hasActivePromise }
 
     /// Checks only that the message is well formed: numbers are in range, and entries are contiguous and in term order
-    /// (catalogue bugs 12, 13).
+    /// (bugs 12, 13).
     private static func isPlausible(_ message: Message) -> Bool {
         guard message.term.rawValue < numberMax else { return false }
         switch message.body {

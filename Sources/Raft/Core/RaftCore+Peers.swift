@@ -3,7 +3,7 @@
 // A departing (removed) peer must never count in a quorum, and must eventually be dropped from the list.
 
 /// Tracks a removed peer. The leader keeps replicating to it until it learns of its removal, because otherwise it would
-/// keep requesting votes (catalogue bug 34).
+/// keep requesting votes (bug 34 in docs/internals/bug-catalogue.md).
 package struct Departure: Hashable, Sendable {
     /// The index of the configuration that removed the peer.
     package var index: LogIndex
@@ -62,7 +62,7 @@ extension RaftCore {
     }
 
     /// Records a response from a peer, or returns false to ignore it. The first response of the term fixes the peer's
-    /// incarnation. A different incarnation may lack the entries that the first acknowledged (catalogue bug 9).
+    /// incarnation (data directory id). A different directory may lack the entries that the first acknowledged (bug 9).
     mutating func acceptResponse(at peerIndex: Int, _ message: Message) -> Bool {
         if peers[peerIndex].incarnation == 0 { peers[peerIndex].incarnation = message.incarnation }
         guard peers[peerIndex].incarnation == message.incarnation else {

@@ -1,7 +1,8 @@
-// Asynchronous storage: the write staged by the current step, pending writes, messages held until a write completes,
-// and `durableIndex`.
+// Asynchronous storage: the write staged by the current step (one call to `RaftCore.step`), pending writes, messages
+// held until a write completes, and `durableIndex`.
 //
-// A completed write must never count for entries that were replaced after it was requested (catalogue bug 17).
+// A completed write must never count for entries that were replaced after it was requested (bug 17 in
+// docs/internals/bug-catalogue.md).
 
 /// The changes that the current step needs to persist. They become one `PersistRequest` at the end of the step.
 struct StagedWrite: Hashable, Sendable {
@@ -124,7 +125,7 @@ extension RaftCore {
     }
 
     /// Whether the oldest pending write has taken a full election timeout. A node with a stalled disk must neither
-    /// campaign nor prevent others from electing a leader (catalogue bugs 38 and 44).
+    /// campaign nor prevent others from electing a leader (bugs 38, 44).
     var diskHangs: Bool {
         guard let oldest = pendingWrites.first else { return false }
         return nowTicks - oldest.issuedTicks >= UInt64(options.electionTimeoutTicks)

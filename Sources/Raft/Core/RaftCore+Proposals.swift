@@ -1,7 +1,8 @@
 /// Proposals: the leader appends them, followers forward them, and a node without a leader rejects them.
 ///
-/// A proposal must never be appended twice (catalogue bug 70). A rejection guarantees that nothing was appended.
-/// Without a rejection, the outcome is unknown until the proposing node learns it from the entries it applies.
+/// A proposal must never be appended twice, even if the message that forwards it is duplicated (bug 70 in
+/// docs/internals/bug-catalogue.md). A rejection guarantees that nothing was appended. Without a rejection, the outcome
+/// is unknown until the proposing node learns it from the entries it applies.
 extension RaftCore {
     mutating func propose(_ proposals: [Proposal]) {
         guard !proposals.isEmpty else { return }
@@ -48,8 +49,7 @@ extension RaftCore {
             if cost > options.entryBytesMax {
                 reason = .tooLarge
             } else if transfer != nil {
-                // The transfer target needs the complete log. The transfer's deadline bounds this pause (catalogue bug
-                // 40).
+                // The transfer target needs the complete log. The transfer's deadline bounds this pause (bug 40).
                 reason = .transferring
             } else if proposal.kind == .membershipChange {
                 reason = appendMembershipChange(proposal)

@@ -1,8 +1,9 @@
 // Linearizable reads with ReadIndex (thesis §6.4). The leader confirms its leadership with one heartbeat round for all
 // waiting reads, then returns its commit index. No round is needed if a follower's request already confirms it.
 //
-// A read must not be served before an entry of the leader's term is committed (catalogue bugs 45, 46), or using a round
-// that started before the read arrived (invariant 10).
+// A read could be stale if it were served before an entry of the leader's term is committed (bugs 45 and 46 in
+// docs/internals/bug-catalogue.md), or using a round that started before the read arrived (invariant 10 in
+// Invariants.swift).
 
 /// A follower's ReadIndex request, which covers all reads waiting on that follower.
 package struct RemoteRead: Hashable, Sendable {
@@ -22,7 +23,7 @@ package struct ReadQueue: Hashable, Sendable {
     // All roles: local reads for which no round or request has started.
     package var waiting: [ReadID] = []
     // Leader.
-    /// Reads served under the leader lease in the current step.
+    /// Reads served under the leader lease in the current call to `RaftCore.step`.
     var underLeaderLease: [ReadID] = []
     package var remoteWaiting: [RemoteRead] = []
     package var confirming: [ReadID] = []
@@ -139,7 +140,7 @@ extension RaftCore {
         reads.underLeaderLease.removeAll(keepingCapacity: true)
     }
 
-    /// Rejects all unconfirmed reads when leadership is lost (catalogue bug 50).
+    /// Rejects all unconfirmed reads when leadership is lost, because the next leader may commit newer writes (bug 50).
     mutating func refuseLeaderReads() {
         for read in reads.remoteConfirming + reads.remoteWaiting {
             send(to: read.peer, .readReply(ReadReply(context: read.context, index: nil)))

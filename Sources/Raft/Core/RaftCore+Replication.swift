@@ -1,7 +1,8 @@
 /// The leader's side of replication: sending entries, handling responses and advancing the commit index.
 ///
-/// Entries in an append must directly follow `previous` (catalogue bugs 12, 13). The leader must never commit an entry
-/// of another term by counting replicas (bug 10), or count non-voters (bug 15).
+/// Entries in an append must directly follow `previous`, without gaps (bugs 12 and 13 in
+/// docs/internals/bug-catalogue.md). The leader must never commit an entry of another term by counting replicas (bug
+/// 10), or count non-voters (bug 15).
 extension RaftCore {
     // MARK: Time
 
@@ -50,7 +51,8 @@ extension RaftCore {
     }
 
     /// Commits the highest index that is durable on a quorum, if its entry is from the current term (paper §5.4.2). The
-    /// leader counts its own `durableIndex`, not the end of its log (catalogue bug 16).
+    /// leader counts its own `durableIndex`, not the end of its log, or a sole voter would commit before its sync (bug
+    /// 16).
     mutating func advanceLeaderCommit() {
         commitCheckNeeded = false
         let index = configuration.quorumIndex { node in
@@ -65,7 +67,7 @@ extension RaftCore {
         raiseCommit(to: index)
     }
 
-    /// Sends as much as the peer's state and in-flight window allow. Called once per step.
+    /// Sends as much as the peer's state and in-flight window allow. Called once per `step`.
     mutating func replicate(toPeerAt peerIndex: Int) {
         switch peers[peerIndex].state {
         case .probe: sendProbe(toPeerAt: peerIndex)
@@ -121,7 +123,7 @@ extension RaftCore {
         return true
     }
 
-    /// Sends only essential entries to a peer that is rejecting all others.
+    /// Sends only the entries that a new leader must commit (`isEssential`) to a peer that is rejecting all others.
     private mutating func sendEssential(toPeerAt peerIndex: Int) -> Bool {
         let entries = essentialEntries(from: peers[peerIndex].next)
         guard let first = entries.first, !peers[peerIndex].inflight.isFull(for: first.costBytes) else { return false }
@@ -218,7 +220,7 @@ extension RaftCore {
         }
     }
 
-    /// Moves `next` back by a whole term per conflict response instead of by one entry (catalogue bug 23).
+    /// Moves `next` back by a whole term per conflict response instead of by one entry (bug 23).
     private mutating func peerConflicts(at peerIndex: Int, rejected: LogIndex, hint: LogPosition, lastIndex: LogIndex) {
         let progress = peers[peerIndex]
         switch progress.state {

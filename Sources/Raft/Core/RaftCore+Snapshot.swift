@@ -1,13 +1,13 @@
 /// Catches up peers that are behind the in-memory tail, using disk reads or snapshots, and updates the local log after
 /// a snapshot installation or compaction.
 ///
-/// The state machine must never move backwards (catalogue bugs 55, 56). Entries after a snapshot are kept only if the
-/// log matches the snapshot (bug 30, invariant 14).
+/// An old snapshot must never move the state machine backwards (bugs 55 and 56 in docs/internals/bug-catalogue.md).
+/// Entries after a snapshot are kept only if the log matches the snapshot (bug 30; invariant 14 in Invariants.swift).
 extension RaftCore {
     // MARK: Leader
 
     mutating func startSnapshot(toPeerAt peerIndex: Int) {
-        // A snapshot is too expensive just to notify a departing peer of its removal.
+        // A snapshot is too expensive for a removed peer, which only needs to learn of its removal.
         guard peers[peerIndex].departure == nil else { return }
         peers[peerIndex].become(waitingFor: .snapshot)
         outbox.append(.sendSnapshot(peer: peers[peerIndex].peer))

@@ -1,8 +1,9 @@
 // Leadership transfer (thesis §3.10): on request, to a voter with higher priority, or because this node can no longer
 // lead effectively.
 //
-// Every transfer has a deadline (catalogue bug 40), and automatic attempts are rate limited. The leader must not accept
-// proposals during a transfer, or serve reads under the leader lease in a term in which it started one (bug 47).
+// Every transfer has a deadline, so that a failed one cannot block writes forever (bug 40 in
+// docs/internals/bug-catalogue.md), and automatic attempts are rate limited. The leader must not accept proposals
+// during a transfer, or serve reads under the leader lease in a term in which it started one (bug 47).
 
 /// A leadership transfer in progress.
 package struct Transfer: Hashable, Sendable {
@@ -63,7 +64,7 @@ extension RaftCore {
     }
 
     /// Sends TimeoutNow once the target has the complete log, which does not grow during a transfer. Called once per
-    /// step.
+    /// `step`.
     mutating func advanceTransfer() {
         guard let current = transfer, !current.sentTimeoutNow, let peerIndex = indexOfPeer(current.target),
             peers[peerIndex].match == log.lastIndex

@@ -40,8 +40,8 @@ public struct RaftCore: Sendable {
     // Storage.
     package internal(set) var nextSequence: UInt64 = 1
     package internal(set) var durableSequence: UInt64 = 0
-    /// The sequence number of the write with the newest term and vote. Outgoing messages wait for it (invariants 3 and
-    /// 9).
+    /// The sequence number of the write with the newest term and vote. Outgoing messages wait until it is durable
+    /// (invariants 3 and 9 in Invariants.swift).
     package internal(set) var hardStateSequence: UInt64 = 0
     var staged = StagedWrite()
     package internal(set) var pendingWrites: [PendingWrite] = []
@@ -56,7 +56,8 @@ public struct RaftCore: Sendable {
     /// when it has capacity.
     package internal(set) var refusedForSpace = false
     package internal(set) var storageIsLow = false
-    /// How many of the `graceEntriesMax` entries remain since disk space became low.
+    /// How many more small entries this follower accepts although its disk space is low
+    /// (`CoreOptions.graceEntriesMax`).
     package internal(set) var graceEntries = 0
 
     /// Whether this process started with an empty data directory and has not voted or campaigned since.

@@ -1,7 +1,7 @@
 // The state that a node recovers from disk at startup and passes to `RaftCore.init`.
 
-/// A range of log entries with the same `term`, from `first` up to the next run. The runs of a whole log are small, so
-/// the core knows the term of every index without reading the disk.
+/// A range of log entries with the same `term`, from `first` up to the next run. A log has few runs, so the core keeps
+/// them all in memory and knows the term of every index without reading the disk.
 public struct TermRun: Hashable, Sendable {
     public var term: Term
     public var first: LogIndex

@@ -1,8 +1,8 @@
 /// Proof that the disk of some node has been rolled back to an older state.
 ///
 /// These findings cannot occur in a correct cluster, even with crashes and lost, delayed, duplicated or reordered
-/// messages. Each relies on what any leader must have if its term is at least the term in which this node learned the
-/// entry. A finding therefore means that this node or its peer was restored from a copy or lost data it had synced.
+/// messages. For example, a leader must have every entry that was committed in or before its term. A finding therefore
+/// means that this node or its peer was restored from a copy, lost data it had synced, or has corrupt state.
 ///
 /// The node that makes a finding stops, so never add a case that a delayed message could explain.
 public struct RollbackEvidence: Hashable, Sendable, CustomStringConvertible {

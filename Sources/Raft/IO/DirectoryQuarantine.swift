@@ -77,8 +77,9 @@ public enum DirectoryQuarantine {
         return "\(path)/\(name)"
     }
 
-    /// Moves the contents of a volume into a subdirectory of it. The files required for startup move first, so that no
-    /// node can start on a partial log. `members` moves last, because a retry reads the node's identity from it.
+    /// Moves the contents of `part` into a subdirectory of it. Startup requires `runs` and `CURRENT`, so they move
+    /// first and no node can start on the remaining files. `members` moves last, because a retry reads the node's
+    /// identity from it.
     private static func moveContent(of part: String, into directory: String) throws(DiskError) {
         try makeDirectory("\(part)/\(directory)")
         let rank: [String: Int] = ["runs": 0, "CURRENT": 0, "meta": 2, "members": 3]

@@ -1,8 +1,8 @@
 // The disk abstraction for the log and the snapshot store: one flat directory of files.
 //
 // `PosixDisk` is the real implementation. The simulator's `MemoryDisk` can inject crashes, torn writes, errors and a
-// full disk. A disk must never retry, hide or reinterpret an error. After a failed sync, the caller stops the process
-// (fsyncgate).
+// full disk. A disk must never retry, hide or reinterpret an error. After a failed sync, the caller stops the process,
+// because the kernel may have dropped the unwritten pages ("fsyncgate").
 
 /// A failed file system operation, with its path and system error.
 public struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {

@@ -30,6 +30,6 @@ public protocol Clock: AnyObject, Sendable {
 public protocol Transport: AnyObject, Sendable {
     /// Never blocks. Drops the message when the peer is not reachable or its queue is full.
     func send(_ message: RaftMessage)
-    /// Sends the messages buffered since the last flush. The node calls it once per turn.
+    /// Sends the messages buffered since the last flush. The node calls it after each batch of events that it handles.
     func flush()
 }

@@ -15,7 +15,7 @@ public struct ThreadQueueError: Error, Hashable, Sendable, CustomStringConvertib
 ///
 /// The thread takes work in batches, with one lock acquisition and at most one wakeup per batch. The queue never runs
 /// work inline, blocks in `submit`, or drops work submitted before `stop`. It is unbounded, so callers must limit the
-/// bytes they have in flight (see `Node`).
+/// bytes they have in flight, as `RaftNode` does.
 public final class ThreadQueue: SerialQueue {
     /// A closure that runs on the queue's thread.
     public typealias Work = @Sendable () -> Void

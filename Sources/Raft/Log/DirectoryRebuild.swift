@@ -1,8 +1,8 @@
-/// Replaces a damaged data directory with an empty one that has a new node id and incarnation.
+/// Replaces a damaged data directory with an empty one that has a new node id and incarnation (random directory id).
 ///
-/// The old directory is quarantined, never deleted. The node then joins as a learner that replaces the old id and
-/// receives all data from its peers. The old id is never reused, because its votes may have been lost (catalogue bug
-/// 9).
+/// The old directory is moved aside, never deleted. The node then joins as a learner that replaces the old id and
+/// receives all data from its peers. The old id is never reused, because its votes may have been lost (bug 9 in
+/// docs/internals/bug-catalogue.md).
 public enum DirectoryRebuild {
     /// The location of the old directory and the old and new identities.
     public struct Outcome: Hashable, Sendable {

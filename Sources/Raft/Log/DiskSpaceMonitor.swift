@@ -29,7 +29,8 @@ struct DiskSpaceMonitor: Hashable, Sendable {
         return next
     }
 
-    /// Returns whether a spare may be allocated. While space is low, that waits until the resume watermark is reached.
+    /// Returns whether a spare segment file may be preallocated. While space is low, that waits until the resume
+    /// watermark is reached.
     func mayPrepareSpare(freeBytes: UInt64?) -> Bool {
         guard isLow else { return true }
         // If the free space is unknown, the only test is to try. A failed allocation is harmless.

@@ -21,8 +21,8 @@ public enum EntryCompressionError: Error, Hashable, Sendable, CustomStringConver
 
 /// Compresses and decompresses the payloads of command entries.
 ///
-/// The compression envelope around a command: LZ4 if that saves space, otherwise raw. It is created once at proposal,
-/// and is stored and replicated without being decompressed.
+/// Each command is wrapped in an envelope, which holds LZ4 data if that saves space and the raw bytes otherwise. The
+/// envelope is created once at proposal, and is stored and replicated without being decompressed.
 ///
 /// Layout in bytes: codec 1 · raw length 4 (little-endian) · data. A length must be checked against a limit before it
 /// is used for allocation.

@@ -76,7 +76,7 @@ struct LogOpening {
                 let file = try disk.open(segment.fileName, mode: .existing)
                 segments.append(LogSegment(header: segment.header, fileName: segment.fileName, file: file))
             }
-            // If the directory sync after a rename failed in the previous run, the rename is visible but not yet
+            // If the previous process failed to sync the directory after a rename, the rename is visible but not yet
             // durable.
             try disk.syncDirectory()
         } catch {
@@ -119,9 +119,10 @@ struct LogOpening {
         }
     }
 
-    /// Completes recovery, raising the term to that of the last entry if necessary (invariant 3, catalogue bug 3). An
-    /// interrupted request may have persisted entries without their hard state. That is safe, because none of it was
-    /// acknowledged, and a vote in that term would have been durable before it was sent.
+    /// Completes recovery, raising the term to that of the last entry if necessary, so that a restart never lowers it
+    /// (bug 3 in docs/internals/bug-catalogue.md). An interrupted request may have persisted entries without their hard
+    /// state. That is safe, because none of it was acknowledged, and a vote in that term would have been durable before
+    /// it was sent.
     private func finish(
         _ log: WriteAheadLog, _ replay: LogReplay, tornBytes: UInt64
     ) throws(LogError) -> LogRecovery {

@@ -12,8 +12,9 @@ public struct LogOptions: Sendable {
     public var batchBytesMax: Int
     /// The distance between two offsets in the in-memory read index.
     public var readIndexSpacingBytes: Int
-    /// The number of preallocated segments in addition to the spare, from 0 to 8. They let the node persist votes and
-    /// accepted entries when another process fills the disk. Each takes `segmentBytes`.
+    /// The number of preallocated segments, from 0 to 8, beyond the one spare that is always kept ready as the next
+    /// segment. They let the node persist votes and accepted entries when another process fills the disk. Each takes
+    /// `segmentBytes`.
     public var reserveSegments: Int
     /// The low watermark: the node rejects new entries when the log's file system has less free space. nil means four
     /// segments. It must cover the log, state machine and checkpoint space needed by entries that are already accepted.

@@ -1,7 +1,8 @@
 // The log's metadata: base, terms, last index and hard state. The running log and recovery share this code, so records
 // are validated by the same rules when they are written and read.
 //
-// It does no I/O, and rejects any record that would violate invariant 2, 3, 4 or 7.
+// It does no I/O, and rejects any record that would change a vote, lower the term, leave a gap in the log or truncate
+// committed entries (invariants 2, 3, 4 and 7 in Invariants.swift).
 
 /// A record that cannot occur in a valid log.
 struct LogViolation: Error, Hashable, Sendable {

@@ -6,9 +6,11 @@
 enum RecordType: UInt8, Sendable, CaseIterable {
     /// Entries with ascending indexes, stored as they were replicated.
     case entries = 1
-    /// Term, vote and commit hint, always together (catalogue bug 1).
+    /// Term, vote and commit hint, always in one record so that a crash cannot separate them (bug 1 in
+    /// docs/internals/bug-catalogue.md).
     case hardState = 2
-    /// Removes every entry at or above an index (catalogue bugs 61, 66).
+    /// Removes every entry at or above an index. As a record, a truncation is durable and is replayed in order with the
+    /// entries (bugs 61, 66).
     case truncate = 3
     /// The log now begins after a position.
     case base = 4
@@ -107,6 +109,8 @@ struct RecordHeader: Hashable, Sendable {
     /// The writer's term, for debugging only.
     var writerTerm: Term
     var bodyChecksum: UInt32
+    /// The chain value: a checksum of this header, seeded with the previous record's chain value. It detects lost or
+    /// duplicated records.
     var chain: UInt32
 
     /// The number of header bytes covered by the checksum chain.

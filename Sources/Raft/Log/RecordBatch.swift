@@ -16,7 +16,7 @@ struct RecordBatch {
         var bytes: [UInt8]
         /// The file offset of each record.
         var offsets: [UInt64]
-        /// Chain value of the last record.
+        /// The last record's value in the checksum chain (`RecordHeader.chain`).
         var chain: UInt32
     }
 

@@ -21,7 +21,8 @@ struct RecoveryObservations: Hashable, Sendable {
     var exceedsBatch: Bool
     /// A whole sector overlapping the first invalid record is still zero, as it was before the batch.
     var hasUnwrittenSector: Bool
-    /// The first invalid record has no end mark, and only zeros follow.
+    /// The first invalid record lacks the nonzero byte that ends every record (`RecordHeader.endMark`), and only zeros
+    /// follow.
     var isCutShort: Bool
     /// The record's checksums are valid but its content is not.
     var hasInvalidContent: Bool
@@ -84,10 +85,11 @@ enum RecoveryTable {
         RecoveryRow(
             isBelowKnownDurable: true,
             decision: .corrupt("the state machine has applied the entries that belong here, so they were durable")),
-        // 8. Only one write of bounded size is in flight, so it cannot explain damage beyond it (catalogue bug 63).
+        // 8. Only one write of bounded size is in flight, so it cannot explain damage beyond it (bug 63 in
+        //    docs/internals/bug-catalogue.md).
         RecoveryRow(
             exceedsBatch: true, decision: .corrupt("the damage is too large to be caused by one interrupted write")),
-        // 9. Sectors are written whole or not at all, and unwritten ones are zero (catalogue bug 62).
+        // 9. Sectors are written whole or not at all, and unwritten ones are zero, so this is a torn write (bug 62).
         RecoveryRow(hasUnwrittenSector: true, decision: .torn),
         // 10. Only a prefix of the write reached the file (a quota, a full disk, or a kill between two calls). A
         //     flipped bit cannot look like this, because the record's end mark would still be present.

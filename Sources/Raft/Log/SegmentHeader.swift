@@ -1,7 +1,7 @@
 /// The first page of a segment file, with the segment's position in the log and its checksum salt.
 ///
 /// The page never changes after the file gets its final name. It is authoritative; the file name repeats two of its
-/// fields only for readability (catalogue bug 65).
+/// fields only for readability, and may disagree with it (bug 65 in docs/internals/bug-catalogue.md).
 struct SegmentHeader: Hashable, Sendable {
     /// Grows by one from segment to segment, without gaps.
     var sequence: UInt64
@@ -13,7 +13,7 @@ struct SegmentHeader: Hashable, Sendable {
     /// The log's base when the segment was created. Everything at or before it is in the state machine.
     var base: LogPosition
     var hardState: HardState
-    /// Chain value of the last record before this segment.
+    /// The checksum chain's value (`RecordHeader.chain`) at the last record before this segment.
     var previousChain: UInt32
     /// Whether an installed snapshot replaced the whole log, which makes all earlier segments obsolete.
     var isReset: Bool

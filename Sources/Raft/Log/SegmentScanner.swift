@@ -19,7 +19,7 @@ struct SegmentScan: Sendable {
     var endOffset = UInt64(SegmentHeader.pageBytes)
     /// Where the last complete batch begins; equal to `endOffset` when there is none.
     var lastBatchOffset = UInt64(SegmentHeader.pageBytes)
-    /// Chain value after the last complete batch.
+    /// The checksum chain's value (`RecordHeader.chain`) after the last complete batch.
     var chain: UInt32
     /// The offset just after the last valid record.
     var stopOffset = UInt64(SegmentHeader.pageBytes)
@@ -35,7 +35,7 @@ struct SegmentScan: Sendable {
     var hasLaterBatch = false
     /// Whether a whole 512-byte sector overlapping the first invalid record is still zero, as it was before the batch.
     var hasUnwrittenSector = false
-    /// The end mark of the first invalid record is missing, and nothing but zeros follows it.
+    /// The first invalid record lacks its final nonzero byte (`RecordHeader.endMark`), and only zeros follow.
     var isCutShort = false
 
     var hasOpenBatch: Bool { !openRecords.isEmpty }

@@ -37,7 +37,7 @@ final class SegmentStore: Sendable {
         isSpareName(name) || name == MetaFile.temporaryName
     }
 
-    /// Removes temporary files left by an interrupted run. Call it before anything else uses the directory.
+    /// Removes temporary files left by an earlier process. Call it before anything else uses the directory.
     static func removeTemporaryFiles(_ disk: any Disk) throws(LogError) {
         do throws(DiskError) {
             let names = try disk.list().filter(isTemporaryName)

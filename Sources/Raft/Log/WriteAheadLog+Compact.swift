@@ -3,7 +3,8 @@ import Failpoint
 /// Compaction: removes the prefix of the log that the state machine's checkpoint covers.
 ///
 /// A file is removed only after the record that makes it obsolete is durable. Files are removed oldest first, and each
-/// removal is durable before the next (catalogue bugs 60, 64).
+/// removal is durable before the next, so that a crash never leaves a gap in the log (bugs 60 and 64 in
+/// docs/internals/bug-catalogue.md).
 extension WriteAheadLog {
     /// Moves the base to `position` and removes the segments that have no later entries. It is idempotent.
     ///

@@ -1,7 +1,8 @@
 // A node's write-ahead log, stored in segment files with chained checksums. This file has its state and `open`.
 //
-// The log must stop after any failed write or sync, because the kernel may have dropped the pages (catalogue bug 68).
-// It never truncates damage that an interrupted write cannot explain, and must be used from a single queue.
+// The log must stop after any failed write or sync, because the kernel may have dropped the pages (bug 68 in
+// docs/internals/bug-catalogue.md). It never truncates damage that an interrupted write cannot explain, and must be
+// used from a single queue.
 
 /// The state of the log as found by `WriteAheadLog.open`.
 public struct LogRecovery: Hashable, Sendable {
@@ -39,7 +40,7 @@ public final class WriteAheadLog: @unchecked Sendable {
     var extents: LogExtents
     /// The offset of the next batch in the last segment.
     var writeOffset: UInt64
-    /// Chain value of the last durable record.
+    /// The checksum chain's value (`RecordHeader.chain`) at the last durable record.
     var chain: UInt32
     /// The first error. Once it is set, all operations are rejected.
     var stopReason: String?
@@ -87,7 +88,7 @@ public final class WriteAheadLog: @unchecked Sendable {
     public var base: LogPosition { state.base }
     public var hardState: HardState { state.hardState }
     public var termRuns: [TermRun] { state.termRuns }
-    /// Size of all segment files; the spare is not counted.
+    /// The size of all segment files, excluding preallocated ones that are not in use yet.
     public var bytesOnDisk: UInt64 { segments.reduce(0) { $0 + $1.header.segmentBytes } }
     public var segmentCount: Int { segments.count }
 

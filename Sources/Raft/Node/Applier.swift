@@ -2,13 +2,14 @@ import Failpoint
 
 /// Applies committed entries to the state machine in batches and completes their waiters.
 ///
-/// Entries and snapshot installations go through the same queue, which fixes their order (catalogue bug 56). An index
-/// is never applied twice or out of order, and nothing is applied after the state machine has failed.
+/// Entries and snapshot installations go through the same queue, so an old snapshot cannot overwrite newer state (bug
+/// 56 in docs/internals/bug-catalogue.md). An index is never applied twice or out of order, and nothing is applied
+/// after the state machine has failed.
 final class Applier: @unchecked Sendable {
     // Sendable: the variables are accessed only on `serialQueue`, and everything else is Sendable.
     enum Work: Sendable {
         case entries([Entry])
-        /// A read is waiting for the queued entries, so apply them without lingering.
+        /// A read is waiting for the queued entries, so apply them without waiting for a larger batch.
         case hurry
         /// The state machine's transaction has been open for long enough.
         case endTransaction
@@ -31,7 +32,7 @@ final class Applier: @unchecked Sendable {
     private let callbacks: Callbacks
     private var applied: LogPosition
     private var bytesSinceCheckpoint = 0
-    /// Entries held back to form a larger batch. The next property is the time at which the first arrived.
+    /// Entries held back to form a larger batch. The first of them arrived at `gatheredSinceNanoseconds`.
     private var gathered: [Entry] = []
     private var gatheredSinceNanoseconds: UInt64 = 0
     private var wakeScheduled = false
@@ -45,7 +46,7 @@ final class Applier: @unchecked Sendable {
     /// The maximum entries in the next transaction. After a disk-full error it restarts at one, because a single entry
     /// may still fit.
     private var batchCountMax: Int
-    /// Once set, nothing is ever applied, pinned or installed again.
+    /// Once set, no entry is applied and no snapshot is prepared or installed.
     private var failed = false
 
     /// Callbacks that report the applier's results.
@@ -221,8 +222,8 @@ final class Applier: @unchecked Sendable {
         callbacks.diskSpaceChanged()
     }
 
-    /// Pauses after a disk-full error, with exponential backoff. The first pause is short, because the log releases its
-    /// reserve immediately and another writer might take that space.
+    /// Pauses after a disk-full error, with exponential backoff. The first pause is short, because the log immediately
+    /// deletes its reserve of preallocated files and another writer might take that space.
     private func pauseForDiskSpace(_ error: StateMachineError) {
         gauges.problems.set(
             .apply, "entries after index \(applied.index.rawValue) are waiting for disk space: \(error)")
@@ -281,7 +282,7 @@ final class Applier: @unchecked Sendable {
         callbacks.checkpointed(durable)
     }
 
-    /// A snapshot that is not newer than the applied index is refused, never installed (catalogue bugs 55, 56).
+    /// A snapshot that is not newer than the applied index is refused, never installed (bugs 55, 56).
     private func install(
         identifier: UInt64, totalBytes: UInt64, digest: [UInt8], position: LogPosition
     ) throws(StateMachineError) {

@@ -35,7 +35,7 @@ public struct ForcedNewCluster {
     ///
     /// - Parameters:
     ///   - disk: the directory of the old log.
-    ///   - incarnation: the incarnation of the new directory.
+    ///   - incarnation: the random id of the new data directory.
     /// - Returns: the position after which the new log starts.
     public func applyOldLog(
         disk: any Disk, machine: any ReplicatedStateMachine, incarnation: UInt64
@@ -87,7 +87,7 @@ public struct ForcedNewCluster {
         let identity = LogIdentity(clusterID: clusterID, nodeID: member.id, incarnation: incarnation)
         let (log, _) = try WriteAheadLog.open(disk: disk, identity: identity, options: logOptions)
         defer { log.close() }
-        // As in any new directory, the run counter must exist before the first record is written.
+        // As in any new directory, the counter of process starts must exist before the first record is written.
         _ = try RunCounter.next(disk: disk, incarnation: incarnation)
         try log.append([
             PersistRequest(

@@ -26,8 +26,8 @@ final class LogWriter: @unchecked Sendable {
     private let fail: @Sendable (String) -> Void
     private let gauges: NodeGauges
     private let stateMachineSpace: @Sendable () -> StateMachineDiskSpace
-    /// Requests that are not yet written. They stay here between turns only while no segment can be allocated for them,
-    /// which looks like a slow disk to the core.
+    /// Requests that are not yet written. They stay here after `drain` returns only while no segment can be allocated
+    /// for them, which looks like a slow disk to the core.
     private var pending: [PersistRequest] = []
     private var isWaitingForDiskSpace = false
     private var spareUnderWay = false
@@ -174,7 +174,8 @@ final class LogWriter: @unchecked Sendable {
 
     private var sparesReady: Bool { !wal.needsSpare && !spareUnderWay }
 
-    /// Returns the free space, or nil if the query fails. An unknown value does not count as low or as sufficient.
+    /// Returns the free space, or nil if the query fails. In that case only the success of allocations shows whether
+    /// space is low.
     private func freeBytes() -> UInt64? {
         do throws(DiskError) { return try wal.freeBytes() } catch { return nil }
     }

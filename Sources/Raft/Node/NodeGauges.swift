@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Thread-safe counters for monitoring. The node never bases a decision on them.
+/// Thread-safe counters for monitoring. The node never bases a decision on the counters, only on `problems`.
 public final class NodeGauges: Sendable {
     /// The values of all counters at one point in time.
     public struct Values: Sendable, Equatable {

@@ -42,7 +42,7 @@ public struct PeerMarks: Hashable, Sendable {
 
     public init() {}
 
-    /// Reads the persisted marks, or returns an empty set if the file does not exist.
+    /// Reads the known runs from the `peer-marks` file, or returns an empty set if the file does not exist.
     public static func read(disk: any Disk) throws(DiskError) -> PeerMarks {
         var marks = PeerMarks()
         guard let words = try MarkFile.read(name, disk: disk) else { return marks }
@@ -70,7 +70,7 @@ public struct PeerMarks: Hashable, Sendable {
 
     /// Records a peer's current run after it has confirmed that its history contains `found`. A delayed report of an
     /// earlier run is ignored.
-    /// - Returns: whether the marks changed and must be persisted.
+    /// - Returns: whether the known runs changed and must be persisted.
     public mutating func recordRun(_ peer: KnownRun, finding found: [RunMark]) -> Bool {
         guard peer.run != .none else { return false }
         let open = items.filter { $0.isSameDirectory(as: peer) && $0.run != peer.run && !found.contains($0.run) }

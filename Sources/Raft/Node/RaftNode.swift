@@ -3,7 +3,7 @@ import Synchronization
 /// Drives a `RaftCore`: passes it inputs, executes its effects and completes client requests.
 ///
 /// It owns the core, log writer, applier and snapshot transfers. Only the core queue accesses the core, and it must not
-/// block on I/O. Each turn handles everything that has arrived and submits to each other queue at most once.
+/// block on I/O. A turn (one wakeup of that queue) handles everything that has arrived, as one batch.
 ///
 /// The path of a write, with the queue in brackets:
 /// 1. [caller] `propose` compresses the command, registers a waiter and puts the proposal in the mailbox.
@@ -103,7 +103,7 @@ public final class RaftNode: @unchecked Sendable {
     ///   - started: the result of `NodeRecovery.open`.
     ///   - configuration: the initial configuration, used if the disk has none. Pass `.none` for a joining node.
     ///   - coreOptions: its `incarnation` must be that of the log's identity.
-    ///   - run: the number of this run of the node, from `RunCounter`.
+    ///   - run: the number of this process start, from `RunCounter`.
     ///   - fail: called once, on any queue, when the node must stop, such as after a failed write or a corrupt entry.
     public init(
         started: RecoveredNode, nodeID: NodeID, configuration: Configuration, coreOptions: CoreOptions,

@@ -142,8 +142,8 @@ public struct StateMachineDiskSpace: Hashable, Sendable {
 
 /// A deterministic state machine that Raft replicates by applying commands and transferring snapshots.
 public protocol ReplicatedStateMachine: AnyObject, Sendable {
-    /// Returns the current applied position. At startup it must come from the database itself (catalogue bug 53).
-    /// Thread-safe.
+    /// Returns the current applied position. At startup it must come from the database itself, not from a file or
+    /// directory name (bug 53 in docs/internals/bug-catalogue.md). Thread-safe.
     func appliedPosition() -> AppliedPosition
     /// Returns the digest after the entry at `index`, or nil if it is not available. Thread-safe.
     func digest(at index: LogIndex) -> [UInt8]?
@@ -184,7 +184,7 @@ public protocol ReplicatedStateMachine: AnyObject, Sendable {
     // Called only on the background queue.
 
     /// Starts or resumes receiving a snapshot under `identifier`. Data already stored for the same content is kept,
-    /// even from an earlier run. All other incoming data is removed.
+    /// even from before a restart. All other incoming data is removed.
     /// - Returns: the number of bytes already stored durably, which is the offset of the next chunk.
     func beginIncoming(identifier: UInt64, content: IncomingSnapshot) throws(StateMachineError) -> UInt64
     func readSnapshot(_ file: SnapshotFile, atBytes offset: UInt64, count: Int) throws(StateMachineError) -> [UInt8]
@@ -192,7 +192,7 @@ public protocol ReplicatedStateMachine: AnyObject, Sendable {
     /// Stores a chunk of an incoming snapshot. Offset 0 restarts the file.
     func writeIncoming(identifier: UInt64, atBytes offset: UInt64, bytes: [UInt8]) throws(StateMachineError)
     func discardIncoming(identifier: UInt64)
-    /// Removes the files of all interrupted transfers, including those of earlier runs.
+    /// Removes the files of all interrupted transfers, including those from before a restart.
     func discardAllIncoming()
 }
 

@@ -1,4 +1,4 @@
-/// A durable counter of a node's process starts, stored in the file `runs`.
+/// A durable counter of a node's runs (process starts), stored in the file `runs`.
 ///
 /// Proposal ids include it, so that a log entry or delayed message from an earlier run is never mistaken for one from
 /// this run. A number is returned only after it is on disk.
@@ -6,16 +6,16 @@ public enum RunCounter {
     static let name = "runs"
     private static let temporaryName = "runs.new"
     private static let fileBytes = 8
-    /// A nonce has 24 bits for the run number, which allows a start every ten seconds for five years.
+    /// A proposal's nonce has 24 bits for the run number, which allows a start every ten seconds for five years.
     static let numberMax: UInt32 = 0xff_ffff
 
     /// The bound on a directory's first run number. Directories start at different numbers, so that a replacement with
-    /// the same node id does not repeat the old one's numbers. Its log may contain proposals from both.
+    /// the same node id does not repeat the old one's numbers. The replicated log may contain proposals from both.
     private static let firstMax: UInt64 = 1 << 22
 
     /// Durably increments and returns the run number. Throws if the file is damaged, or is missing although the log has
     /// been used, because a guess could repeat a number.
-    /// - Parameter incarnation: determines the directory's first number, which is 1 if `incarnation` is zero.
+    /// - Parameter incarnation: the directory's random id. It determines the first number. Zero gives 1.
     public static func next(disk: any Disk, incarnation: UInt64 = 0) throws(DiskError) -> UInt32 {
         let last = try last(disk: disk, incarnation: incarnation)
         if try disk.exists(temporaryName) { try disk.remove(temporaryName) }

@@ -1,7 +1,7 @@
 /// Snapshot progress reported to the core queue by the other queues.
 enum SnapshotEvent: Sendable {
     case tick(nowNanoseconds: UInt64)
-    /// The state is pinned, and `work` copies it on the background queue.
+    /// The state machine has pinned its current state for a snapshot, and `work` copies it on the background queue.
     case pinned(peer: NodeID, work: @Sendable () -> Result<SnapshotFile, StateMachineError>)
     /// The copy for `peer` is finished, or failed.
     case copied(peer: NodeID, result: Result<SnapshotFile, StateMachineError>)

@@ -83,7 +83,8 @@ struct SnapshotReceiver {
         // This node already has the data, and only its acknowledgement was lost. Report success: after a rejection, a
         // leader whose log starts after the snapshot would offer the same snapshot forever.
         if chunk.position.index <= applied { return [done(chunk.identifier, chunk.content.totalBytes, to: from)] }
-        // The snapshot is not needed any more (catalogue bug 55).
+        // This node has already committed these entries, so the snapshot could only move it backwards (bug 55 in
+        // docs/internals/bug-catalogue.md).
         guard chunk.position.index > commit else { return [refuse(chunk.identifier, to: from)] }
         guard hasDiskSpace else { return [diskFullProblem(chunk, from), refuse(chunk.identifier, to: from)] }
         guard formats.contains(chunk.format) else {

@@ -67,7 +67,8 @@ final class Waiters: Sendable {
     }
 
     private let node: NodeID
-    /// The upper bits of every nonce. They increase with each run, so an old entry never completes a new waiter.
+    /// The upper bits of every nonce. They increase with each run (process start), so an old entry never completes a
+    /// new waiter.
     private let run: UInt64
     /// The number of nonce bits below the run number, enough for 10,000 proposals a second for three years.
     private static let countBits: UInt64 = 40
@@ -167,8 +168,7 @@ final class Waiters: Sendable {
         for (waiter, result) in reads { waiter.complete(result) }
     }
 
-    /// Waiters are removed in the order of their nonces, so that a simulated run completes them in the same order every
-    /// time.
+    /// Removes waiters in the order of their nonces, so that a simulation completes them in the same order every time.
     private static func remove(_ state: inout State, submittedBefore term: Term) -> [ProposalWaiter] {
         let late = state.proposals.filter { $0.value.term.map { $0 < term } ?? false }
         return late.keys.sorted().compactMap { state.remove(nonce: $0) }
@@ -192,8 +192,8 @@ final class Waiters: Sendable {
         state.withLock { ($0.proposals.count, !$0.awaitingApply.isEmpty) }
     }
 
-    /// Releases `reads` once `index` is applied, now that leadership is confirmed (invariant 10). Returns whether they
-    /// have to wait for apply. Called on the core queue.
+    /// Releases `reads` once `index` is applied, now that a quorum has confirmed the leader. Returns whether they have
+    /// to wait for apply. Called on the core queue.
     func readReady(_ reads: [ReadID], index: LogIndex) -> Bool {
         let done = state.withLock { state -> [(ReadWaiter, ReadResult)]? in
             if index <= state.applied {
@@ -230,7 +230,7 @@ final class Waiters: Sendable {
             let lateReads = state.reads.filter { $0.value.deadlineNanoseconds <= now }
             for id in lateReads.keys { state.reads.removeValue(forKey: id) }
             if !lateReads.isEmpty { state.awaitingApply.removeAll { lateReads[$0.read.rawValue] != nil } }
-            // Ascending ids, so that a simulated run completes waiters in the same order every time.
+            // Ascending ids, so that a simulation completes waiters in the same order every time.
             return (
                 lateProposals.keys.sorted().compactMap { state.remove(nonce: $0) },
                 lateReads.sorted { $0.key < $1.key }.map(\.value)

@@ -24,7 +24,8 @@ final class InboundConnection: ChannelInboundHandler {
     private var batch: [Message] = []
     private var batchBytes = 0
     private var handshakeTimeout: Scheduled<Void>?
-    /// The peer's hello and the runs it was asked to verify. Cleared once the peer has confirmed them.
+    /// The peer's hello, and its earlier runs (process starts) that this node knows of. Cleared once the peer has
+    /// confirmed that they are in its history, which shows that it was not restored from an older copy.
     private var greeting: (hello: Hello, known: [RunMark])?
 
     init(core: TransportCore) { self.core = core }
@@ -80,7 +81,7 @@ final class InboundConnection: ChannelInboundHandler {
             try decoder.feed(bytes) { body throws(WireError) in
                 if body.first == ControlFrame.presentType {
                     guard case .present(let runs) = try ControlFrame.decode(body) else { throw .notAHandshake }
-                    // Only messages are counted.
+                    // The traffic statistics count only Raft messages, not control frames.
                     batchBytes -= Frame.headerBytes + body.count
                     confirmKnownRuns()
                     core.mergeKnownRuns(runs)

@@ -14,7 +14,7 @@ public struct PeerStatistics: Hashable, Sendable {
     public var dialProblem: String?
     /// The protocol version of the outbound connection, or nil before the first one.
     public var protocolVersion: UInt16?
-    /// The incarnation that the peer reported, or nil before the first connection.
+    /// The incarnation (data directory id) that the peer reported, or nil before the first connection.
     public var incarnation: UInt64?
     public var messagesSent: UInt64 = 0
     /// Bytes of sent messages with their frame headers.
@@ -52,7 +52,7 @@ public enum ConnectionEvent: Hashable, Sendable {
     case dismissed(HandshakeRefusal)
     /// This node rejected the peer on an inbound or outbound connection.
     case rejected(NodeID, HandshakeRefusal.Reason)
-    /// A peer knows a run of this node that is missing from its history. The transport no longer sends or delivers
-    /// messages.
+    /// A peer knows a run (process start) of this node that is missing from its history, so the data directory is an
+    /// older copy. The transport no longer sends or delivers messages.
     case outdated(OutdatedDirectory)
 }

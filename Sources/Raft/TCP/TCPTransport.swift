@@ -35,7 +35,7 @@ public final class TCPTransport: Transport {
     ///     means the listening port.
     ///   - committed: the newest committed configuration at startup, which determines the peers to reject.
     ///   - joinedIdentity: the cluster identity received when joining, or zero for an initial member.
-    ///   - runs: the run histories used to detect older copies of data directories, or nil to disable the check.
+    ///   - runs: the histories of process starts that detect older copies of data directories, or nil for no check.
     ///   - security: the TLS settings, or nil for plaintext.
     public init(
         nodeID: NodeID, clusterID: [UInt8], incarnation: UInt64 = 0, advertised: PeerAddress? = nil,

@@ -1,9 +1,10 @@
-// Checks run histories during the handshake, so that a node restored from an older copy cannot participate.
+// Checks the histories of runs (process starts) during the handshake, so that a node restored from an older copy cannot
+// participate.
 //
 // The accepting node lists the runs of the dialer that it knows. If one is missing from the dialer's history, the
 // dialer stops communicating permanently, because it has lost votes and acknowledgements that others rely on. A node
-// sends only on connections that it dialed, so no message precedes this check. The dialer's first frame lists the runs
-// it knows of other nodes, so a joining node learns as much as the leader that adds it.
+// sends only on connections that it dialed, so no message precedes this check. The dialer then lists the runs it knows
+// of other nodes, so a joining node learns as much as the leader that adds it.
 //
 // At startup, a node waits for this check with all reachable peers before it exchanges any messages.
 
@@ -71,7 +72,7 @@ extension TransportCore {
         self.runs = runs
         runs.persist(runs.peerMarks)
         // Connected peers have not been checked against the new runs, so disconnect them to force a new handshake. A
-        // peer's own current run needs no check, because no copy can have its mark.
+        // peer's current run needs no check, because each run has a random mark that no copy can reproduce.
         for news in news {
             guard let peer = inbound[news.node], peer.incarnation == news.incarnation, peer.run != news.run else {
                 continue

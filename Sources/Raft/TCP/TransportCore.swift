@@ -51,7 +51,7 @@ final class TransportCore {
     /// Links with unwritten messages.
     private var unflushed: [PeerLink] = []
     private var lastWarning: NIODeadline?
-    /// nil disables the detection of older copies.
+    /// The histories of process starts that detect older copies of data directories, or nil to disable that check.
     var runs: PeerRuns?
     var participation: Participation
 

@@ -5,7 +5,7 @@
 public struct ClusterClaim: Hashable, Sendable {
     /// The committed identity of the sender's cluster, or zero if it is not known yet.
     public var identity: UInt64
-    /// The incarnation that the sender's cluster has recorded for the receiver's id, or zero.
+    /// The incarnation (data directory id) that the sender's cluster has recorded for the receiver's id, or zero.
     public var knownIncarnation: UInt64
 
     public static let none = ClusterClaim(identity: 0, knownIncarnation: 0)

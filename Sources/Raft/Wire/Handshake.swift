@@ -19,7 +19,7 @@ public struct Hello: Hashable, Sendable {
     public static let protocolVersions: ClosedRange<UInt16> = protocolVersionMin...protocolVersion
     /// The first version in which the hello fields after the version have their current layout.
     static let layoutVersion: UInt16 = 2
-    /// The first version that exchanges run histories.
+    /// The first version that exchanges runs (process starts), to detect a node restored from an older copy.
     public static let runsVersion: UInt16 = 4
     /// The first version that distinguishes clusters with the same name.
     public static let claimsVersion: UInt16 = 5
@@ -104,7 +104,8 @@ public struct HandshakeRefusal: Hashable, Sendable, CustomStringConvertible {
         case unknownNode = 4
         /// The dialer has the same id as the node it dialed.
         case ownID = 5
-        /// The id belongs to a member that is recorded with a different data directory (catalogue bug 9).
+        /// The id belongs to a member that is recorded with a different data directory, so the dialer may have lost its
+        /// votes (bug 9 in docs/internals/bug-catalogue.md).
         case otherDirectory = 6
         /// The id was removed from the cluster.
         case removed = 7
@@ -173,7 +174,7 @@ extension ControlFrame {
     /// Type, magic, versions, cluster id, from, to, incarnation, address length.
     private static let helloFixedBytes = 1 + Hello.magic.count + 4 + Hello.clusterIDBytes + 24 + 2
     private static let welcomeFixedBytes = 19
-    /// Number and mark.
+    /// The size of a `RunMark`: its number and random mark.
     private static let runBytes = 16
     /// Node, incarnation and run.
     private static let knownRunBytes = 32

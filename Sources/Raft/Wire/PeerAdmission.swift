@@ -1,8 +1,8 @@
 /// Decides whether to accept a peer during the handshake. It does no I/O.
 ///
 /// The cluster name proves nothing, because many clusters use the default. A peer proves membership with the cluster's
-/// identity. If one side does not know the identity yet, it is enough that either side has recorded the other's
-/// incarnation.
+/// identity, a random number. If one side does not know the identity yet, it is enough that either side has recorded
+/// the other's incarnation (random data directory id).
 ///
 /// A permanent refusal must be based on a committed configuration. An uncommitted one may be truncated, and a node that
 /// is told it was removed stops for good.
@@ -89,13 +89,15 @@ public struct PeerAdmission: Hashable, Sendable {
         case .proven: return byMembership
         case .unproven: break
         }
-        // A cluster with an identity has no members on older builds. Such a build trusts any permanent refusal, so it
-        // gets `otherVersion` instead.
+        // A peer on an older protocol sends no claim, and cannot be a member of a cluster that has an identity. It
+        // would stop on any permanent refusal without checking the proof, so it gets `otherVersion` instead.
         guard version >= Hello.claimsVersion else { return identity == 0 ? byMembership : .otherVersion }
-        // A cluster with an identity has recorded the directories of all its voters.
+        // A cluster with an identity has recorded the directories of all its voters. The peer's cluster has not
+        // recorded this voter's, so it is a different cluster.
         if claim.identity != 0, configuration.isVoter(nodeID) { return .otherCluster }
         if let byMembership { return byMembership }
-        // A leader that joined while this node was disconnected would have this node's incarnation in its log.
+        // Refuse an unknown node. If it were a leader that joined while this node was disconnected, it would have this
+        // node's incarnation in its log and would have proven its membership above.
         return belongsToCluster && !configuration.isMember(peer) && !newest.isMember(peer) ? .unknownNode : nil
     }
 

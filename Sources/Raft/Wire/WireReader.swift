@@ -2,7 +2,6 @@
 ///
 /// Every read is bounds-checked before anything is allocated, so no input can cause a crash. The reader must not
 /// outlive the buffer.
-/// trust a length, keep the pointer beyond the call it was made for, or crash whatever the bytes are.
 public struct WireReader {
     private let bytes: UnsafeRawBufferPointer
     private var offset = 0
