@@ -5,7 +5,7 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
-/// Standards, policies, agents, pending actions (http-api §9 to §11; semantics §4.4, §5).
+/// Standards, policies, agents, pending actions.
 @Suite struct GovernanceRouteTests {
     private static func setPolicy(
         _ fixture: APIFixture, _ policy: String, namespace: String = "prod"

@@ -5,7 +5,7 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
-/// Links, the knowledge graph, entities, contradictions (http-api §6.3, §7; semantics §2.7, §6).
+/// Links, the knowledge graph, entities, contradictions.
 @Suite struct GraphRouteTests {
     private static func chain(_ fixture: APIFixture, _ titles: [String]) async throws -> [String: String] {
         var ids: [String: String] = [:]

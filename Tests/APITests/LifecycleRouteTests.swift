@@ -6,7 +6,7 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
-/// Promote, forget, consolidate, gc, archive and restore (http-api §5.6, §8; semantics §2.4, §2.5, §2.9, §2.10).
+/// Promote, forget, consolidate, gc, archive and restore.
 @Suite struct LifecycleRouteTests {
     private static func memory(_ fixture: APIFixture, _ id: String) async -> JSONValue? {
         await fixture.send("GET", "/api/v1/memories/\(id)").json["memory"]

@@ -4,7 +4,7 @@ import Testing
 
 @testable import TestSupport
 
-/// Notify, inbox, sessions, subscriptions, export, import, and v0.6.3 SDK formats (http-api §8, §15, §16, §20).
+/// Notify, inbox, sessions, subscriptions, export, import, and v0.6.3 SDK formats.
 @Suite struct MessageRouteTests {
     @Test("a message in either request format reaches the inbox with its sender, and listing leaves it unread")
     func messages() async throws {

@@ -6,7 +6,7 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
-/// `POST /sync/push` and `GET /sync/since` as v0.6.3 nodes use them (federation §1; http-api §14).
+/// `POST /sync/push` and `GET /sync/since` as v0.6.3 nodes use them.
 @Suite struct SyncRouteTests {
     private static func memory(
         _ id: String, title: String? = nil, at: String = "2026-01-01T10:00:00.250+00:00", extra: String = ""

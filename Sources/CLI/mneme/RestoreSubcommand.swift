@@ -132,7 +132,7 @@ struct RestoreSubcommand: ParsableCommand {
         if outcome.expired > 0 {
             print(
                 """
-                expired already, so that no list or recall shows them: \(outcome.expired) of \(outcome.memories) \
+                already expired, and hidden from list and recall: \(outcome.expired) of \(outcome.memories) \
                 memories
                 """
             )

@@ -35,8 +35,10 @@ public final class TCPTransport: Transport {
     ///     means the listening port.
     ///   - committed: the newest committed configuration at startup, which determines the peers to reject.
     ///   - joinedIdentity: the cluster identity received when joining, or zero for an initial member.
+    ///   - peers: the addresses of the other nodes. An entry for this node is ignored.
     ///   - runs: the histories of process starts that detect older copies of data directories, or nil for no check.
     ///   - security: the TLS settings, or nil for plaintext.
+    ///   - eventLoop: the event loop of the Raft core. All channels use it, and messages are delivered on it.
     public init(
         nodeID: NodeID, clusterID: [UInt8], incarnation: UInt64 = 0, advertised: PeerAddress? = nil,
         committed: Configuration = .none, joinedIdentity: UInt64 = 0, peers: [NodeID: PeerAddress],

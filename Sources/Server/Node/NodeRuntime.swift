@@ -77,8 +77,8 @@ struct NodeRuntime {
                 do throws(DiskError) { try marks.write(disk: disk) } catch {
                     logger.warning(
                         """
-                        cannot save the peers' run history, so after a restart this node may not detect a peer that \
-                        was rolled back: \(error)
+                        cannot save the peers' restart history, so after a restart this node may not detect a peer \
+                        that was rolled back: \(error)
                         """
                     )
                 }
@@ -282,7 +282,7 @@ struct NodeRuntime {
 /// The serial queues of a real node. The Raft core runs on an event loop, and every other queue has its own thread.
 private struct Threads {
     let queues: RaftNode.Queues
-    /// Writes the peers' run history and the clock probation to disk.
+    /// Writes the record of the peers' restarts and the clock probation to disk.
     let marks: ThreadQueue
     private let threads: [ThreadQueue]
 

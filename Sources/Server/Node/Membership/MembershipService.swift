@@ -210,7 +210,7 @@ struct MembershipService: ClusterService {
                 """
             )
         case .changeUnderWay:
-            .conflict("another membership change is in progress; wait until the member list shows no joint change")
+            .conflict("another membership change is in progress; wait until the member list shows it as done")
         case .notCaughtUp:
             .conflict("the learner has not caught up with the leader yet; promote it when its lag is small")
         case .invalidChange:

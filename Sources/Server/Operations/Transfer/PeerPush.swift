@@ -47,6 +47,7 @@ extension PeerPush {
     /// pending actions go into the last command.
     /// - Parameters:
     ///   - receiver: The name under which the sender's sync clock (the latest `updated_at` received from it) is stored.
+    ///   - freshID: Generates the id for a memory that an approved action creates.
     func commands(receiver: String, at: String, freshID: () -> String) -> (commands: [PushCommand], skipped: Int) {
         var skipped = 0
         func valid<Item>(_ items: [Item], _ reason: (Item) -> String?) -> [Item] {

@@ -62,7 +62,7 @@ public enum WebhookURL {
         if let address = IPAddress.v4(host) { return kind(ofIPv4: address) }
         // Reject other numeric forms (octal, hexadecimal, a single integer), which could disguise a private address.
         if let last = host.split(separator: ".").last, last.allSatisfy(\.isNumber) || last.hasPrefix("0x") {
-            return .refused("numeric, non-dotted")
+            return .refused("non-standard numeric")
         }
         return .external
     }
