@@ -13,7 +13,8 @@ enum LegacyDispatch {
         Program.handles(words, isCalledAsAIMemory: Mneme.isCalledAsAIMemory) { Mneme.subcommandNames }
     }
 
-    /// - Returns: nil when the command has run, or the words with which ArgumentParser prints the requested help.
+    /// - Returns: nil if the command ran. If the user asked for help instead, the arguments that make ArgumentParser
+    ///   print it.
     static func run(_ words: [String]) async throws -> [String]? {
         let host = HostContext(
             isCalledAsAIMemory: Mneme.isCalledAsAIMemory, personal: PersonalCommand.node,

@@ -23,7 +23,7 @@ extension WriteAheadLog {
                 reason:
                     """
                     the log holds \(state.base.index.rawValue)…\(state.lastIndex.rawValue) and cannot be compacted \
-                    through \(position)
+                    through \(position): it has no entry with that index and term
                     """
             )
         }

@@ -119,7 +119,11 @@ struct PeerPageReader {
             limit = limitMax
             return
         } else {
-            warning = "has \(limit) or more rows with the same timestamp; those beyond one page cannot be pulled"
+            warning =
+                """
+                has \(limit) or more rows with the same timestamp; those beyond one page cannot be pulled and are \
+                skipped
+                """
             since = last
         }
         limit = defaultLimit

@@ -25,6 +25,7 @@ enum OutcomeText {
         ("by somebody else, would become", "written by another agent, would become"),
         ("the new key is the old one", "the new key is the same as the old key"),
         ("is the last that can make others", "is the last admin key"),
+        // Stands between the signer's name and the caller's.
         (" is no key of ", " is not a signing key of "),
         ("it does not fit the key and the texts", "it does not match the signing key and the text"),
         ("the key has no right to them", "the API key lacks permission for them"),

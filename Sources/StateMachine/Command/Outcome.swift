@@ -79,7 +79,8 @@ public struct PushReport: Hashable, Sendable {
     public var decisions = 0
     public var standards = 0
     public var clears = 0
-    /// Items that had no target to apply to.
+    /// Items that were ignored without an error, because the memory or action that they refer to does not exist here,
+    /// or because a local deletion, archiving or restore overrides them.
     public var noop = 0
     /// Items that could not be applied.
     public var skipped = 0

@@ -26,7 +26,10 @@ extension RecallView {
         guard let packed = directory.packed(row) else { return "missing" }
         let namespace = directory.namespaces[Int(packed.namespace) - 1].name
         let vector = vectors?.passages(row) ?? []
-        return "\(namespace) \(packed.tier) \(packed.scope) \(packed.created) \(packed.expires) \(packed.tagBits) "
-            + "\(packed.version) \(packed.previous) \(packed.next) \(packed.scoreBound) vector \(vector)"
+        return """
+            [namespace=\(namespace) tier=\(packed.tier) scope=\(packed.scope) created=\(packed.created) \
+            expires=\(packed.expires) tags=\(packed.tagBits) version=\(packed.version) previous=\(packed.previous) \
+            next=\(packed.next) scoreBound=\(packed.scoreBound) vector=\(vector)]
+            """
     }
 }

@@ -29,7 +29,8 @@ extension StoreReader {
 
     func compatHits(_ query: RecallQuery, _ view: RecallView, now: String) throws(StoreError) -> [RecallHit] {
         let found = try verified(compatCandidates(query, view, now: now), query, now: now)
-        // The vector search fetches several times the limit, so a few rows rejected by SQL do not displace any results.
+        // The in-memory filter is approximate, so `verified` may drop candidates. The search fetches spare ones, and is
+        // repeated with the slow, exact filter only if many were dropped and too few hits remain.
         guard found.hits.count < query.limit, found.refused > query.limit else { return found.hits }
         let exact = try exactView(view, for: query, now: now)
         return try verified(compatCandidates(query, exact, now: now), query, now: now).hits
