@@ -162,7 +162,7 @@ import Testing
             try await Task.sleep(for: .seconds(1))
             let done = try await RestoreFixture.mneme(
                 ["restore", "--from", run.data, "--data-dir", target] + RestoreFixture.segmentArguments)
-            #expect(done.exit == .code(0) && done.text.contains("shows them: 1 of 4 memories"), "\(done.text)")
+            #expect(done.exit == .code(0) && done.text.contains("and recall: 1 of 4 memories"), "\(done.text)")
         }
     }
 }
