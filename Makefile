@@ -15,6 +15,7 @@ PACKED_MODEL ?= .build/packed
 
 BUILD_PACKAGES := libsqlite3-dev liblz4-dev libssl-dev pkg-config
 TEST_PACKAGES := openssl curl python3 jq sqlite3 gcc
+LINT_PACKAGES := python3 flake8 mypy shellcheck cppcheck
 BENCH_PACKAGES := etcd-server etcd-client golang-go golang-etcd-server-dev
 # For network partitions in the kernel, which only root can create.
 NAMESPACE_PACKAGES := iproute2 nftables
@@ -22,6 +23,11 @@ NAMESPACE_PACKAGES := iproute2 nftables
 PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev
 # For clean systems and for containers without an engine. Debian 12 has neither Helm nor Docker Compose 2.
 TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-base iproute2 python3-yaml
+
+# The non-Swift files that `make lint` checks. Add every new one; those of version 0.1.0 are exempt.
+CHECKED_PYTHON := scripts/cli-reference
+CHECKED_SHELL := Tests/Integration/CommandLine/mneme.sh
+CHECKED_C := Sources/StateMachine/CPageChecksums/frame_sums.c
 
 DEBUG := .build/debug/mneme
 RELEASE := .build/release/mneme
@@ -87,13 +93,17 @@ clean: ## remove all build products
 
 ##@ Test
 
-lint: ## check formatting, import rules, mutant patches and the bug catalogue
+lint: ## run the linters, and check import rules, mutant patches and the bug catalogue
 	swift format lint --strict --recursive --configuration .swift-format Sources Tests jepsen-like bench Package.swift
 	@scripts/tidy --self-test
 	@scripts/tidy
 	@scripts/mutants check
-	@command -v python3 > /dev/null || scripts/packages debian python3
+	@scripts/packages debian $(LINT_PACKAGES)
 	@scripts/catalogue
+	flake8 --max-line-length 120 $(CHECKED_PYTHON)
+	mypy --strict --cache-dir .build/mypy $(CHECKED_PYTHON)
+	shellcheck --shell bash $(CHECKED_SHELL)
+	cppcheck --quiet --error-exitcode=1 --enable=warning,portability $(CHECKED_C)
 
 test-models: debug ## download the three models (315 MB) that the model parity tests of `make test` need
 	@XDG_CACHE_HOME="$(CURDIR)/.build/test-models" $(DEBUG) model fetch $(TEST_MODELS)

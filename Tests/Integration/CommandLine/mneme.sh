@@ -1,7 +1,8 @@
 # The command line under the name mneme: help, completion, suggestions, unquoted text and short ids.
+# shellcheck disable=SC2154  # `run` sources this file, and sets here, root and url.
 
 test_mneme_help() {
-    is $'MEMORY SUBCOMMANDS:\nDEVELOPER SUBCOMMANDS:' sed -n '1p;$p' <(mneme --help | grep 'SUBCOMMANDS:$')
+    is $'MEMORY SUBCOMMANDS:\nDEVELOPER SUBCOMMANDS:' sed -n "1p;\$p" <(mneme --help | grep 'SUBCOMMANDS:$')
     is '' grep_or_nothing '^ {20}' <(mneme --help)
     has '^  -T, --title <title> +New title' mneme update --help
     has '^  --older-than-days ' mneme help archive purge
@@ -45,7 +46,7 @@ test_mneme_unquoted_text() {
     mneme store 'We deploy on Tuesdays'
     ends 2 'put a text of several words in quotes' mneme store run head -n 5 file
     holds '[.memories[] | [.title, .content]] == [["We deploy on Tuesdays", "We deploy on Tuesdays"]]' list
-    has '^1 memory\(ies\) recalled' mneme recall when do we deploy
+    has '^1 memory\(ies\) recalled' mneme recall when 'do' we deploy
     has '^1 result' mneme search deploy --limit 5 tuesdays
     ends 0 '^no results for: deploy fridays$' mneme search deploy fridays
 
