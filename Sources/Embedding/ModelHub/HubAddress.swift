@@ -20,7 +20,7 @@ public struct HubError: Error, Hashable, Sendable, CustomStringConvertible {
 struct HubAddress: Hashable, Sendable {
     let url: URL
     let endpoint: Endpoint
-    /// The value of the `Host` header. It omits the default port, which would invalidate a signed URL.
+    /// The value of the `Host` header. It omits the default port, because including it would invalidate a signed URL.
     let host: String
     /// The path and query for the request line.
     let target: String

@@ -155,7 +155,8 @@ package struct OwnStatus: Hashable, Sendable {
     package var wasNotifiedOfRemoval = false
     /// Whether another voter has a higher leadership priority.
     var hasLowerPriority = false
-    /// Whether the configuration records a different data directory for its id.
+    /// Whether the configuration binds this node's id to another incarnation (another data directory), for example
+    /// after its disk was replaced. Such a node may not lead.
     var isDisplaced = false
 
     var isEligible: Bool { mayLead && !isRemoved && !isDisplaced }

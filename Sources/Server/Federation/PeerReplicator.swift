@@ -295,7 +295,8 @@ struct PeerReplicator: Sendable {
         if health.failed(address, reason: failure.description) {
             logger.notice("cannot push to peer \(address): \(failure)")
         }
-        // As in v0.6.3, the peer counts as failed for a waiting write only after the second attempt.
+        // A write that waits for a quorum of peers gives up on this peer only if a push fails and a retry soon
+        // afterwards fails too, as in ai-memory v0.6.3.
         let isRetry = progress.failures > 0 && start < progress.lastFailure + Self.retryWindowNanoseconds
         progress.failures += 1
         progress.lastFailure = clock.monotonicNanoseconds()

@@ -37,7 +37,7 @@ struct GraphCheck {
         for slot in 0..<header.count {
             let level = SlotStorage.level(key: storage.keys[slot], links: header.parameters.links)
             guard Int(storage.levels[slot]) == level, storage.tombstones[slot] <= 1 else {
-                throw .damaged("slot \(slot) has an invalid level or tombstone")
+                throw .damaged("slot \(slot) is in the wrong graph layer, or has an invalid deletion flag")
             }
             guard level > 0, slot < header.linked else { continue }
             guard Int(storage.upperStarts[slot]) == lists else {

@@ -27,7 +27,7 @@ enum NamespaceTools {
 
     static let setStandard = Tool(
         "namespace_set_standard", .replaces,
-        "Set a memory as the rules of a namespace, or of all (*). Every recall there shows it.",
+        "Make a memory the standard (rules) of a namespace; * means all. Recalls in that namespace include it.",
         [.namespace.required, .id, .text("parent", "A namespace whose rules are inherited."), policy]
     ) { call in
         let (namespace, parent) = (try call.requiredName("namespace"), call.name("parent"))
