@@ -1,3 +1,4 @@
+import Client
 import ClusterTools
 import Foundation
 import Posix
@@ -22,7 +23,7 @@ import Testing
         return ProcessResult(exit: exit, text: try String(contentsOfFile: output, encoding: .utf8))
     }
 
-    /// Starts and stops a real node, and returns its data directory.
+    /// Starts a real node, writes a memory, stops the node, and returns its data directory.
     private func usedDirectory(_ root: String) async throws -> String {
         let data = root + "/data"
         let output = root + "/first.log"
@@ -33,14 +34,16 @@ import Testing
             ],
             outputPath: output)
         let deadline = ContinuousClock.now + .seconds(30)
-        var ready = false
-        while !ready, ContinuousClock.now < deadline {
-            ready =
-                try FileManager.default.fileExists(atPath: output)
-                && String(contentsOfFile: output, encoding: .utf8).contains("ready")
-            if !ready { try await Task.sleep(for: .milliseconds(50)) }
+        var port: Int?
+        while port == nil, ContinuousClock.now < deadline {
+            try await Task.sleep(for: .milliseconds(50))
+            guard FileManager.default.fileExists(atPath: output) else { continue }
+            let text = try String(contentsOfFile: output, encoding: .utf8)
+            port = text.firstMatch(of: #/ready: http://127\.0\.0\.1:(\d+) /#).flatMap { Int($0.1) }
         }
-        #expect(ready)
+        // A node is ready before its first log record is written, so only a write shows that the log has one.
+        let client = MemoryClient(endpoints: [Endpoint(host: "127.0.0.1", port: try #require(port))])
+        _ = try await client.store(StoreRequest(title: "first", content: "written before the node stops"))
         child.send(SIGTERM)
         #expect(await child.exited(within: .seconds(20)) != nil, "a node stops within 20 s of SIGTERM")
         return data
