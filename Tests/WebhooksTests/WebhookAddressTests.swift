@@ -36,7 +36,7 @@ import Testing
         ])
     func insideIPv6(_ host: String, _ kind: String) throws {
         #expect(
-            WebhookURL.problem("https://\(host)/") == "url points to a \(kind) address, which is refused as private")
+            WebhookURL.problem("https://\(host)/") == "url points to a \(kind) address, which webhooks may not use")
         let bytes = try #require(IPAddress.v6(String(host.dropFirst().dropLast())))
         #expect(WebhookURL.refusal(of: bytes, allowsLoopback: true) == kind)
     }
@@ -53,7 +53,7 @@ import Testing
         ])
     func reservedAddresses(_ host: String, _ kind: String) throws {
         #expect(
-            WebhookURL.problem("https://\(host)/") == "url points to a \(kind) address, which is refused as private")
+            WebhookURL.problem("https://\(host)/") == "url points to a \(kind) address, which webhooks may not use")
         let bytes = try #require(IPAddress.v4(host) ?? IPAddress.v6(String(host.dropFirst().dropLast())))
         #expect(WebhookURL.refusal(of: bytes, allowsLoopback: true) == kind)
     }

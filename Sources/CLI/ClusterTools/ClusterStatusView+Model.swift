@@ -12,7 +12,7 @@ extension ClusterStatusView {
         let current = model?["current"]?.stringValue
         if let next = model?["next"]?.stringValue {
             let counts = newest.nextVectors.map { " (\($0.count) of \($0.memories) memories)" } ?? ""
-            lines.insert("model: \(current ?? "each node's own"), changing to \(next)\(counts)", at: 0)
+            lines.insert("model: \(current ?? "chosen by each node"), changing to \(next)\(counts)", at: 0)
         } else if let current {
             lines.insert("model: \(current)", at: 0)
         }

@@ -11,7 +11,13 @@ struct AuditCommand: AsyncParsableCommand {
 
     @Option(help: "Only changes by this agent.")
     var agent: String?
-    @Option(help: "Only changes made with this key id, or with none, shared or peer.")
+    @Option(
+        help:
+            """
+            Only changes made with this key id. Also accepts 'none' (no key), 'shared' (the shared API key) and 'peer' \
+            (a federation peer).
+            """
+    )
     var key: String?
     @Option(help: "Only changes to the memory, pending action, key or signer with this id or unique prefix.")
     var id: String?
@@ -40,9 +46,9 @@ struct AuditCommand: AsyncParsableCommand {
         for change in page["changes"]?.arrayValue ?? [] { table.add(columns.map(change.cell)) }
         print(block: table.text)
         if let next = page["next"]?.stringValue {
-            Console.error("there is more: --before \(next)")
+            Console.error("more changes exist; to see them, repeat the command with --before \(next)")
         } else if let index = page["forgotten_through_index"]?.integerValue, index > 0 {
-            Console.error("changes up to index \(index) are no longer kept")
+            Console.error("the audit log no longer keeps changes up to log index \(index)")
         }
     }
 

@@ -28,13 +28,19 @@ struct AuthFlags: ParsableArguments {
         let legacy = LegacySettings(
             ProcessInfo.processInfo.environment, isCalledByLegacyName: Mneme.isCalledAsAIMemory)
         if let path = legacy.unreadablePath {
-            throw ToolError("cannot read \(path), which may hold an api_key; AI_MEMORY_NO_CONFIG=1 starts without it")
+            throw ToolError(
+                "cannot read \(path), which may hold an api_key; set AI_MEMORY_NO_CONFIG=1 to start without that file")
         }
         guard let key = legacy.apiKey else { return nil }
         guard !key.contains("\\") else {
-            throw ToolError("api_key of config.toml has a backslash: put the key into a file for --api-key-file")
+            throw ToolError(
+                """
+                the api_key in config.toml contains a backslash, which is not supported there; put the key in a file \
+                and pass --api-key-file
+                """
+            )
         }
-        return try Self.checked(WrittenText.trimmed(key), in: "api_key of config.toml")
+        return try Self.checked(WrittenText.trimmed(key), in: "the api_key in config.toml")
     }
 
     private static func checked(_ key: String, in origin: String) throws -> String {

@@ -25,9 +25,9 @@ struct BackupCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Back up all acknowledged writes without pausing the cluster.",
             discussion: """
-                If the cluster has keys, this needs one with admin in **. The file appears only when it is complete. \
-                Without endpoints, it backs up the server on this machine, or else your personal node. --timeout \
-                limits how long a node may be silent, not the whole backup.
+                If the cluster has keys, this needs one with the admin role for all namespaces. The file appears only \
+                when it is complete. Without endpoints, it backs up the server on this machine, or else your personal \
+                node. --timeout limits how long a node may be silent, not the whole backup.
                 """)
 
         @Argument(
@@ -111,7 +111,7 @@ struct BackupCommand: ParsableCommand {
                 return print(document.text)
             }
             print("\(path == BackupRestore.standardInput ? "the backup" : path) is valid: \(manifest.summary)")
-            print("its checksums, the digest of its state and those of \(manifest.tables.count) tables agree")
+            print("its checksums, its state digest and the digests of \(manifest.tables.count) tables are all correct")
         }
 
         private static func restore(

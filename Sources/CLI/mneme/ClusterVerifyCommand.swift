@@ -45,8 +45,8 @@ struct ClusterVerifyCommand: AsyncParsableCommand {
                 print("\(node.endpoint)  index \(report.index ?? 0)  \(node.digest)")
             }
             for difference in report.differences { print(difference) }
-            let tables = report.tablesCompared > 0 ? ", \(report.tablesCompared) tables row by row" : ""
-            Console.write(report.isEqual ? "all nodes hold the same\(tables)\n" : "DIFFERENT\n")
+            let tables = report.tablesCompared > 0 ? "; \(report.tablesCompared) tables were compared row by row" : ""
+            Console.write(report.isEqual ? "all nodes hold the same data\(tables)\n" : "DIFFERENT\n")
         }
         if !report.isEqual { throw ExitCode(ExitStatus.failure) }
     }

@@ -30,7 +30,12 @@ enum FirstAdministrator {
         }
         setenv(ClientOptions.keyVariable, secret, 1)
         let quoted = path.replacing("'", with: #"'\''"#)
-        Console.error("this is the first key, so an administrator's key was made too. To use that one:")
+        Console.error(
+            """
+            this is the cluster's first key, so an admin key was also created to manage the cluster. To use the admin \
+            key:
+            """
+        )
         Console.error("  export \(ClientOptions.keyVariable)=$(cat '\(quoted)')")
     }
 

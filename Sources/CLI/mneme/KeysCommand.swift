@@ -13,8 +13,9 @@ struct KeysCommand: AsyncParsableCommand {
             export MNEME_API_KEY=$(mneme keys create --agent ada --may admin)
             mneme keys create --agent ai:planner --may write --in 'ops/**' --also 'read:shared/**'
 
-            The first key must be created on a node's machine, and turns on authentication. Unless it is an \
-            administrator's secret, an administrator's key is created too and saved in ~/.config/mneme.
+            The first key must be created on a node's machine, and turns on authentication. Unless it is a secret (not \
+            a certificate) with the admin role for all namespaces, such an admin key is created too and saved in \
+            ~/.config/mneme.
             """,
         subcommands: [Create.self, List.self, Rotate.self, Revoke.self, Require.self, WhoAmI.self])
 
@@ -150,7 +151,7 @@ struct KeysCommand: AsyncParsableCommand {
                 block: client.json
                     ? response.text
                     : response["id"]?.stringValue == nil
-                        ? "you are served without a key of your own" : KeysCommand.table([response]))
+                        ? "you are not using a personal API key" : KeysCommand.table([response]))
         }
     }
 
@@ -211,7 +212,9 @@ struct CredentialArguments: ParsableArguments {
         }
         // The key is already valid, and may be the only one that can create others, so its secret must not be lost.
         defer {
-            if let secret, Console.outputFailure != nil { Console.error("the key was made; its secret is \(secret)") }
+            if let secret, Console.outputFailure != nil {
+                Console.error("the key was created; its secret is \(secret)")
+            }
         }
         if client.json {
             var object = key.objectValue ?? JSONObject()
@@ -219,7 +222,9 @@ struct CredentialArguments: ParsableArguments {
             return print(object.text)
         }
         Console.error("key \(key.cell("id")) of \(key.cell("agent_id")) may \(KeysCommand.permissionsText(key))")
-        if key["mode"] == "optional" { Console.error("callers without a key are served until 'mneme keys require'") }
+        if key["mode"] == "optional" {
+            Console.error("callers without a key are still accepted until you run 'mneme keys require'")
+        }
         guard let secret else { return }
         Console.error("its secret is shown only now; clients read it from MNEME_API_KEY")
         print(secret)

@@ -75,7 +75,8 @@ struct MCPCommand: ParsableCommand {
                 }
             }
             try file.write(setting: entry)
-            Console.write(entry == nil ? "Removed. Your memories stay.\n" : "Written. Restart \(client) to use it.\n")
+            Console.write(
+                entry == nil ? "Removed. Your memories were not deleted.\n" : "Written. Restart \(client) to use it.\n")
         }
     }
 

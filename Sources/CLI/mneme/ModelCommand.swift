@@ -66,7 +66,7 @@ struct ModelCommand: AsyncParsableCommand {
                     }
                 }
                 line.finish()
-                print("\(model.name): \(isNew ? "fetched into" : "complete already in") \(folder)")
+                print("\(model.name): \(isNew ? "downloaded to" : "already downloaded to") \(folder)")
                 if isNew { print("  " + advice(model, folder)) }
             }
         }

@@ -78,7 +78,14 @@ struct PersonalCommand: ParsableCommand {
             var lock = stat()
             guard chdir(directory) == 0, fstat(0, &input) == 0, stat("node.lock", &lock) == 0,
                 (input.st_dev, input.st_ino) == (lock.st_dev, lock.st_ino), flock(0, LOCK_EX | LOCK_NB) == 0
-            else { throw ToolError("this node is started by `mneme mcp`; use `mneme serve` for a server") }
+            else {
+                throw ToolError(
+                    """
+                    this command is internal: `mneme mcp` runs it to start your personal node. To run a server, use \
+                    `mneme serve`
+                    """
+                )
+            }
             umask(0o077)
         }
 

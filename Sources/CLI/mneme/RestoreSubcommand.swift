@@ -74,8 +74,8 @@ struct RestoreSubcommand: ParsableCommand {
         guard !exists || (peers.isEmpty && nodeID == nil) else {
             throw ValidationError(
                 """
-                --peer and --node-id require a file of mneme backup. A directory restores one node, which others then \
-                join
+                --peer and --node-id work only with a backup file. A data directory is restored as a single node, \
+                which other nodes can then join
                 """
             )
         }
@@ -124,7 +124,11 @@ struct RestoreSubcommand: ParsableCommand {
                 + "mneme serve --data-dir \(dataDirectory.shellWord)")
         if peers.count > 1 {
             print(
-                "it serves once all \(peers.count) initial members are running; each must print this same cluster name")
+                """
+                the cluster serves requests once all \(peers.count) initial members are running; the restore on each \
+                must print this same cluster name
+                """
+            )
         }
         print(
             "flags for TLS and keys are not restored: give them again, with --certs for this node id and cluster name")

@@ -112,7 +112,7 @@ struct ServeCommand: AsyncParsableCommand {
             let given = [
                 ("--priority", priority != nil), ("--replaces", replaces != nil), ("--learner", learner),
             ].first { $0.1 }
-            if let given { throw ValidationError("\(given.0) goes with --join only") }
+            if let given { throw ValidationError("\(given.0) requires --join") }
         }
     }
 
@@ -191,7 +191,11 @@ struct ServeCommand: AsyncParsableCommand {
             if bootstrap == nil, let join { bootstrap = try await joined(flags, join) }
             if let path = try unused?.setAside() {
                 logger.notice(
-                    "\(dataDirectory) held an initial member that never took part in a cluster; it is now \(path)")
+                    """
+                    \(dataDirectory) belonged to a node that never took part in its cluster, so the directory was \
+                    moved to \(path)
+                    """
+                )
             }
             return (try ServeConfiguration(flags: flags, bootstrap: bootstrap), check)
         } catch let problem as ServeConfiguration.Problem {

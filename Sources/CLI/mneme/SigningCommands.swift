@@ -39,7 +39,9 @@ struct SignersCommand: AsyncParsableCommand {
             let response: JSONValue
             do { response = try await client.memoryClient().document("POST", SignersCommand.path, body: body) } catch {
                 // Keep the file, because the key may have been registered even though the response was lost.
-                if generate { Console.error("note: \(file) was made; repeat the command without --generate") }
+                if generate {
+                    Console.error("note: \(file) has already been created; repeat the command without --generate")
+                }
                 throw error
             }
             if !client.json { Console.error("registered: \(response.cell("name"))") }
@@ -168,7 +170,12 @@ enum SigningKey {
         // Any agent can register another agent's public key under its own name, so choose the caller's registration.
         let agent = names.count > 1 ? try await cluster.document("GET", "/api/v2/whoami").cell("agent_id") : nil
         guard let name = names.first(where: { agent == nil || MemorySignature.agent(ofSigner: $0) == agent }) else {
-            throw ToolError("the key of \(file) is revoked, or not registered for you: mneme signers add \(file)")
+            throw ToolError(
+                """
+                the key in \(file) is revoked, or not registered for your agent; to register it, run: mneme signers \
+                add \(file)
+                """
+            )
         }
         let message = MemorySignature.message(
             title: WrittenText.trimmed(request.title), namespace: WrittenText.trimmed(request.namespace ?? "global"),

@@ -41,22 +41,22 @@ public struct RollbackEvidence: Hashable, Sendable, CustomStringConvertible {
         switch finding {
         case .majorityDiffers:
             return """
-                \(observation). This happens only if this node's data \(cause). Leave the other nodes running and rebuild \
-                this one from them: mneme recover --from-peers URL --data-dir DIR. That command keeps the old \
-                directory. If the other nodes were restored instead, this node may have the only copy of some \
-                writes. In that case, stop them and start a new cluster from this directory: mneme restore --from DIR
+                \(observation). This happens only if this node's data \(cause). Leave the other nodes running and \
+                rebuild this one from them: mneme recover --from-peers URL --data-dir DIR. That command keeps the old \
+                directory. If the other nodes were restored instead, this node may have the only copy of some writes. \
+                In that case, stop them and start a new cluster from this directory: mneme restore --from DIR
                 """
         case .stateDiffers:
             return """
-                \(observation). This happens only if the data of one of the two nodes \(cause). Do not rebuild either node \
-                yet. Start all members with this build, including this node: the node that differs from the majority \
-                will stop. If no such majority is possible, stop the nodes, restore each directory with mneme restore \
-                --from DIR, and continue with the one that has the correct data
+                \(observation). This happens only if the data of one of the two nodes \(cause). Do not rebuild either \
+                node yet. Start all members with this build, including this node: the node that differs from the \
+                majority will stop. If no such majority is possible, stop the nodes, restore each directory with mneme \
+                restore --from DIR, and continue with the one that has the correct data
                 """
         default:
             return """
-                \(observation). This happens only if some node's data directory was restored from an older copy or lost \
-                data. \(RollbackEvidence.recoveryAdvice)
+                \(observation). This happens only if some node's data directory was restored from an older copy or \
+                lost data. \(RollbackEvidence.recoveryAdvice)
                 """
         }
     }
@@ -83,10 +83,11 @@ public struct RollbackEvidence: Hashable, Sendable, CustomStringConvertible {
             return "node \(first.rawValue) and \(peer) are both leaders of term \(term.rawValue), so some node voted "
                 + "twice in that term; \(own)"
         case .stateDiffers(let index):
-            return "after entry \(index.rawValue), \(leader) holds other rows than this node, and no majority confirms "
+            return
+                "after entry \(index.rawValue), \(leader) has different data from this node, and no majority confirms "
                 + "either state; \(own)"
         case .majorityDiffers(let index):
-            return "after entry \(index.rawValue), this node holds other rows than a majority of the voters, which "
+            return "after entry \(index.rawValue), this node has different data from a majority of the voters, which "
                 + "agree with each other; \(own)"
         case .followerIsAhead(let committed):
             return "\(peer) has committed entries through \(committed.rawValue) that are missing on this node, the "

@@ -100,15 +100,20 @@ public enum NodeRecovery {
             recovery.base = applied.position
             recovery.lastIndex = applied.position.index
             recovery.termRuns = []
-            notes.append("finished the log reset of a snapshot at \(applied.position)")
+            notes.append(
+                "finished resetting the log after installing the snapshot at index \(applied.position.index.rawValue)")
         }
         let tail = try loadTail(wal, after: applied.position.index, through: recovery.lastIndex)
         let extent =
             recovery.lastIndex > recovery.base.index
-            ? "log \(recovery.base.index.next)…\(recovery.lastIndex)" : "log empty after \(recovery.base)"
+            ? "the log holds entries \(recovery.base.index.next.rawValue) to \(recovery.lastIndex.rawValue)"
+            : "the log has no entries after index \(recovery.base.index.rawValue)"
         notes.append(
-            "\(extent), applied \(applied.position), "
-                + "\(tail.count) entries to apply at most, \(recovery.hardState.term)")
+            """
+            \(extent), applied through index \(applied.position.index.rawValue), up to \(tail.count) entries left to \
+            apply, current term \(recovery.hardState.term.rawValue)
+            """
+        )
         let state = RecoveredState(
             hardState: recovery.hardState, base: recovery.base, termRuns: recovery.termRuns,
             lastIndex: recovery.lastIndex, tail: tail, applied: applied.position.index, configuration: configuration)

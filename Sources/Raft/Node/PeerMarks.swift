@@ -116,7 +116,7 @@ public struct OutdatedDirectory: Hashable, Sendable, CustomStringConvertible {
 
     public var description: String {
         """
-        this data directory is an older copy of itself: \(peer) has seen run \(known.number) of this node, which is \
+        this data directory was replaced by an older copy: \(peer) has seen run \(known.number) of this node, which is \
         not in its history (this is run \(current.number)), so votes and acknowledged writes may be missing. Restore \
         the newest directory if it still exists and no other process is using it. \(RollbackEvidence.recoveryAdvice)
         """

@@ -156,7 +156,7 @@ final class InboundConnection: ChannelInboundHandler {
             let proof = version >= Hello.claimsVersion ? core.admission.proof(to: hello.from) : nil
             refuse(
                 reason, proof: proof, context: context,
-                because: "\(hello.from) tried to connect to \(hello.to): \(reason)")
+                because: "\(hello.from) tried to connect to \(hello.to): \(reason.text)")
             return
         }
         phase = .open(hello.from)

@@ -262,7 +262,7 @@ final class PeerLink {
                 return
             }
             guard core.isCurrent(welcome.knownRuns, reportedBy: peer) else {
-                problem = "this node's data directory is an older copy of itself"
+                problem = "this node's data directory was replaced by an older copy"
                 channel.close(promise: nil)
                 return
             }
@@ -292,7 +292,7 @@ final class PeerLink {
         if core.admission.isDismissed(by: refusal, proof: proof) {
             core.report(.dismissed(refusal))
         } else if refusal.reason.isFinal {
-            problem = "refused (\(refusal.reason)) by a node that did not prove that it belongs to this cluster"
+            problem = "refused (\(refusal.reason.text)) by a node that did not prove that it belongs to this cluster"
         } else if let proof, refusal.from == peer, proof.claim.identity == 0,
             core.admission.refusal(of: peer, incarnation: proof.incarnation) == .otherDirectory
         {
@@ -305,7 +305,7 @@ final class PeerLink {
 
     private func reject(_ reason: HandshakeRefusal.Reason, _ channel: any Channel) {
         rejection = reason
-        problem = "this node rejected the peer: \(reason)"
+        problem = "this node rejected the peer: \(reason.text)"
         channel.close(promise: nil)
     }
 

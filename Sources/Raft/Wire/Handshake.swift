@@ -350,3 +350,18 @@ extension WireReader {
         return RunMark(number: number, mark: try uint64(field))
     }
 }
+
+extension HandshakeRefusal.Reason {
+    /// The reason in words that suit the log of either node.
+    public var text: String {
+        switch self {
+        case .otherCluster: "the nodes belong to different clusters"
+        case .otherNode: "a different node id was expected at this address"
+        case .otherVersion: "the nodes have no protocol version in common"
+        case .unknownNode: "the node id is not that of a member"
+        case .ownID: "both nodes have the same id"
+        case .otherDirectory: "the cluster has recorded a different data directory for this node id"
+        case .removed: "the node was removed from the cluster"
+        }
+    }
+}

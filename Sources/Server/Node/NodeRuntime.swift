@@ -198,7 +198,11 @@ struct NodeRuntime {
                 queue.submit {
                     do throws(DiskError) { try probation.write(to: disk) } catch {
                         logger.warning(
-                            "cannot save the clock probation, so it may start over after a restart: \(error)")
+                            """
+                            cannot save how long this node must still wait before it trusts its clock again, so the \
+                            wait may start over after a restart: \(error)
+                            """
+                        )
                     }
                 }
             }, logger: logger)

@@ -209,7 +209,7 @@ public final class NodeServer: Sendable {
         if let local, configuration.personal?.isOnlyListener == true { return local }
         let nodeID = configuration.nodeID
         let host = configuration.host
-        let group = raftAddress.map { "raft \($0)" } ?? "a group of one"
+        let group = raftAddress.map { "raft \($0)" } ?? "a single node"
         let scheme = tls.forClients == nil ? "http" : "https"
         let http = HTTPServer(
             host: host, port: configuration.port, options: options, tls: tls.forClients, eventLoopGroup: loops,

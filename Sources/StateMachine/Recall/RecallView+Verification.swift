@@ -11,7 +11,9 @@ extension RecallView {
         let last = max(directory.rowLast, other.directory.rowLast)
         for row in 0...max(0, last) where found.count < 5 {
             if described(row) != other.described(row) {
-                found.append("recall has row \(row) as \(described(row)), but the database has \(other.described(row))")
+                found.append(
+                    "the recall index has row \(row) as \(described(row)), but the database has \(other.described(row))"
+                )
             }
             // An unknown length is not a difference.
             if let length = directory.packed(row)?.length, length != other.directory.packed(row)?.length {

@@ -36,7 +36,7 @@ extension MemoryStore {
                     "SELECT count(*) FROM passages WHERE row NOT IN (SELECT row FROM memories)")
                 if left > 0 { found.append("\(left) rows of passages belong to no memory") }
                 if try ModelState(database) != modelState() {
-                    found.append("the choice of the model in memory differs from the stored one")
+                    found.append("the embedding model selection held in memory differs from the one in the database")
                 }
             }
             let models = index.state.withLock { $0.models.filter { $0.loadedRow == nil }.map(\.model) }

@@ -81,7 +81,7 @@ struct ClientCodec {
         guard let error = error as? HTTPParserError else { return nil }
         switch error {
         case .invalidEOFState: return .closed(afterSending: true)
-        case .headerOverflow: return .malformed("the head is too large")
+        case .headerOverflow: return .malformed("the headers are too large")
         case .invalidConstant, .invalidVersion, .invalidStatus: return .malformed("no HTTP/1.x status line")
         default: return .malformed("a header or chunk is malformed, or a line does not end with CRLF (\(error))")
         }

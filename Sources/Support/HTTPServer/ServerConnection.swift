@@ -167,7 +167,9 @@ final class ServerConnection: ChannelDuplexHandler {
         lastProgress = .now()
         request.source = source
         inputDeadline = lastProgress + .seconds(set.options.bodyTimeoutSeconds)
-        guard parsed.hasOneHost else { return refuse(.text(400, "a request of HTTP/1.1 has exactly one Host header")) }
+        guard parsed.hasOneHost else {
+            return refuse(.text(400, "an HTTP/1.1 request must have exactly one Host header"))
+        }
         if parsed.declaredBytes > set.options.bodyBytesMax {
             // A client that expects 100 Continue may or may not send the body now, so the connection cannot be reused.
             if parsed.expectsContinue { framing.closes = true }

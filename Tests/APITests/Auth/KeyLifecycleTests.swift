@@ -153,7 +153,7 @@ struct KeyLifecycleTests {
         let listen = await node.rpc(
             "subscriptions/listen", "'notifications':{'resourceSubscriptions':['memory://namespaces']}", by: "a")
         var export = await node.call("GET export", by: "a")
-        #expect(await node.call("GET stats", by: "a").text.contains("limited to 2 waiting requests"))
+        #expect(await node.call("GET stats", by: "a").text.contains("limited to 2 concurrent requests"))
         export.stream = nil
         export = await node.call("GET export", by: "a")
         await node.expect(200, "DELETE " + KeyedNode.path("a"), by: "root")

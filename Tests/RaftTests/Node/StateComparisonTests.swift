@@ -5,7 +5,7 @@ import Testing
 
 /// Simulated nodes whose digests differ: the majority decides which of them stops.
 @Suite struct StateComparisonTests {
-    private static let majorityReason = "other rows than a majority of the voters"
+    private static let majorityReason = "different data from a majority of the voters"
 
     /// Commits one write and returns the leader followed by the other nodes.
     private func settle(_ cluster: ListCluster) throws -> [NodeID] {

@@ -32,7 +32,7 @@ public struct ReplaceNemesis: Nemesis {
     /// ignores the notice.
     private static let removalNoticeTimeout = Duration.seconds(8)
     /// The log messages of a node that has learned of its removal.
-    private static let removalMessages = ["was removed from the cluster", "does not take this node"]
+    private static let removalMessages = ["was removed from the cluster", "cluster rejects this node"]
     public init() {}
 
     public func skipReason(in bed: TestBed) async -> String? {

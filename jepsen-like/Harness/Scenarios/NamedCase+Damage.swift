@@ -12,7 +12,7 @@ extension NamedCase {
 
         var fileName: String { self == .writeAheadFile ? "state.db-wal" : "state.db" }
         var exitCode: Int32 { self == .uncheckedDatabase ? 78 : 70 }
-        var logText: String { self == .uncheckedDatabase ? "other rows than a majority" : "/\(fileName) (free" }
+        var logText: String { self == .uncheckedDatabase ? "different data from a majority" : "/\(fileName) (free" }
     }
 
     static let damage = Damage.allCases.enumerated().flatMap { index, damage in

@@ -26,8 +26,9 @@ extension Scenario {
             fixture.heal()
             try fixture.cluster.start(node)
             fixture.advance(timeouts: 50)
-            if !fixture.cluster.stops.contains(where: { $0.node == node && $0.reason.contains("older copy of itself") })
-            {
+            if !fixture.cluster.stops.contains(where: {
+                $0.node == node && $0.reason.contains("replaced by an older copy")
+            }) {
                 fixture.recordFinding(.correctness, "\(node) takes part with an older copy of its directory")
             }
         }, runsCheckers: false)

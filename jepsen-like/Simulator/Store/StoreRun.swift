@@ -293,7 +293,7 @@ public final class StoreRun: @unchecked Sendable {
             if machine.appliedPosition().position != reference.appliedPosition().position {
                 ledger.recordFinding("\(id) is at \(machine.appliedPosition().position)")
             } else if try machine.store.contentDigest() != content {
-                ledger.recordFinding("\(id) holds other rows than its log gives")
+                ledger.recordFinding("\(id) has different data from its log gives")
             }
         }
         return Outcome(

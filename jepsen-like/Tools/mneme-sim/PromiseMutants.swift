@@ -26,7 +26,7 @@ enum PromiseMutants {
 /// Mutants in open transactions and in the cluster's embedding model, each with a phrase that its finding must contain.
 enum StoreRunMutants {
     private static let transactions = [(110, "a read saw only"), (111, "a checkpoint names"), (112, "without a gap")]
-    private static let models = [(113, "recall has row"), (114, "recall has row"), (115, "the choice of the model")]
+    private static let models = [(113, "index has row"), (114, "index has row"), (115, "model selection")]
 
     /// Returns whether every mutant was detected in at least nine of ten attempts.
     static func hunt(attempts: Int) throws -> Bool {

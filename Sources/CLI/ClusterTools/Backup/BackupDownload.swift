@@ -180,7 +180,7 @@ public final class BackupDownload: Sendable {
         case 401, 403:
             return ToolError(
                 """
-                \(message). A backup needs a key with the admin permission in **; pass it in \
+                \(message). A backup needs a key with the admin permission for all namespaces ('**'); pass it in \
                 \(ClientOptions.keyVariable) or with --api-key
                 """
             )

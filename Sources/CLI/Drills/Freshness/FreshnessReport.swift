@@ -50,8 +50,11 @@ public struct FreshnessReport: Hashable, Sendable {
         var lines = [
             "\(rounds) rounds (seed \(seed)): \(stores) stores, \(updates) updates, \(deletes) deletes, "
                 + "\(others) promotions, moves and restores",
-            "\(recalls) recalls through other nodes, \(vectorRecalls) of them with vector ranking: \(misses) misses, "
-                + "\(ghosts) ghosts, \(wrongs) other faults; \(unknown) outcomes unknown",
+            """
+            \(recalls) recalls through other nodes, \(vectorRecalls) of them with vector ranking: \(misses) memories \
+            missing from results,\u{20}
+            """
+                + "\(ghosts) outdated results, \(wrongs) other faults; \(unknown) outcomes unknown",
             "store p50 \(Self.milliseconds(storeMicroseconds, 50)) ms, p99 \(Self.milliseconds(storeMicroseconds, 99)) "
                 + "ms; recall p50 \(Self.milliseconds(recallMicroseconds, 50)) ms, "
                 + "p99 \(Self.milliseconds(recallMicroseconds, 99)) ms",

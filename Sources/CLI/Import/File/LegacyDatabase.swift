@@ -29,7 +29,11 @@ final class LegacyDatabase {
         guard version == Self.schemaVersion else {
             throw ToolError(
                 "\(path) has schema version \(version.map { "\($0)" } ?? "none"), not "
-                    + "\(Self.schemaVersion): open it once with v0.6.3, which migrates it")
+                    + """
+                    \(Self.schemaVersion): if it is older, open it once with ai-memory v0.6.3 to migrate it; if it is \
+                    newer, load it with 'mneme import FILE'
+                    """
+            )
         }
         if isWritable { try checkWritable() }
         try file.execute(

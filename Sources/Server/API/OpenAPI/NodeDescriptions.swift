@@ -93,7 +93,7 @@ enum NodeDescriptions {
         RouteDescription("GET /api/v1/stats", "getStats", "Count memories and links", responses: [200: stats]),
         metrics("/metrics", "getMetrics", "Read all metrics, as Prometheus text"),
         metrics("/api/v1/metrics", "getMetricsV1", "The same as /metrics"),
-        metrics("/cluster/v1/metrics", "getNodeMetrics", "Read the metrics without the v0.6.3 families"),
+        metrics("/cluster/v1/metrics", "getNodeMetrics", "Read the metrics except those named ai_memory_*"),
         RouteDescription(
             "GET /cluster/v1/status", "getStatus", "Read this node's status; needs no leader",
             responses: [200: status]),

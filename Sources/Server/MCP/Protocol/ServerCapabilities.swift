@@ -97,7 +97,7 @@ public struct ServerCapabilities: Sendable {
             throw RPCError(.invalidParameters, "missing or empty tool name")
         }
         if let tool = Tool.named[name], tool.isIn(profile) { return tool }
-        let hint = Tool.named[name] == nil ? "" : " (it is in the profile `full`)"
+        let hint = Tool.named[name] == nil ? "" : " (it is available only with the tool profile `full`)"
         // v0.6.3 clients expect a different error code than the specification defines.
         throw RPCError(
             request.isStateless ? .invalidParameters : .unknownMethod, "unknown tool: \(name.prefix(128))\(hint)")

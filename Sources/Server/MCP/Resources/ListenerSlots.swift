@@ -34,7 +34,10 @@ final class ListenerSlots: Sendable {
         }
         guard isTaken else {
             throw CallFailure(
-                "a node allows at most \(Self.limit.capacity) listeners, and this agent's share of them is in use",
+                """
+                a node allows at most \(Self.limit.capacity) notification streams, and none is left for this agent; \
+                close one or retry later
+                """,
                 outcome: .unavailable)
         }
         return Slot(self, agent: agent)

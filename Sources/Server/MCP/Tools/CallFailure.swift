@@ -44,7 +44,10 @@ public struct CallFailure: Error, Sendable, CustomStringConvertible {
     private init(service error: ServiceError) {
         switch error {
         case .unavailable(let reason), .overloaded(let reason): self.init(reason, outcome: .unavailable)
-        case .tooStale: self.init("this node's state is too stale", outcome: .unavailable)
+        case .tooStale:
+            self.init(
+                "this node's data may be too far out of date for this read; retry, or use another node",
+                outcome: .unavailable)
         case .outcomeUnknown(let reason):
             self.init("outcome unknown: \(reason). The write may have taken effect.", outcome: .unknown)
         case .tooLarge(let bytes, let bytesMax): self.init("the write has \(bytes) bytes, the limit is \(bytesMax)")

@@ -55,7 +55,7 @@ final class StopSignal: Sendable {
         }
         guard isFirst else { return }
         if end == .removed { removed.store(true, ordering: .relaxed) }
-        if case .refused(let reason) = end { logger.error("the cluster does not take this node: \(reason)") }
+        if case .refused(let reason) = end { logger.error("the cluster rejects this node: \(reason)") }
         waiter?.resume(returning: end)
     }
 

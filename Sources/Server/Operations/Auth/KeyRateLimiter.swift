@@ -67,7 +67,7 @@ final class KeyRateLimiter: Sendable {
                 return ("\(limits.requestsPerSecond) requests a second", wait)
             }
             if limits.waitingRequests > 0, meter.waitingCount >= limits.waitingRequests {
-                return ("\(limits.waitingRequests) waiting requests", 1)
+                return ("\(limits.waitingRequests) concurrent requests", 1)
             }
             meter.requests.spend(1, at: now)
             meter.waitingCount += 1

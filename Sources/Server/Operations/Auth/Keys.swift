@@ -180,7 +180,7 @@ extension MemoryOperations {
         if grant.roles.isEmpty { return "it has no role" }
         if grant.pattern == Grant.everywhere { return nil }
         if !grant.roles.isDisjoint(with: [.sync, .monitor]) {
-            return "sync and monitor apply to all namespaces and can only be granted on **"
+            return "sync and monitor apply to all namespaces and can only be granted on ** (all namespaces)"
         }
         if grant.root.contains("*"), grant.pattern != "*" {
             return "use NAME for one namespace, NAME/** to include its descendants, or ** for all"

@@ -98,7 +98,8 @@ public struct ImportBatch: Sendable {
             passes(
                 "subscription \(subscription.id)", Validation.id(subscription.id),
                 isAddressed ? WebhookURL.problem(subscription.url) : Validation.content(subscription.url),
-                subscription.events.utf8.count > Validation.eventsBytesMax ? "events are too long" : nil,
+                subscription.events.utf8.count > Validation.eventsBytesMax
+                    ? "events exceeds max size of \(Validation.eventsBytesMax) bytes" : nil,
                 subscription.namespaceFilter.flatMap(Validation.namespace),
                 subscription.agentFilter.flatMap(Validation.agentID), Validation.agentID(subscription.caller),
                 Validation.timestamp(subscription.at, "created_at"))

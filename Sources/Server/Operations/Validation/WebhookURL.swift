@@ -35,7 +35,7 @@ public enum WebhookURL {
         guard !url.host.isEmpty else { throw Problem("url has no valid host") }
         switch kind(of: url.host) {
         case .refused(let addressKind):
-            throw Problem("url points to a \(addressKind) address, which is refused as private")
+            throw Problem("url points to a \(addressKind) address, which webhooks may not use")
         case .external where !url.isTLS:
             throw Problem("http is for loopback only; use https for the non-loopback host '\(url.host)'")
         case .loopback, .external: return url
