@@ -81,7 +81,9 @@ import Testing
             _ = try await delivery.deliver(Self.items(1))
             Issue.record("a 503 was treated as success")
         } catch {
-            #expect((0...60).contains(error.retryAfterSeconds ?? 0), "\(error.retryAfterSeconds ?? 0)")
+            let delay = PeerReplicator.backoff.nanoseconds(
+                afterFailures: 99, retryAfterSeconds: error.retryAfterSeconds)
+            #expect(delay <= 60_000_000_000)
         }
     }
 

@@ -21,6 +21,8 @@ import TLS
 /// In the other direction, `PeerCatchUp` pulls the peer's changes periodically. The push and pull tasks run only while
 /// this node is the leader. `SameClusterCheck` ensures that a node of this cluster never counts as a peer.
 public final class Federation: Sendable {
+    private static let leadershipPoll = Duration.milliseconds(50)
+
     public let options: FederationOptions
     let monitor: PeerProgressMonitor
     public let health = PeerHealth()
@@ -71,26 +73,22 @@ public final class Federation: Sendable {
                         "peer replication and write quorums are disabled until every cluster member is upgraded")
                 }
             }
-            await pause()
+            await Task.pause(for: Self.leadershipPoll)
         }
     }
 
     /// Runs the push and pull tasks of every peer until this node loses leadership.
     private func runAsLeader(since index: UInt64) async {
-        let recorder = PeerProgressRecorder(service: service, clock: clock, loops: loops, logger: logger)
+        let recorder = PeerProgressRecorder(service: service, clock: clock, logger: logger)
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await recorder.run() }
             for peer in options.peers {
                 group.addTask { await self.makeReplicator(peer, recorder, since: index).run() }
                 group.addTask { await self.catchUp(with: peer, recorder) }
             }
-            while leadsSince() != nil, !Task.isCancelled { await pause() }
+            while leadsSince() != nil, !Task.isCancelled { await Task.pause(for: Self.leadershipPoll) }
             group.cancelAll()
         }
-    }
-
-    private func pause() async {
-        do { try await Task.sleep(for: .milliseconds(50)) } catch { return }
     }
 
     private func makeReplicator(

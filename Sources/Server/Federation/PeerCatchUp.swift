@@ -31,7 +31,7 @@ package struct PeerCatchUp: Sendable {
         let address = peer.address
         var lastFullPass = ContinuousClock.now
         var failures = 0
-        await pause(seconds: options.firstCatchUpSeconds)
+        await Task.pause(for: .seconds(options.firstCatchUpSeconds))
         while !Task.isCancelled {
             let isFullPass = ContinuousClock.now - lastFullPass > Self.fullPassInterval
             if isFullPass { lastFullPass = .now }
@@ -47,12 +47,8 @@ package struct PeerCatchUp: Sendable {
                 // Log only the 1st, 2nd, 4th, 8th, ... consecutive failure.
                 if failures.nonzeroBitCount == 1 { logger.notice("cannot pull from peer \(address): \(error)") }
             }
-            await pause(seconds: options.catchUpSeconds)
+            await Task.pause(for: .seconds(options.catchUpSeconds))
         }
-    }
-
-    private func pause(seconds: Int64) async {
-        do { try await Task.sleep(for: .seconds(seconds)) } catch { return }
     }
 
     /// Reads and merges all pages.
@@ -122,10 +118,7 @@ package struct PeerCatchUp: Sendable {
                 command.storeID = storeID
                 command.revivalTimes = Array(page.revivals.filter { ids.contains($0.id) }.prefix(part.count))
             }
-            do throws(ServiceError) {
-                _ = try await peer.service.submit(
-                    CommandEnvelope(timeNanoseconds: now, command: .push(command)), timeoutMilliseconds: 10_000)
-            } catch {
+            do throws(ServiceError) { try await peer.service.commit(.push(command), atNanoseconds: now) } catch {
                 throw PeerFailure(description: "cannot write the peer's rows to this store: \(error)")
             }
             rest = rest.dropFirst(part.count)

@@ -19,13 +19,12 @@ struct PeerReplicator: Sendable {
     private static let pageMax = 500
     /// The delay before the first retry, the same as in ai-memory v0.6.3.
     private static let retryMilliseconds: Int64 = 250
-    private static let backoffMillisecondsMax: Int64 = 10_000
+    /// The cap on `Retry-After` lets a peer that was down catch up within a minute of recovering.
+    static let backoff = Backoff(milliseconds: 250...10_000, retryAfterSecondsMax: 30)
     /// The longest time that an idle replicator sleeps before it checks for work again.
     private static let idleMilliseconds: Int64 = 30_000
-    /// Initial backoff before rejected items are retried. A rejection can be temporary, as when the peer's disk is
-    /// full.
-    private static let deadLetterBackoffNanoseconds: UInt64 = 5_000_000_000
-    private static let deadLetterDoublingsMax: UInt64 = 13
+    /// The delay before rejected items are retried. A rejection can be temporary, as when the peer's disk is full.
+    private static let deadLetterBackoff = Backoff(milliseconds: 5_000...(5_000 << 13))
     private static let deadLettersPerRetryMax = 200
     /// An attempt counts as a retry if it starts within this time of the previous failure. The attempt's duration is
     /// ignored, because a hung peer fails only at the timeout.
@@ -61,11 +60,11 @@ struct PeerReplicator: Sendable {
         /// request a full resend.
         var isRecorded = false
         var deadLetterRetryAt: UInt64
-        var deadLetterDoublings: UInt64 = 0
+        var deadLetterFailures = 0
 
         mutating func scheduleDeadLetterRetry(_ hasHelped: Bool, nowNanoseconds now: UInt64) {
-            deadLetterDoublings = hasHelped ? 0 : min(deadLetterDoublings + 1, PeerReplicator.deadLetterDoublingsMax)
-            deadLetterRetryAt = now + PeerReplicator.deadLetterBackoffNanoseconds << deadLetterDoublings
+            deadLetterFailures = hasHelped ? 0 : deadLetterFailures + 1
+            deadLetterRetryAt = now + PeerReplicator.deadLetterBackoff.nanoseconds(afterFailures: deadLetterFailures)
         }
     }
 
@@ -102,7 +101,7 @@ struct PeerReplicator: Sendable {
                 progress = current
             } catch {
                 logger.notice("replication to peer \(address) is delayed: \(error)")
-                await pause(milliseconds: 1_000)
+                await Task.pause(for: .seconds(1))
             }
         }
     }
@@ -122,7 +121,7 @@ struct PeerReplicator: Sendable {
         let (address, now) = (address, clock.monotonicNanoseconds())
         // A copy must include everything that earlier leaders committed, which a newly elected leader may not have
         // applied yet.
-        _ = try await service.readBarrier(.linearizable, timeoutMilliseconds: Int(Self.backoffMillisecondsMax))
+        _ = try await service.readBarrier(.linearizable, timeoutMilliseconds: 10_000)
         let known = try await service.read { (reader) throws(StoreError) in
             try reader.peers().first { $0.address == address }
         }
@@ -304,17 +303,13 @@ struct PeerReplicator: Sendable {
             monitor.advance(address, failed: newestChange)
             recorder.add(.init(address: address, failed: newestChange))
         }
-        await pause(milliseconds: Self.retryMilliseconds)
+        await Task.pause(for: .milliseconds(Self.retryMilliseconds))
         guard isRetry else { return }
         // A new write that waits for the peer ends the backoff early.
-        let longest = Self.retryMilliseconds << min(Int64(progress.failures), 6)
-        let jitter = Int64.random(in: 0...Self.retryMilliseconds)
-        let rest = max(min(longest, Self.backoffMillisecondsMax), (failure.retryAfterSeconds ?? 0) * 1_000) + jitter
+        let delay = Self.backoff.nanoseconds(
+            afterFailures: progress.failures, retryAfterSeconds: failure.retryAfterSeconds)
+        let rest = Int64(delay / 1_000_000) + .random(in: 0...Self.retryMilliseconds)
         let isWaitedFor = options.quorumWrites > 1
         _ = await monitor.wait(milliseconds: rest) { isWaitedFor && $0.lastChange > newestChange }
-    }
-
-    private func pause(milliseconds: Int64) async {
-        do { try await Task.sleep(for: .milliseconds(milliseconds)) } catch { return }
     }
 }

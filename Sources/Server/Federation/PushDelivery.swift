@@ -24,8 +24,6 @@ struct PushDelivery: Sendable {
     private static let itemsMax = 500
     /// The batch size for pending actions, which is small because a peer commits each one separately.
     private static let pendingsMax = 20
-    /// The cap on `Retry-After`, so that a peer that was down catches up within a minute of recovering.
-    private static let retryAfterSecondsMax: Int64 = 30
 
     let sender: String
     var storeID: @Sendable () -> String? = { nil }
@@ -146,18 +144,13 @@ struct PushDelivery: Sendable {
             // A proxy or firewall may block one item's content. If an empty push is rejected too, the peer rejects this
             // store as a whole.
             let mayConcernItem =
-                (401..<500).contains(response.status) && !Self.transientStatuses.contains(response.status)
+                (401..<500).contains(response.status) && !HTTPResponse.transientClientErrors.contains(response.status)
             if mayConcernItem, try await acceptsEmptyPush() { return .error("\(response.status): \(text)") }
             throw PeerFailure(
                 description: "responded with status \(response.status)\(text.isEmpty ? "" : ": \(text)")",
-                retryAfterSeconds: response.header("retry-after").flatMap { Int64($0) }.map {
-                    min(max(0, $0), Self.retryAfterSecondsMax)
-                })
+                retryAfterSeconds: response.retryAfterSeconds)
         }
     }
-
-    /// 4xx statuses that indicate a temporary condition.
-    private static let transientStatuses: Set<Int> = [408, 425, 429]
 
     private func acceptsEmptyPush() async throws(PeerFailure) -> Bool {
         do throws(ExchangeError) {

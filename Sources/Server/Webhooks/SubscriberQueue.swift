@@ -1,3 +1,4 @@
+import Service
 import StateMachine
 
 /// One event to deliver, and its source.
@@ -25,10 +26,8 @@ struct SubscriberQueue: Sendable {
     static let attemptsBeforeProbe = 6
     /// The attempts for an outbox event. All subscribers share the bounded outbox, so no event may stay in it forever.
     static let outboxAttemptsMax = 3
+    static let backoff = Backoff(milliseconds: 1_000...300_000, retryAfterSecondsMax: 3_600)
     static let backoffNanosecondsMin: UInt64 = 250_000_000
-    static let backoffSecondsMax: UInt64 = 300
-    /// The cap on a subscriber's `Retry-After`.
-    static let retryAfterSecondsMax: Int64 = 3_600
     static let waitingMax = 64
     /// No delivery starts while this many finished deliveries are uncommitted.
     static let uncommittedMax: Int64 = 4_096
@@ -156,10 +155,9 @@ struct SubscriberQueue: Sendable {
                 return tries
             }
             probeState = tries >= Self.attemptsBeforeProbe && !isProbe && item.source != .outbox ? .probing : .none
-            var retryAfter: Int64 = 0
-            if case .failed(_, let seconds?) = result { retryAfter = min(max(0, seconds), Self.retryAfterSecondsMax) }
-            let longest = min(1 << UInt64(min(tries, 12)), Self.backoffSecondsMax) * 1_000_000_000
-            nextNanoseconds = now + max(Self.backoffNanosecondsMin, random(longest), UInt64(retryAfter) * 1_000_000_000)
+            let requested: Int64? = if case .failed(_, let seconds) = result { seconds } else { nil }
+            let delay = Self.backoff.nanoseconds(afterFailures: tries, retryAfterSeconds: requested, jitter: random)
+            nextNanoseconds = now + max(Self.backoffNanosecondsMin, delay)
             return tries
         }
     }

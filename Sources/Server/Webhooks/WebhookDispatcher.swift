@@ -89,7 +89,7 @@ public final class WebhookDispatcher: Sendable {
     }
 
     private func waitForTick() async -> Event {
-        do { try await Task.sleep(for: pause) } catch { return .tick }
+        await Task.pause(for: pause)
         return .tick
     }
 
@@ -138,10 +138,7 @@ public final class WebhookDispatcher: Sendable {
             commands.append(.recordProgress(RecordProgressCommand(subscribers: update.subscribers, at: at)))
         }
         do throws(ServiceError) {
-            for command in commands {
-                _ = try await service.submit(
-                    CommandEnvelope(timeNanoseconds: now, command: command), timeoutMilliseconds: 10_000)
-            }
+            for command in commands { try await service.commit(command, atNanoseconds: now) }
             return .committed(update, failure: nil)
         } catch {
             return .committed(update, failure: error)

@@ -1,3 +1,5 @@
+import MnemeHTTPClient
+
 /// The result of one webhook delivery attempt.
 ///
 /// A refusal is final, so a temporary failure of the subscriber must never be classified as one.
@@ -9,14 +11,12 @@ enum WebhookResult: Hashable, Sendable {
     /// `Retry-After`.
     case failed(reason: String, pauseSeconds: Int64? = nil)
 
-    /// 4xx statuses that indicate a temporary condition.
-    private static let transientStatuses: Set<Int> = [408, 425, 429]
-
     init(status: Int, pauseSeconds: Int64? = nil) {
         switch status {
         case 200..<300: self = .delivered
         // Redirects are not followed, so a 3xx means that the subscription's URL is wrong.
-        case 300..<500 where !Self.transientStatuses.contains(status): self = .refused(reason: "answered \(status)")
+        case 300..<500 where !HTTPResponse.transientClientErrors.contains(status):
+            self = .refused(reason: "answered \(status)")
         default: self = .failed(reason: "answered \(status)", pauseSeconds: pauseSeconds)
         }
     }

@@ -164,10 +164,7 @@ struct WebhookSender: Sendable {
         connection.exchange(request, timeout: nil).whenComplete { result in
             switch result {
             case .success(let response):
-                // Only the seconds form of `Retry-After` is parsed. The date form is rare, and the normal backoff
-                // applies to it.
-                let pause = response.header("retry-after").flatMap { Int64($0) }
-                promise.succeed(WebhookResult(status: response.status, pauseSeconds: pause))
+                promise.succeed(WebhookResult(status: response.status, pauseSeconds: response.retryAfterSeconds))
             case .failure(ExchangeError.closed):
                 promise.fail(WebhookTarget.Problem(description: "the connection was closed without a response"))
             case .failure(let error): promise.fail(error)

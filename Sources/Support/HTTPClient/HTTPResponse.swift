@@ -43,6 +43,12 @@ public struct HTTPResponse: Sendable {
     /// The value of the first header with this name, ignoring ASCII case.
     public func header(_ name: String) -> String? { headers.first(name: name).map { Self.trimmed($0[...]) } }
 
+    /// The delay that `Retry-After` requests. Nil also for the rare form that names a date.
+    package var retryAfterSeconds: Int64? { header("retry-after").flatMap { Int64($0) } }
+
+    /// The 4xx statuses that indicate a temporary condition.
+    package static let transientClientErrors: Set<Int> = [408, 425, 429]
+
     /// The values of all headers with this name.
     package func headers(named name: String) -> [String] { headers[name] }
 
