@@ -81,7 +81,7 @@ import Testing
             }
         }
         calls.append(call(end, 0, "list", .null, 5))
-        let results = WatchWorkload().check(calls, limits: LinearizabilityLimits())
+        let results = WebhookWorkload().check(calls, limits: LinearizabilityLimits())
         return results.reduce(0) { $0 + $1.violationCount }
     }
 

@@ -24,7 +24,7 @@ public struct RegisterWorkload: Workload {
     }
 
     private init(leasedReadsOf keys: Int) {
-        name = "leases"
+        name = "leased-reads"
         summary = "like register, but with reads under the leader lease, which must not be stale"
         isLeased = true
         keysAtOnce = keys
@@ -32,7 +32,7 @@ public struct RegisterWorkload: Workload {
 
     /// The variant with lease reads. It uses few keys, because a lease that lasts too long shows only in the latest
     /// writes.
-    public static let leases = RegisterWorkload(leasedReadsOf: 4)
+    public static let leasedReads = RegisterWorkload(leasedReadsOf: 4)
 
     public var serveArguments: [String] { isLeased ? ["--lease-reads"] : [] }
     public func unsupportedReason(with database: any Database) -> String? {

@@ -39,9 +39,9 @@ extension Workload {
 /// The registry of all workloads.
 public enum Workloads {
     public static let all: [any Workload] = [
-        RegisterWorkload(), RegisterWorkload.leases, ListAppendWorkload(), SetWorkload(), CounterWorkload(),
+        RegisterWorkload(), RegisterWorkload.leasedReads, ListAppendWorkload(), SetWorkload(), CounterWorkload(),
         BankWorkload(), SessionWorkload(), ClaimWorkload(), GovernanceWorkload(), MemoryWorkload(), MeaningWorkload(),
-        ExpiryWorkload(), LivesWorkload(), PoliciesWorkload(), ApprovalsWorkload(), BackupWorkload(), WatchWorkload(),
+        ExpiryWorkload(), LivesWorkload(), PoliciesWorkload(), ApprovalsWorkload(), BackupWorkload(), WebhookWorkload(),
         MeshWorkload(), TitleWorkload.plain, TitleWorkload.delayed, RulesWorkload(), KeysWorkload(), RightsWorkload(),
         SignaturesWorkload(),
     ]

@@ -103,8 +103,8 @@ enum CheckerDescription {
         case "memories": "Stored memories are found, and deleted memories never reappear."
         case "restore": "A backup taken during faults restores all data."
         case "sessions": "Clients see their own writes and never read an older state, on any node."
-        case "watch": "Watchers receive changes in order."
-        case "watch-complete": "Watchers receive every change."
+        case "webhooks": "Webhook subscribers receive changes in order."
+        case "webhooks-complete": "Webhook subscribers receive every change."
         case "availability": "After a fault, operations succeed again within the time limit."
         default: nil
         }

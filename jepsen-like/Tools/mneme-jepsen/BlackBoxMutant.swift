@@ -39,7 +39,7 @@ struct BlackBoxMutant {
         BlackBoxMutant(label: "M16", workload: "register", faults: ["stale-leader"], nodes: 5),
         // On slow links, a request is resent before its response arrives.
         BlackBoxMutant(label: "M17", workload: "register", faults: ["lame-handover"]),
-        BlackBoxMutant(label: "M18", workload: "leases", faults: ["late-cut"]),
+        BlackBoxMutant(label: "M18", workload: "leased-reads", faults: ["late-cut"]),
         // A node applies an entry only after it is on its own disk, so a slow disk makes the node lag.
         BlackBoxMutant(label: "M19", workload: "register", faults: ["disk-stall"]),
     ]

@@ -17,7 +17,7 @@ struct ChaosCommand: AsyncParsableCommand {
         let mixes = Dictionary(uniqueKeysWithValues: FaultMix.all.map { ($0.name, $0) })
         let pairs = [
             ("register", "processes"), ("list-append", "network"), ("bank", "disks"), ("memories", "members"),
-            ("set", "copies"), ("counter", "late"), ("watch", "processes"), ("governance", "decay"),
+            ("set", "copies"), ("counter", "late"), ("webhooks", "processes"), ("governance", "decay"),
         ]
         let cells = pairs.compactMap { workload, mix in mixes[mix].map { Campaign.Cell(workload: workload, mix: $0) } }
         try await CampaignRunner(common: common, seconds: seconds, title: "Chaos").run(
@@ -31,7 +31,7 @@ struct ChaosCommand: AsyncParsableCommand {
         cell.mix.faults.removeAll(where: Nemeses.needsProxy)
         // Some mixes consist only of proxy faults. Use disk faults instead of running without any.
         if cell.mix.faults.isEmpty, let disks = FaultMix.all.first(where: { $0.name == "disks" }) { cell.mix = disks }
-        if cell.workload == "watch" { cell.workload = "sessions" }
+        if cell.workload == "webhooks" { cell.workload = "sessions" }
         return cell
     }
 }

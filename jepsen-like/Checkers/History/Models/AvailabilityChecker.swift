@@ -46,7 +46,7 @@ public enum AvailabilityChecker {
             result.markUnknown(error.description)
             return (result, [])
         }
-        let requests = calls.filter { $0.function != WatchChecker.eventFunction }
+        let requests = calls.filter { $0.function != WebhookChecker.eventFunction }
         let timeline = SuccessTimeline(events, requests)
         let faults = events.indices.filter {
             events[$0].process == Event.nemesis && !ignoredKinds.contains(events[$0].function)

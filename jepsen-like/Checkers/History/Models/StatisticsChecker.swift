@@ -8,7 +8,7 @@ import JSON
 public enum StatisticsChecker {
     /// The read-only functions. Receiving a watch event counts as a read.
     public static let readFunctions: Set<String> = [
-        "read", "get", "list", "look", "search", "recall", "final", WatchChecker.eventFunction,
+        "read", "get", "list", "look", "search", "recall", "final", WebhookChecker.eventFunction,
     ]
 
     /// Checks the mix of operations and the timestamps of the calls, given in invocation order.

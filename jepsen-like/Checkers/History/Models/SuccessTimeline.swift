@@ -47,7 +47,7 @@ struct SuccessTimeline {
         var openCalls = 0
         var last: (nanoseconds: Int64, position: Int) = (0, 0)
         for (position, event) in events.enumerated()
-        where event.process != Event.nemesis && event.function != WatchChecker.eventFunction {
+        where event.process != Event.nemesis && event.function != WebhookChecker.eventFunction {
             let isIdle = openCalls == 0 && event.nanoseconds - last.nanoseconds > idleNanoseconds
             if isIdle, let since = waitingSince {
                 // The clients stopped sending requests, which ends the gap.

@@ -2,8 +2,8 @@ import HistoryCheckers
 import JSON
 import Testing
 
-/// Tests that the watch checker accepts consistent event streams and detects gaps, duplicates and phantom events.
-struct WatchCheckerTests {
+/// Tests that the webhook checker accepts consistent event streams and detects gaps, duplicates and phantom events.
+struct WebhookCheckerTests {
     /// Generates concurrent writes, then delivers a contiguous range of the resulting log to each watcher.
     private func history(seed: Int) throws -> [Call] {
         var clients = RandomClients(seed: seed)
@@ -37,7 +37,7 @@ struct WatchCheckerTests {
 
     @Test(arguments: 0..<15)
     func `watchers that receive contiguous ranges of one log are valid`(seed: Int) throws {
-        let result = WatchChecker.check(try history(seed: seed))
+        let result = WebhookChecker.check(try history(seed: seed))
         #expect(result.validity == .valid, "\(result.json.text)")
     }
 
@@ -65,29 +65,29 @@ struct WatchCheckerTests {
         let position = try middle(calls)
         var changed = calls
         changed.remove(at: position)
-        #expect(WatchChecker.check(changed).hasViolation("received earlier and later writes"))
-        #expect(WatchChecker.check(changed).violationCount == 1)
+        #expect(WebhookChecker.check(changed).hasViolation("received earlier and later writes"))
+        #expect(WebhookChecker.check(changed).violationCount == 1)
 
         changed = calls
         changed.insert(moved(calls[position], to: calls[position].completed + 1), at: position + 1)
-        #expect(WatchChecker.check(changed).hasViolation("twice"))
-        let repeated = WatchChecker.check(changed, allowsRepeats: true)
+        #expect(WebhookChecker.check(changed).hasViolation("twice"))
+        let repeated = WebhookChecker.check(changed, allowsRepeats: true)
         #expect(repeated.validity == .valid)
         #expect(repeated.statistics.contains { $0.name == "repeated_events" && $0.value == 1 })
 
         var content = try #require(changed[position + 1].input.objectValue)
         content["delivery"] = "another"
         changed[position + 1].input = .object(content)
-        #expect(WatchChecker.check(changed, allowsRepeats: true).hasViolation("with a different delivery id"))
+        #expect(WebhookChecker.check(changed, allowsRepeats: true).hasViolation("with a different delivery id"))
 
         // Two events without a delivery id do not count as the same delivery.
         content["delivery"] = JSONValue.null
         for number in [position, position + 1] { changed[number].input = .object(content) }
-        #expect(WatchChecker.check(changed, allowsRepeats: true).hasViolation("with a different delivery id"))
+        #expect(WebhookChecker.check(changed, allowsRepeats: true).hasViolation("with a different delivery id"))
 
         changed = calls
         changed.swapAt(position, position + 1)
-        #expect(WatchChecker.check(changed, allowsRepeats: true).hasViolation("received index"))
+        #expect(WebhookChecker.check(changed, allowsRepeats: true).hasViolation("received index"))
     }
 
     /// Checks the given event streams against five writes. The second is indeterminate and the last failed.
@@ -104,7 +104,7 @@ struct WatchCheckerTests {
                 calls.append(event(calls, watcher, index, .init(function: "write", key: "k", value: value)))
             }
         }
-        return WatchChecker.check(calls)
+        return WebhookChecker.check(calls)
     }
 
     @Test func `events that match no write are detected`() {
@@ -124,8 +124,8 @@ struct WatchCheckerTests {
     }
 
     @Test func `a history without a write between two events is unknown`() throws {
-        #expect(WatchChecker.check([]).validity == .unknown)
-        #expect(WatchChecker.check(try history(seed: 1).filter { $0.function == "write" }).validity == .unknown)
+        #expect(WebhookChecker.check([]).validity == .unknown)
+        #expect(WebhookChecker.check(try history(seed: 1).filter { $0.function == "write" }).validity == .unknown)
         #expect(small([[(1, "a"), (2, "b")]]).validity == .unknown, "no acknowledged write lies between")
     }
 }

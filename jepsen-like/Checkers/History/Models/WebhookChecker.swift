@@ -9,7 +9,7 @@ import JSON
 /// Each watcher must receive events in index order, each once, and without gaps between its first and its last. No
 /// events are required outside that range. Every event must come from a write, and all watchers must receive the same
 /// events.
-public enum WatchChecker {
+public enum WebhookChecker {
     /// The function of a delivery. Deliveries are not requests, so no client waits for one.
     static let eventFunction = "event"
 
@@ -19,7 +19,7 @@ public enum WatchChecker {
     ///   - allowsRepeats: whether delivery is at-least-once, so that an event may be repeated with the same delivery
     ///     id.
     public static func check(_ calls: [Call], allowsRepeats: Bool = false) -> CheckResult {
-        var result = CheckResult("watch")
+        var result = CheckResult("webhooks")
         let writes = WatchedWrites(calls)
         var watchers: [String: EventStream] = [:]
         var repeats = 0

@@ -6,8 +6,8 @@ import JSON
 ///
 /// Mneme delivers each event at least once. Two receivers subscribe before the first write. A redelivery with the same
 /// delivery number does not count as a second event.
-public struct WatchWorkload: Workload {
-    public let name = "watch"
+public struct WebhookWorkload: Workload {
+    public let name = "webhooks"
     public let summary = "two webhook subscribers must receive every stored memory, without gaps and in the same order"
     private static let receivers = 2
     /// How long to wait for the last deliveries.
@@ -77,7 +77,7 @@ public struct WatchWorkload: Workload {
 
     public func check(_ calls: [Call], limits: LinearizabilityLimits) -> [CheckResult] {
         let (known, unmatched) = Self.indexed(calls)
-        var judgement = WatchChecker.check(known, allowsRepeats: true)
+        var judgement = WebhookChecker.check(known, allowsRepeats: true)
         judgement.addStatistic("events_of_unanswered_writes", unmatched.count)
         // Each unmatched event must come from a write with an unknown outcome. A write that failed must not be
         // delivered.
@@ -96,7 +96,7 @@ public struct WatchWorkload: Workload {
     /// Checks that each receiver got every acknowledged write and everything that the other receiver got. A write that
     /// took effect must reach both, even if its response was lost.
     private static func checkCompleteness(_ calls: [Call]) -> CheckResult {
-        var judgement = CheckResult("watch-complete")
+        var judgement = CheckResult("webhooks-complete")
         let wanted = Set(calls.filter { $0.function == "write" && $0.outcome == .ok }.map(\.output))
         let end = calls.last { $0.function == "list" }?.invokedNanoseconds ?? 0
         let events = calls.filter { $0.function == "event" }
