@@ -217,6 +217,19 @@ struct MemoryClientTests {
         #expect(node.requests.map { $0.headers["x-consistency"] } == ["stale", "linearizable"])
     }
 
+    @Test func `an update that waits for approval is never taken for a finished one`() async throws {
+        let node = try ScriptedNode { _ in .json(202, #"{"pending_id":"p1","status":"pending"}"#) }
+        defer { node.stop() }
+        let (client, change) = (client([node.endpoint]), UpdateRequest(content: "new"))
+        let error = await #expect(throws: ClientError.self) { try await client.update(id: "held", change) }
+        #expect(error?.description.contains("waits for approval as request p1") == true)
+        guard case .queued(let action) = try await client.requestUpdate(id: "held", change) else {
+            Issue.record("not queued")
+            return
+        }
+        #expect(action.pendingID == "p1")
+    }
+
     @Test func `delete distinguishes deleted, not found and queued`() async throws {
         let node = try ScriptedNode { request in
             if request.target.hasSuffix("gone") { return .json(404, #"{"error":"not found"}"#) }

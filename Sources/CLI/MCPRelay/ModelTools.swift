@@ -108,7 +108,8 @@ struct ModelTools {
         if ServerCapabilities.writes(request), arguments.asksForDryRun { return nil }
         switch request.parameters["name"]?.stringValue {
         case "memory_expand_query": return try await expand(Self.text("query", arguments))
-        case "memory_auto_tag": return try await tag(Self.text("id", arguments))
+        case "memory_auto_tag":
+            return try await tag(Self.text("id", arguments), lease: arguments["lease"] ?? arguments["if_lease"])
         case "memory_detect_contradiction":
             return try await compare(Self.text("id_a", arguments), Self.text("id_b", arguments))
         case "memory_consolidate" where arguments["summary"]?.stringValue == nil:
@@ -129,15 +130,20 @@ struct ModelTools {
         return ["expanded_terms": .strings(LanguageModel.lines(reply)), "original": .string(query)]
     }
 
-    private func tag(_ id: String) async throws -> JSONValue {
+    private func tag(_ id: String, lease: JSONValue?) async throws -> JSONValue {
         let memory = try await memory(id, missing: "memory not found")
         let offered = try await model.tags(for: memory)
         var all = memory["tags"]?.arrayValue?.compactMap(\.stringValue) ?? []
         for tag in offered where !all.contains(tag) && Validation.tags(all + [tag]) == nil { all.append(tag) }
         // Pass the expected version, because another client may have changed the tags during the seconds that the model
         // takes.
-        _ = try await call(
-            "update", ["expected_version": memory["version"] ?? .null, "id": .string(id), "tags": .strings(all)])
+        let result = try await call(
+            "update",
+            [
+                "expected_version": memory["version"] ?? .null, "id": .string(id), "lease": lease ?? .null,
+                "tags": .strings(all),
+            ])
+        if result["pending_id"] != nil { return result }
         return [
             "all_tags": .strings(all), "id": .string(id), "new_tags": .strings(offered.filter { all.contains($0) }),
         ]

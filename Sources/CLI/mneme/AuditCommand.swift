@@ -21,7 +21,7 @@ struct AuditCommand: AsyncParsableCommand {
     var key: String?
     @Option(help: "Only changes to the memory, pending action, key or signer with this id or unique prefix.")
     var id: String?
-    @Option(name: .shortAndLong, help: "Only this namespace and those below it.")
+    @Option(name: .shortAndLong, help: "Only this namespace and those below it, as ops or 'ops/**'.")
     var namespace: String?
     @Option(help: "Only changes at or after this time or date.", transform: LocalTime.begin)
     var since: String?
@@ -41,7 +41,7 @@ struct AuditCommand: AsyncParsableCommand {
             if fullID != id { page = try await fetch(cluster, id: fullID, before: before, limit: limit) }
         }
         if client.json { return print(page.text) }
-        let columns = ["index", "at", "agent_id", "key", "address", "kind", "detail", "id", "other"]
+        let columns = ["index", "at", "agent_id", "key", "address", "kind", "detail", "namespace", "id", "other"]
         var table = TextTable(columns.map { ($0.uppercased(), .left) })
         for change in page["changes"]?.arrayValue ?? [] { table.add(columns.map(change.cell)) }
         print(block: table.text)

@@ -103,9 +103,10 @@ enum Shared {
 
     struct Pending: SharedCommand {
         static let path = ["pending"]
-        static let actions: [any ParsableCommand.Type] = [List.self, Approve.self, Reject.self]
+        static let actions: [any ParsableCommand.Type] = [List.self, Show.self, Approve.self, Reject.self]
 
         struct List: SharedCommand { static let path = ["pending", "list"] }
+        struct Show: SharedCommand { static let path = ["pending", "show"] }
         struct Approve: SharedCommand { static let path = ["pending", "approve"] }
         struct Reject: SharedCommand { static let path = ["pending", "reject"] }
     }

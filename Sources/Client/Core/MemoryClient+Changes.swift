@@ -55,21 +55,53 @@ public enum UpdateResult: Hashable, Sendable {
     case notFound
 }
 
+/// The outcome of `MemoryClient.requestUpdate`.
+public enum UpdateRequestResult: Hashable, Sendable {
+    case finished(UpdateResult)
+    /// A policy requires approval, so the memory has not been changed yet.
+    case queued(QueuedAction)
+}
+
 extension MemoryClient {
     /// Updates the given fields of a memory.
     /// - Parameters:
     ///   - entityTag: The version that was read. If given, the update succeeds only if the memory still has this
     ///     version.
     ///   - idempotencyKey: If nil, the client generates a key.
+    /// - Throws: `ClientError.refused` with status 202 if the update waits for approval. `requestUpdate` returns that
+    ///   as a result instead.
     public func update(
         id: String, _ request: UpdateRequest, ifMatch entityTag: String? = nil, idempotencyKey: String? = nil
     ) async throws(ClientError) -> UpdateResult {
-        let result = try await send(
+        let answer = try await sendUpdate(id: id, request, ifMatch: entityTag, idempotencyKey: idempotencyKey)
+        guard answer.response.status == 202 else { return try updateResult(answer) }
+        let action = QueuedAction(document: try object(answer))
+        throw .refused(
+            endpoint: answer.endpoint, status: 202,
+            message: "the update waits for approval as request \(action.pendingID); the memory is unchanged until then")
+    }
+
+    /// Like `update`, for a namespace whose policy may require approval.
+    public func requestUpdate(
+        id: String, _ request: UpdateRequest, ifMatch entityTag: String? = nil, idempotencyKey: String? = nil
+    ) async throws(ClientError) -> UpdateRequestResult {
+        let answer = try await sendUpdate(id: id, request, ifMatch: entityTag, idempotencyKey: idempotencyKey)
+        guard answer.response.status == 202 else { return .finished(try updateResult(answer)) }
+        return .queued(QueuedAction(document: try object(answer)))
+    }
+
+    private func sendUpdate(
+        id: String, _ request: UpdateRequest, ifMatch entityTag: String?, idempotencyKey: String?
+    ) async throws(ClientError) -> Answer {
+        try await send(
             ClientRequest(
                 method: "PUT", target: "/api/v1/memories/" + QueryString.percentEncoded(id),
                 headers: entityTag.map { [ClientRequest.Header("If-Match", $0)] } ?? [],
                 body: JSONValue.object(request.body).encoded(),
                 idempotencyKey: idempotencyKey ?? IdempotencyKey.random()))
+    }
+
+    private func updateResult(_ result: Answer) throws(ClientError) -> UpdateResult {
         let response = result.response
         if response.status == 404 { return .notFound }
         // Any other 409, such as a title conflict, is thrown below with the server's message.

@@ -60,6 +60,12 @@ enum PendingFields {
             let target = payload["to_namespace"]?.stringValue
             if let target, Validation.namespace(target) != nil { return nil }
             return .promote(PromoteCommand(id: id, at: at, toNamespace: target))
+        case "update":
+            guard let id = memoryID ?? payload["id"]?.stringValue, Validation.id(id) == nil else { return nil }
+            var input: UpdateInput
+            do { input = try MemoryRoutes.updateInput(BodyFields(payload)) } catch { return nil }
+            input.clearsExpiry = payload["expires_at"]?.isNull == true
+            return input.importedCommand(id: id, at: at).map { .update($0) }
         default: return nil
         }
     }

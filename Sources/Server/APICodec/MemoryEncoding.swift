@@ -102,7 +102,8 @@ extension Memory {
 
 extension JSONWriter {
     /// Writes an action that requires approval as a JSON object.
-    public mutating func pendingAction(_ action: PendingAction) {
+    /// - Parameter withReplaced: Whether an undecided action has the member `replaces`.
+    public mutating func pendingAction(_ action: PendingAction, withReplaced: Bool = false) {
         beginObject()
         key("action_type")
         string(action.action)
@@ -125,6 +126,10 @@ extension JSONWriter {
         key("payload")
         // The payload is stored as canonical JSON, so it is copied verbatim.
         raw(action.payload)
+        if withReplaced, action.isUndecided {
+            key("replaces")
+            if let replaced = action.replaced { memory(replaced) } else { value(.null) }
+        }
         key("requested_at")
         string(action.requestedAt)
         key("requested_by")

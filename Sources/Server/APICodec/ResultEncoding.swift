@@ -89,6 +89,14 @@ extension NamespaceStandard {
     }
 }
 
+extension JSONValue {
+    /// Adds the subtree policies that hold in a namespace to the description of its standard, if there are any.
+    public func adding(subtreePolicies policies: [BoundPolicy]) -> JSONValue {
+        let rows: [JSONValue] = policies.map { ["governance": $0.rules.json, "namespace": .string($0.name)] }
+        return adding("subtree_policies", rows.isEmpty ? nil : .array(rows))
+    }
+}
+
 extension NamespaceNode {
     /// The subtree as JSON. The recursion is bounded by the maximum number of segments in a namespace.
     public var json: JSONValue {

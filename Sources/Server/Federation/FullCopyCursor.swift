@@ -110,7 +110,7 @@ struct FullCopyCursor: Hashable, Sendable {
             return (items, at(.standards, [last.namespace]))
         case .pendings:
             let found = try reader.pendingActions(status: nil, limit: Self.pageMax, before: Int64(field(0)))
-            let items = found.map { PushItem.pending($0, change) }
+            let items = found.filter(\.isSharedWithPeers).map { PushItem.pending($0, change) }
             guard found.count == Self.pageMax, let last = found.last else { return (items, nil) }
             return (items, at(.pendings, ["\(last.number)"]))
         }

@@ -158,11 +158,12 @@ extension StoreReader {
             object["valid_until"] = .string(link.validUntil ?? LinkKey.openEnd)
             return [PushItem(.linkEnds, change, id: key.text, json: JSONValue.object(object).encoded())]
         case .queued:
-            return try pendingAction(id: change.id).map { [.pending($0, change)] } ?? []
+            guard let action = try pendingAction(id: change.id), action.isSharedWithPeers else { return [] }
+            return [.pending(action, change)]
         case .decided:
             // A peer that receives only the decision runs the action as a new write, which would hide later changes
             // made here. So the closed action is sent first, and its result is sent as ordinary changes.
-            guard let action = try pendingAction(id: change.id) else { return [] }
+            guard let action = try pendingAction(id: change.id), action.isSharedWithPeers else { return [] }
             let json: JSONValue = [
                 "approved": .bool(change.detail == "approved"), "decider": .string(change.agentID ?? "anonymous"),
                 "id": .string(change.id),
@@ -172,6 +173,8 @@ extension StoreReader {
         case .standardCleared:
             return try standardBinding(of: change.id) == nil ? [.text(.clears, change, change.id)] : []
         case .aliased:
+            // The alias is no longer kept if its entity was deleted.
+            guard change.other != nil else { return [] }
             let json: JSONValue = [
                 "alias": .string(change.other ?? ""),
                 "created_at": .string(Timestamp.text(nanoseconds: change.atNanoseconds)),
@@ -179,7 +182,7 @@ extension StoreReader {
             ]
             return [PushItem(.aliases, change, id: "\(change.id) \(change.other ?? "")", json: json.encoded())]
         // Each store does its own garbage collection, purging and vote counting.
-        case .expired, .purged, .key, .signer, .voted, .stored, .restored, .deleted, .archived: return []
+        case .expired, .purged, .erased, .key, .signer, .voted, .stored, .restored, .deleted, .archived: return []
         }
     }
 }

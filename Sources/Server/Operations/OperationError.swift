@@ -8,6 +8,8 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
         case unprocessable(String)
         case tooLarge(String)
         case notFound(String)
+        /// The changes after a watch position cannot be served.
+        case gone(String)
         case denied(String)
         /// The caller has no valid key. Missing, unknown, revoked and expired keys are indistinguishable.
         case notAdmitted
@@ -23,10 +25,14 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
         case service(ServiceError)
         case cluster(ClusterRefusal)
 
+        /// - Parameter action: The name of a store, delete or promote. v0.6.3 says "governance:" twice for these.
         static func denied(by reason: String, action: String = "") -> Reason {
+            let shown = OutcomeText.shown(reason)
             switch Denier(storedReason: reason) {
-            case .key: .denied("\(action)denied by \(OutcomeText.shown(reason))")
-            case .governance: .denied("\(action)denied by governance: \(OutcomeText.shown(reason))")
+            case .key: return .denied("\(action)denied by \(shown)")
+            case .governance where action.isEmpty && shown.hasPrefix("governance: "):
+                return .denied("denied by \(shown)")
+            case .governance: return .denied("\(action)denied by governance: \(shown)")
             }
         }
     }
@@ -98,7 +104,7 @@ extension MemoryOperations {
         case .denied(let reason): return .denied(by: reason)
         case .stored, .storedBatch, .updated, .deleted, .touched, .registerSet, .versionConflict, .registerConflict,
             .idTaken, .none, .queued, .voted, .decided, .promoted, .linked, .counted, .invalidated, .entity,
-            .unfinished, .standardSet, .archived, .imported, .pushed, .merged:
+            .unfinished, .leased, .standardSet, .archived, .imported, .pushed, .merged:
             options.logger.error("a write ended with an unexpected outcome", metadata: ["outcome": "\(outcome)"])
             return .failed("internal server error")
         }
@@ -116,7 +122,26 @@ extension MemoryOperations {
         case .notAdmitted: .notAdmitted
         case .keyConflict: .conflict(OutcomeText.shown(detail))
         case .badSignature: .unprocessable("invalid signature: \(OutcomeText.shown(detail))")
+        case .migrating:
+            .conflict("the cluster is still migrating stored memories after an upgrade; try again when it has finished")
         case .notExecuted: .failed("approved but execution failed")
+        case .outdatedRequest:
+            .conflict(
+                "memory \(detail) has changed since the version that this update was requested for; "
+                    + "reject the request, so that its author can make a new one")
+        case .leaseHeld, .leaseAwaited: .conflict("the lease is taken by '\(detail)'; wait for it, or try again later")
+        case .leaseEnded:
+            .conflict(
+                "the lease \(detail) is not held: it has expired, was released or was never granted; "
+                    + "stop the work that depends on it, or acquire it again")
+        case .notLeaseHolder: .denied("only the holder '\(detail)' or an administrator may renew or release this lease")
+        case .tooManyLeases:
+            .limited(
+                "this agent has used its share of the \(detail) leases and places in line; release some first",
+                retrySeconds: 1)
+        case .versionMissing: .notFound("version \(detail) of this memory is not kept; its history lists those that are")
+        case .changedSince: .conflict("memory \(detail) has changed since the version in If-Match")
+        case .undecided: .conflict("request \(detail) has not been decided; reject it before you remove it")
         case .notAnEntity: .conflict("title is taken by a non-entity memory (\(detail))")
         case .ownParent: .invalid("namespace cannot be its own parent")
         case .metadataTooLarge:

@@ -15,6 +15,7 @@ enum OutcomeText {
             "the target namespace requires approval, so store the memory there instead of moving it"
         ),
         ("it has no keeper: clear it without a name", "the policy has no owner: clear it without an agent id"),
+        ("a single store, delete or promote can wait", "a single store, update, delete or promote can wait"),
         ("its keepers: ", "policy owners: "),
         ("it has no right to this id", "it lacks permission to use this memory id"),
         ("it has no right ", "it lacks the permission "),

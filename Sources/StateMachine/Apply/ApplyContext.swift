@@ -15,10 +15,16 @@ final class ApplyContext {
     var vectorsCount: Int64 = 0
     var nameKeysCount: Int64 = 0
     var mayHaveClaims = false
+    var mayHaveSubtreePolicies = false
     /// nil until the store has the tables of feature level 3.
     var changeCounters: ChangeCounters?
+    var retention = RetentionState()
+    /// A cache by namespace, which is never iterated.
+    var namespaceUsage: [[UInt8]: NamespaceUsage] = [:]
     var peerProgress = PeerProgress()
     var agreedTime = AgreedTime()
+    /// The log index of the last change to `leases`, or the applied index when this context was created.
+    var lastLeaseChange: UInt64 = 0
     var models = ModelState()
     var keys = KeyRing()
     var publishedKeys: PublishedKeys?
@@ -68,7 +74,9 @@ final class ApplyContext {
         self.index = meta.applied.index
         self.logTime = meta.applied.logTimeNanoseconds
         database.schemaVersion = meta.schemaVersion
+        lastLeaseChange = index
         standardsCount = try database.integer("SELECT count(*) FROM standards")
+        mayHaveSubtreePolicies = try database.integer("SELECT count(*) FROM standards WHERE instr(namespace, '**')") > 0
         subscriptionsCount = try database.integer("SELECT count(*) FROM subscriptions")
         deliveriesCount = try database.integer("SELECT count(*) FROM deliveries")
         vectorsCount = try database.integer("SELECT count(*) FROM vectors")
@@ -82,6 +90,7 @@ final class ApplyContext {
         guard meta.hasChangeStream else { return }
         let counters = try ChangeCounters(database)
         changeCounters = counters
+        retention = try RetentionState(database)
         peerProgress = try PeerProgress(database, lastChange: counters.last)
         agreedTime = try Self.readAgreedTime(database)
         nameKeysCount = try database.integer("SELECT count(*) FROM name_keys")
@@ -129,6 +138,7 @@ final class ApplyContext {
             if level >= FeatureLevel.accessKeys, !meta.hasKeys { try addKeyTables() }
             if level >= FeatureLevel.embeddingModels, !meta.hasModels { try addModelTables() }
             if level >= FeatureLevel.mergeAndAuthFixes, !meta.hasLevel8Rules { try addLevel8Tables() }
+            if level >= FeatureLevel.history, !meta.hasLevel9Rules { try addLevel9Tables() }
             outcome = OutcomeCodec.encode(.none)
         } else if entry.command.isEmpty {
             digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
@@ -198,20 +208,24 @@ final class ApplyContext {
         // Authenticate before looking up stored outcomes, which a revoked key must not read.
         guard authenticate(envelope) else { return OutcomeCodec.encode(.refused(.notAdmitted, detail: "")) }
         if envelope.options != nil { try require(level: FeatureLevel.policyEnforcement) }
-        guard let idempotency = envelope.idempotency else { return try outcome(of: envelope.command) }
+        if envelope.lease != nil { try require(level: FeatureLevel.history) }
+        guard let idempotency = envelope.idempotency else { return OutcomeCodec.encode(try outcome(of: envelope)) }
         let owned = meta.hasLevel4Rules ? idempotency.owned(by: envelope) : idempotency
         if let earlier = try earlierOutcome(idempotency, owned: owned, knowsOwner: envelope.options != nil) {
             return earlier
         }
-        let outcome = try outcome(of: envelope.command)
-        try saveOutcome(envelope.options == nil ? idempotency : owned, outcome: outcome)
-        return outcome
+        let outcome = try outcome(of: envelope)
+        let encoded = OutcomeCodec.encode(outcome)
+        if outcome.isFinal { try saveOutcome(envelope.options == nil ? idempotency : owned, outcome: encoded) }
+        return encoded
     }
 
-    private func outcome(of command: Command) throws(StoreError) -> [UInt8] {
-        if let refusal = try authorize(command) { return OutcomeCodec.encode(refusal) }
-        var applier = Applier(context: self)
-        return OutcomeCodec.encode(try command.accept(&applier))
+    private func outcome(of envelope: CommandEnvelope) throws(StoreError) -> Outcome {
+        try guarded(by: envelope.lease) { () throws(StoreError) in
+            if let refusal = try authorize(envelope.command) { return refusal }
+            var applier = Applier(context: self)
+            return try envelope.command.accept(&applier)
+        }
     }
 
     fileprivate func require(level: UInt16) throws(StoreError) {
@@ -226,7 +240,7 @@ private struct Applier: CommandVisitor {
     let context: ApplyContext
 
     func visit<Definition: CommandDefinition>(_ typed: Definition) throws(StoreError) -> Outcome {
-        try context.require(level: Definition.featureLevel)
+        try context.require(level: typed.requiredLevel)
         var command = typed
         if context.meta.hasChangeStream { try command.normalizeNamespaces(in: context) }
         return try command.apply(in: context)

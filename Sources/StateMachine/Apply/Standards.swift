@@ -27,6 +27,7 @@ extension ApplyContext {
         if try standard(of: namespace) == nil {
             try insert(.standards, values)
             standardsCount += 1
+            if namespace.utf8.firstRange(of: "**".utf8) != nil { mayHaveSubtreePolicies = true }
         } else {
             try update(.standards, values)
         }
@@ -64,13 +65,17 @@ extension ApplyContext {
         return nil
     }
 
+    /// Returns the namespaces that use this memory as their standard.
+    func namespaces(withStandard id: String) throws(StoreError) -> [String] {
+        guard standardsCount > 0 else { return [] }
+        return try rows("SELECT namespace FROM standards WHERE standard_id = ?1 ORDER BY namespace", [.text(id)]) {
+            $0.text(0)
+        }
+    }
+
     /// Removes every standard binding to this memory.
     func removeStandards(of id: String) throws(StoreError) {
-        guard standardsCount > 0 else { return }
-        let namespaces = try rows(
-            "SELECT namespace FROM standards WHERE standard_id = ?1 ORDER BY namespace", [.text(id)]
-        ) { $0.text(0) }
-        for namespace in namespaces { try removeStandard(namespace) }
+        for namespace in try namespaces(withStandard: id) { try removeStandard(namespace) }
     }
 
     func removeStandard(_ namespace: String) throws(StoreError) {

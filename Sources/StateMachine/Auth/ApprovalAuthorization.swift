@@ -27,6 +27,9 @@ extension ApplyContext {
         case .delete(let delete):
             guard let target = try memory(id: delete.id)?.memory else { return ([], nil) }
             return ([target.namespace], target)
+        case .update(let update):
+            guard let target = try memory(id: update.id)?.memory else { return ([], nil) }
+            return ([target.namespace, update.namespace ?? target.namespace], target)
         case .promote(let promotion):
             let live = try memory(id: promotion.id)?.memory
             let archived = try archivedRow(promotion.id)?.memory

@@ -101,7 +101,7 @@ extension ApplyContext {
         return result
     }
 
-    private func denialReason(forSignatureOf memory: Memory) throws(StoreError) -> String? {
+    func denialReason(forSignatureOf memory: Memory) throws(StoreError) -> String? {
         guard meta.hasKeys, let signature = memory.signature else { return nil }
         return try denialReason(for: signature, of: memory.signedMessage)
     }
@@ -160,9 +160,10 @@ extension ApplyContext {
         guard meta.hasKeys, origin == nil, standardsCount > 0 else { return false }
         // Every write gets here, even without authentication, so a substring check avoids parsing the namespace's
         // policy in most cases.
-        let mention = try row(Self.mentionSQL, [.text(namespace)]) { _ in true }
-        guard mention != nil else { return false }
-        return try policy(of: namespace)?.policy.requiresSignature ?? false
+        for name in policyNames(over: namespace) where try row(Self.mentionSQL, [.text(name)], { _ in true }) != nil {
+            if try policy(of: name)?.rules.requiresSignature == true { return true }
+        }
+        return false
     }
 
     private func signatureProblem(of memory: Memory) throws(StoreError) -> String? {

@@ -7,13 +7,18 @@ public struct AuditQuery: Sendable {
     public var key: String?
     /// The id of a memory, pending action or key, or the name of a signer.
     public var id: String?
-    /// Matches this namespace and all of its descendants.
+    /// `team` or `team/**` for that namespace and all of its descendants, or `**` for all changes.
     public var namespace: String?
     public var sinceNanoseconds = Int64.min
     public var untilNanoseconds = Int64.max
     public var limit = 100
 
     public init() {}
+
+    fileprivate var namespaces: NamespaceSet? {
+        guard let namespace, namespace != Grant.everywhere else { return nil }
+        return NamespaceSet(.read, by: [Grant(.read, in: Grant(.read, in: namespace).root + "/**")])
+    }
 }
 
 /// One page of audit log entries.
@@ -40,21 +45,28 @@ extension StoreReader {
             .integer(query.untilNanoseconds))
         if let agent = query.agentID { parts.require("agent_id = ?", .text(agent)) }
         if let id = query.id { parts.require("id = ?", .text(id)) }
+        let wanted = query.namespaces
+        if let wanted, database.hasLevel9Tables {
+            parts.require(
+                "(\(wanted.condition(on: "+namespace")) OR \(wanted.condition(on: "+other_namespace")))",
+                with: (wanted.bounds + wanted.bounds).map { .text($0) })
+        }
         let credentialSQL =
             hasKeys ? "(SELECT credential FROM askers WHERE entry_index = number >> \(Change.sequenceBits))" : "NULL"
         let statement = try database.statement(
             """
-            SELECT number, at, kind, agent_id, origin, id, other, detail,
-                CASE WHEN detail = '\(Change.renamed)' THEN before END, \(credentialSQL)
+            SELECT \(database.changeColumns(before: "CASE WHEN detail = '\(Change.renamed)' THEN before END")),
+                \(credentialSQL)
             FROM changes \(parts.whereClause) ORDER BY number DESC
             """)
         defer { statement.reset() }
         try statement.bind(parts.arguments)
-        let filtered = restricted(
-            to: query.namespace.flatMap { NamespaceSet(.read, by: [Grant(.read, in: $0 + "/**")]) })
         while try statement.step() {
-            guard let change = try redacted(Change(statement)), try filtered.redacted(change) != nil else { continue }
-            let credential: Credential? = statement.isNull(9) ? nil : try Credential(stored: statement.blob(9))
+            guard let change = try redacted(Change(statement)) else { continue }
+            // A move also belongs to the namespace that the memory left.
+            let places = [change.namespace, change.kind == .stored ? change.otherPlace?.namespace : nil]
+            if let wanted, !places.contains(where: { $0.map(wanted.contains) ?? false }) { continue }
+            let credential: Credential? = statement.isNull(14) ? nil : try Credential(stored: statement.blob(14))
             guard query.key == nil || query.key == credential?.kind.name else { continue }
             guard page.rows.count < query.limit else {
                 page.next = page.rows.last?.change.number

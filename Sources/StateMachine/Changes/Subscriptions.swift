@@ -66,16 +66,18 @@ public struct Subscription: Hashable, Sendable {
         ]
     }
 
-    /// Whether an event matches this subscription: its name or `*` is in the event list, and the filters match exactly.
-    /// - Parameter trims: whether whitespace in the event list is ignored. It is false only for the outbox of feature
-    ///   level 2, whose entries must replay unchanged.
-    public func wants(_ event: String, namespace: String, agent: String?, trims: Bool = true) -> Bool {
+    /// Whether an event matches this subscription: its name or `*` is in the event list, and the filters match.
+    /// - Parameter isOutbox: follow the rules of feature level 2, whose entries must replay unchanged. They neither
+    ///   ignore whitespace in the event list nor know subtrees.
+    public func wants(_ event: String, namespace: String, agent: String?, isOutbox: Bool = false) -> Bool {
         if url.utf8.starts(with: Subscription.placeholderURLPrefix.utf8) { return false }
-        let names = events.utf8.split { $0 == UInt8(ascii: ",") || (trims && $0 <= UInt8(ascii: " ")) }
+        let names = events.utf8.split { $0 == UInt8(ascii: ",") || (!isOutbox && $0 <= UInt8(ascii: " ")) }
         guard names.contains(where: { $0.elementsEqual("*".utf8) || $0.elementsEqual(event.utf8) }) else {
             return false
         }
-        if let namespaceFilter, !namespaceFilter.hasSameBytes(as: namespace) { return false }
+        if let namespaceFilter, !namespaceFilter.hasSameBytes(as: namespace) {
+            guard !isOutbox, NamespacePath.matches(namespace, pattern: namespaceFilter) else { return false }
+        }
         guard let agentFilter else { return true }
         return agent.map { $0.hasSameBytes(as: agentFilter) } ?? false
     }
@@ -208,7 +210,8 @@ extension ApplyContext {
         guard subscriptionsCount > 0 else { return }
         let all = try rows("SELECT \(Subscription.columns) FROM subscriptions ORDER BY number", []) { Subscription($0) }
         var sequence: Int64 = 0
-        for var subscription in all where subscription.wants(event, namespace: namespace, agent: agent, trims: false) {
+        for var subscription in all where subscription.wants(event, namespace: namespace, agent: agent, isOutbox: true)
+        {
             guard deliveriesCount < ApplyLimits.deliveriesMax else {
                 subscription.failureCount += 1
                 try update(.subscriptions, subscription.values)

@@ -7,6 +7,8 @@ protocol CommandDefinition: CommandBody {
     static var number: UInt8 { get }
     /// The feature level that the cluster must reach before the command may be proposed.
     static var featureLevel: UInt16 { get }
+    /// `featureLevel`, or a higher one if this command contains something that a later level introduced.
+    var requiredLevel: UInt16 { get }
 
     /// Replaces each namespace in the command with the Unicode spelling that the store already uses for it.
     mutating func normalizeNamespaces(in context: ApplyContext) throws(StoreError)
@@ -18,6 +20,8 @@ protocol CommandDefinition: CommandBody {
 }
 
 extension CommandDefinition {
+    var requiredLevel: UInt16 { Self.featureLevel }
+
     mutating func normalizeNamespaces(in context: ApplyContext) throws(StoreError) {}
 }
 
@@ -55,7 +59,7 @@ extension Command {
 }
 
 private struct LevelFinder: CommandVisitor {
-    func visit<Definition: CommandDefinition>(_ command: Definition) -> UInt16 { Definition.featureLevel }
+    func visit<Definition: CommandDefinition>(_ command: Definition) -> UInt16 { command.requiredLevel }
 }
 
 extension ByteWriter: CommandVisitor {

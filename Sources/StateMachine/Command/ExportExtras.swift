@@ -35,7 +35,7 @@ public struct ExportExtras: CommandBody {
     public struct Request: CommandBody {
         public var pending: PushedPending
         public var options = CommandOptions()
-        /// Whether a deletion's expected version still matched the memory at export, or nil if it had none. The version
+        /// Whether the request's expected version still matched the memory at export, or nil if it had none. The version
         /// itself is a log index and has no meaning in another cluster.
         public var isVersionCurrent: Bool?
         public init(_ pending: PushedPending) { self.pending = pending }

@@ -65,6 +65,9 @@ public enum Outcome: Hashable, Sendable {
     /// The command reached its size limit (`RemovalStep`) after removing `count` rows. More may remain, and the next
     /// command continues at the cursor.
     case unfinished(count: Int, RemovalCursor)
+
+    /// A lease was granted or renewed. It exists from feature level 9 on.
+    case leased(Lease)
 }
 
 /// Counts the results of the items that a federation peer pushed, in the same way as ai-memory v0.6.3.
@@ -161,4 +164,24 @@ public enum Refusal: UInt8, Sendable, CaseIterable {
     case keyConflict = 17
     /// A signature is invalid. `detail` is the reason.
     case badSignature = 18
+    /// The history does not have the version in `detail`, or the caller may not see it.
+    case versionMissing = 19
+    /// The removed memory named by `detail` has changed since the version that a revert expected.
+    case changedSince = 20
+    /// The approval request named by `detail` has not been decided yet.
+    case undecided = 21
+    /// The agent in `detail` holds the lease or is ahead in line for it.
+    case leaseHeld = 23
+    /// The same, but the request waits, and so took or renewed a place in the line.
+    case leaseAwaited = 24
+    /// The `LeaseCondition` in `detail` does not name a lease that is held.
+    case leaseEnded = 25
+    /// `detail` is the holder.
+    case notLeaseHolder = 26
+    /// `detail` is the limit for all agents together.
+    case tooManyLeases = 27
+    /// The command must wait until the stored rows have been migrated.
+    case migrating = 22
+    /// The memory named by `detail` no longer has the version for which its update was requested.
+    case outdatedRequest = 28
 }

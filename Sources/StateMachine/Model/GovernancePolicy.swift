@@ -104,7 +104,7 @@ public struct GovernancePolicy: Hashable, Sendable {
     /// Returns the requirement that this policy sets for an action.
     public func level(_ action: ActionKind) -> Level {
         switch action {
-        case .store: write
+        case .store, .update: write
         case .delete: delete
         case .promote: promote
         }

@@ -12,7 +12,7 @@ extension ApplyContext {
         switch command {
         case .update(let update):
             guard let memory = try visibleMemory(id: update.id)?.memory else { return .notFound }
-            return try evaluate(update, of: memory).refusal
+            return try evaluate(update, of: memory).decision.refusal
         case .delete(let delete):
             guard let memory = try visibleMemory(id: delete.id)?.memory else { return .notFound }
             return try evaluate(removing: memory, by: callerName).refusal
@@ -41,16 +41,22 @@ extension ApplyContext {
         case .setStandard(let standard): return try refusal(of: standard)
         case .clearStandard(let clear):
             return try evaluate(changingPolicyOf: storedSpelling(clear.namespace), by: callerName).refusal
-        case .decide(let decision): return try refusal(of: decision)
+        case .decide(let decision): return try refusal(ofHiddenRequest: decision.pendingID)
+        case .removeRequest(let removal): return try refusal(ofHiddenRequest: removal.pendingID)
         // These commands evaluate the same policies themselves, because they work row by row or can be queued.
-        case .store, .storeBatch, .governed, .forget, .purge, .mergeRows, .fullImport, .signedImport: return nil
+        case .store, .storeBatch, .governed, .revert, .forget, .purge, .mergeRows, .fullImport, .signedImport: return nil
         // A federation peer has already authorized the items that it pushes. `importRows` is only proposed at feature
         // levels that have no authorization.
         case .push, .importRows: return nil
+        // An administrator's erasure overrides policies and visibility.
+        case .erase, .reportScrub: return nil
+        // Namespace policies govern memories, so only the key restricts the use of a lease.
+        case .lease, .ageLeases, .endLeases: return nil
         // These commands do not access a memory that the caller chooses.
         case .touch, .collect, .setRegister, .registerAgent, .subscribe, .unsubscribe, .settleDeliveries, .setVectors,
             .recordProgress,
-            .requestTime, .reportTime, .migrateRows, .key, .signer, .setPassages, .useModel, .modelStep:
+            .requestTime, .reportTime, .migrateRows, .key, .signer, .setPassages, .useModel, .modelStep,
+            .retention, .trimHistory:
             return nil
         }
     }
@@ -71,7 +77,10 @@ extension ApplyContext {
 
     /// Evaluates an update as every action whose effect it has: a store, and possibly a promotion, a deletion or a
     /// move.
-    private func evaluate(_ update: UpdateCommand, of memory: Memory) throws(StoreError) -> PolicyDecision {
+    /// - Returns: the decision, and the namespace in which the update waits if it is queued.
+    func evaluate(
+        _ update: UpdateCommand, of memory: Memory
+    ) throws(StoreError) -> (decision: PolicyDecision, namespace: String) {
         var all = try evaluate(changing: memory)
         let clearsExpiry = update.expiresAt?.isEmpty == true && memory.expiresAt != nil
         if clearsExpiry || (update.tier == .long && memory.tier != .long) {
@@ -81,9 +90,10 @@ extension ApplyContext {
             all = try all.and(evaluate(effect: .delete, on: memory, by: callerName))
         }
         let target = try storedSpelling(update.namespace ?? memory.namespace)
-        guard !target.hasSameBytes(as: memory.namespace) else { return all }
+        guard !target.hasSameBytes(as: memory.namespace) else { return (all, memory.namespace) }
         all = try all.and(evaluateWithOwnerOverride(.delete, in: memory.namespace, target: memory))
-        return try all.and(evaluate(.store, in: target, caller: callerName, target: nil))
+        let there = try evaluate(.store, in: target, caller: callerName, target: nil)
+        return (all.and(there), there.needsApproval ? target : memory.namespace)
     }
 
     /// Evaluates a change to an existing memory. Under an owner-only write policy, the memory's own author may still
@@ -115,19 +125,24 @@ extension ApplyContext {
         guard isBound || memory.namespace.hasSameBytes(as: command.namespace) else {
             return try evaluate(changing: memory).refusal
         }
-        return try evaluate(changingPoliciesIn: memory, by: callerName).refusal
+        var all = try evaluate(changingPoliciesIn: memory, by: callerName)
+        // Setting a namespace's standard must not bypass a subtree's rule for promotions.
+        for policy in try policies(over: memory.namespace) where policy.isInherited && memory.expiresAt != nil {
+            all = try all.and(evaluateWithOwnerOverride(.promote, under: policy, target: memory))
+        }
+        return all.refusal
     }
 
-    private func refusal(of decision: DecideCommand) throws(StoreError) -> Outcome? {
+    private func refusal(ofHiddenRequest id: String) throws(StoreError) -> Outcome? {
         var scope = VisibilityScope(namespaces: auth.namespaces)
         if let position = options.viewingNamespace { scope.viewingNamespace = try storedSpelling(position) }
         guard scope.isRestricted else { return nil }
         var parts = QueryParts()
-        parts.require("pending.id = ?", .text(decision.pendingID))
+        parts.require("pending.id = ?", .text(id))
         parts.requireVisible(from: scope, in: .pending)
         let statement = try database.statement("SELECT 1 FROM pending \(parts.whereClause)")
         defer { statement.reset() }
         try statement.bind(parts.arguments)
-        return try statement.step() ? nil : .refused(.pendingMissing, detail: decision.pendingID)
+        return try statement.step() ? nil : .refused(.pendingMissing, detail: id)
     }
 }

@@ -13,6 +13,11 @@ extension Idempotency {
         return owned
     }
 
+    /// Returns a text that is the same for a caller's request and its retries, and for no other request.
+    public func fingerprint(of caller: String?) -> String {
+        hexadecimal(SHA256Digest.of(requestDigest + Array("\(key)\n\(Self.owner(caller ?? ""))".utf8)))
+    }
+
     /// Returns the owner for a caller name. The CLI's per-process names map to the empty owner, because
     /// `--idempotency-key` is meant for retrying from another process.
     private static func owner(_ name: String) -> String {
@@ -26,10 +31,9 @@ extension Command {
         switch self {
         case .update(let command): return command.expectedVersion
         case .delete(let command): return command.expectedVersion
+        case .revert(let command): return command.expectedVersion
         case .setRegister(let command): return command.expectedVersion
-        case .governed(let governed):
-            guard case .delete(let command) = governed.action else { return nil }
-            return command.expectedVersion
+        case .governed(let governed): return governed.action.expectedVersion
         default: return nil
         }
     }

@@ -1,12 +1,24 @@
-/// Policy evaluation. A request is evaluated by its effect on a memory, regardless of the API route that it used.
-///
-/// A namespace's policy is stored in the metadata of its "standard", a memory that is bound to the namespace.
-extension PolicyDecision {
+// Policy evaluation. A request is evaluated by its effect on a memory, regardless of the API route that it used.
+//
+// A policy is stored in the metadata of a "standard", a memory that is bound to a namespace or subtree. Each policy over
+// a namespace is evaluated by itself, and the strictest decision wins.
+
+/// The result of evaluating policies: allow, deny with a reason, or queue until all the approvers have agreed.
+enum PolicyDecision: Hashable {
+    case allow
+    case deny(String)
+    case queue([GovernancePolicy.Approver])
+
     /// Returns the stricter of two decisions.
     func and(_ other: PolicyDecision) -> PolicyDecision {
-        if case .deny = self { return self }
-        return other == .allow ? self : other
+        switch (self, other) {
+        case (.queue(let first), .queue(let second)): .queue(first + second)
+        case (.deny, _), (_, .allow): self
+        default: other
+        }
     }
+
+    var needsApproval: Bool { if case .queue = self { true } else { false } }
 
     /// The denial reason for a request that cannot be queued for approval, or nil if it is allowed.
     var denialReason: String? {
@@ -26,6 +38,47 @@ extension ApplyContext {
         meta.hasLevel4Rules && (standardsCount > 0 || options.viewingNamespace != nil || auth.permit != nil)
     }
     var callerName: String { caller ?? "" }
+
+    /// Checks the key's write permission, and combines the decisions of all policies over the namespace. Without a
+    /// valid policy, everything is allowed.
+    private func strictest(
+        in namespace: String, _ decide: (BoundPolicy) throws(StoreError) -> PolicyDecision
+    ) throws(StoreError) -> PolicyDecision {
+        if let reason = denialReason(forWritingIn: namespace) { return .deny(reason) }
+        var all = PolicyDecision.allow
+        for policy in try policies(over: namespace) { all = try all.and(decide(policy)) }
+        return all
+    }
+
+    func evaluate(
+        _ action: ActionKind, in namespace: String, caller: String, target: Memory?
+    ) throws(StoreError) -> PolicyDecision {
+        try strictest(in: namespace) { (policy) throws(StoreError) in
+            try evaluate(action, under: policy, caller: caller, target: target)
+        }
+    }
+
+    private func evaluate(
+        _ action: ActionKind, under policy: BoundPolicy, caller: String, target: Memory?
+    ) throws(StoreError) -> PolicyDecision {
+        func denial(_ reason: String) -> PolicyDecision {
+            .deny("governance: " + reason + (policy.isInherited ? ", under the policy of '\(policy.name)'" : ""))
+        }
+        switch policy.rules.level(action) {
+        case .any:
+            return .allow
+        case .registered:
+            return try isRegistered(caller) ? .allow : denial("caller '\(caller)' is not a registered agent")
+        case .owner:
+            // A new memory has no owner yet, so the owner of the standard (the memory that holds the policy) applies.
+            guard let owner = MetadataFields(metadata: (target ?? policy.standard).metadata).agentID else {
+                return denial("owner-level action has no resolvable owner")
+            }
+            return owner.hasSameBytes(as: caller) ? .allow : denial("caller '\(caller)' is not the owner ('\(owner)')")
+        case .approve:
+            return .queue([policy.rules.approver])
+        }
+    }
 
     func evaluate(
         storing title: String, in namespace: String, by agent: String, at: String
@@ -61,13 +114,18 @@ extension ApplyContext {
     /// To keep v0.6.3 clients working, the `owner` level is relaxed: another process of the author's client counts as
     /// the author, and a memory without an author is open to anonymous callers and to the policy's owners.
     func evaluate(effect action: ActionKind, on memory: Memory, by agent: String) throws(StoreError) -> PolicyDecision {
-        let decision = try evaluate(action, in: memory.namespace, caller: agent, target: memory)
-        // Ownership does not substitute for a permission that the key lacks.
-        guard case .deny(let reason) = decision, denialReason(forWritingIn: memory.namespace) == nil else {
-            return decision
+        try strictest(in: memory.namespace) { (policy) throws(StoreError) in
+            try evaluate(effect: action, on: memory, by: agent, under: policy)
         }
-        if try policy(of: memory.namespace)?.policy.level(action) == .owner {
-            let ownersOfPolicy = try policyOwners(of: memory.namespace)
+    }
+
+    private func evaluate(
+        effect action: ActionKind, on memory: Memory, by agent: String, under policy: BoundPolicy
+    ) throws(StoreError) -> PolicyDecision {
+        let decision = try evaluate(action, under: policy, caller: agent, target: memory)
+        guard case .deny(let reason) = decision else { return decision }
+        if policy.rules.level(action) == .owner {
+            let ownersOfPolicy = try owners(of: policy)
             let owners = memory.author.map { [$0] } ?? ownersOfPolicy
             if owners.contains(where: { Authorship.isSameAgent($0, agent) }) { return .allow }
             if memory.author == nil, !Authorship.isNamed(agent) { return .allow }
@@ -101,7 +159,7 @@ extension ApplyContext {
 
     /// Evaluates a promotion. A clone counts as a promotion in the source namespace and as a store in the target
     /// namespace.
-    /// - Returns: the decision, and the namespace whose approver decides if the action is queued.
+    /// - Returns: the decision, and the namespace in which the action waits if it is queued.
     func evaluate(
         _ promotion: PromoteCommand, of memory: Memory, by agent: String
     ) throws(StoreError) -> (PolicyDecision, namespace: String) {
@@ -110,12 +168,12 @@ extension ApplyContext {
             NamespacePath.ancestors(memory.namespace).dropFirst().contains(where: { $0.hasSameBytes(as: target) })
         else { return (own, memory.namespace) }
         let there = try evaluate(storing: memory.title, in: target, by: agent, at: promotion.at)
-        if own == .queue, there == .queue,
-            try policy(of: target)?.policy.approver != policy(of: memory.namespace)?.policy.approver
+        if !meta.hasLevel9Rules, own.needsApproval, there.needsApproval,
+            try policy(of: target)?.rules.approver != policy(of: memory.namespace)?.rules.approver
         {
             return (.deny("governance: the two namespaces have different approvers; store the copy by itself"), target)
         }
-        return (own.and(there), there == .queue ? target : memory.namespace)
+        return (own.and(there), there.needsApproval ? target : memory.namespace)
     }
 
     /// - Parameter existing: the memory that the imported row would replace.
@@ -135,24 +193,32 @@ extension ApplyContext {
 
     // MARK: Who may change a policy
 
-    /// Evaluates an action that cannot be queued for approval: a restore, purge, import or move to another namespace.
-    /// Some policies would make these impossible, so the policy's owners, who could lift it anyway, may always perform
-    /// them.
+    /// Evaluates a restore, purge, import or move to another namespace. Some policies would make these impossible, so
+    /// a policy does not bind its own owners, who could lift it anyway.
     func evaluateWithOwnerOverride(
         _ action: ActionKind, in namespace: String, target: Memory?
     ) throws(StoreError) -> PolicyDecision {
-        let decision = try evaluate(action, in: namespace, caller: callerName, target: target)
-        guard decision != .allow, denialReason(forWritingIn: namespace) == nil else { return decision }
-        if let target, try evaluate(effect: action, on: target, by: callerName) == .allow { return .allow }
-        return try policyOwners(of: namespace).contains { Authorship.isSameAgent($0, callerName) } ? .allow : decision
+        try strictest(in: namespace) { (policy) throws(StoreError) in
+            try evaluateWithOwnerOverride(action, under: policy, target: target)
+        }
+    }
+
+    func evaluateWithOwnerOverride(
+        _ action: ActionKind, under policy: BoundPolicy, target: Memory?
+    ) throws(StoreError) -> PolicyDecision {
+        let decision = try evaluate(action, under: policy, caller: callerName, target: target)
+        guard decision != .allow else { return decision }
+        if let target, try evaluate(effect: action, on: target, by: callerName, under: policy) == .allow {
+            return .allow
+        }
+        return try owners(of: policy).contains { Authorship.isSameAgent($0, callerName) } ? .allow : decision
     }
 
     /// Returns the owners of a policy: the agent that set it, the author of the memory that holds it, and the approver
     /// that it names.
-    private func policyOwners(of namespace: String) throws(StoreError) -> [String] {
-        guard let (policy, standard) = try policy(of: namespace) else { return [] }
-        var names = [try policySetter(of: namespace), standard.author].compactMap { $0 }
-        if case .agent(let approver) = policy.approver, !approver.isEmpty { names.append(approver) }
+    private func owners(of policy: BoundPolicy) throws(StoreError) -> [String] {
+        var names = [try policySetter(of: policy.name), policy.standard.author].compactMap { $0 }
+        if case .agent(let approver) = policy.rules.approver, !approver.isEmpty { names.append(approver) }
         return names.reduce(into: []) { all, name in
             if !all.contains(where: { $0.hasSameBytes(as: name) }) { all.append(name) }
         }
@@ -162,16 +228,17 @@ extension ApplyContext {
         try row("SELECT agent_id FROM stewards WHERE namespace = ?1", [.text(namespace)]) { $0.text(0) }
     }
 
-    private func isPolicyUnowned(_ namespace: String, _ standard: Memory) throws(StoreError) -> Bool {
-        try policySetter(of: namespace) == nil && standard.author?.hasSameBytes(as: StandardRow.owner) ?? true
+    private func isUnowned(_ policy: BoundPolicy) throws(StoreError) -> Bool {
+        try policySetter(of: policy.name) == nil && policy.standard.author?.hasSameBytes(as: StandardRow.owner) ?? true
     }
 
     /// Whether the command only repeats an existing policy that has no owner. Who set a policy before feature level 4
     /// is unknown, and the script that set it must be able to run again.
     func repeatsUnownedPolicy(_ command: StandardCommand) throws(StoreError) -> Bool {
         let namespace = try storedSpelling(command.namespace)
-        guard let (policy, memory) = try policy(of: namespace), try isPolicyUnowned(namespace, memory),
-            command.policy.hasSameBytes(as: policy.json.text), memory.id.hasSameBytes(as: command.memoryID ?? memory.id)
+        guard let policy = try policy(of: namespace), try isUnowned(policy),
+            command.policy.hasSameBytes(as: policy.rules.json.text),
+            policy.standard.id.hasSameBytes(as: command.memoryID ?? policy.standard.id)
         else { return false }
         guard let parent = command.parent else { return true }
         return try standard(of: namespace)?.parent.hasSameBytes(as: parent) ?? false
@@ -180,14 +247,15 @@ extension ApplyContext {
     /// Evaluates a change to a namespace's policy. It is allowed for the policy's owners, and for any agent that the
     /// policy allows every action.
     func evaluate(changingPolicyOf namespace: String, by agent: String) throws(StoreError) -> PolicyDecision {
-        guard let (_, standard) = try policy(of: namespace) else { return .allow }
-        let owners = try policyOwners(of: namespace)
+        guard let policy = try policy(of: namespace) else { return .allow }
+        let owners = try owners(of: policy)
         if owners.contains(where: { Authorship.isSameAgent($0, agent) }) { return .allow }
         // Clients of v0.6.3 set policies anonymously, and must be able to change them again.
-        let isUnowned = try isPolicyUnowned(namespace, standard)
+        let isUnowned = try isUnowned(policy)
         if isUnowned, !Authorship.isNamed(agent) { return .allow }
-        for action in ActionKind.allCases
-        where try evaluate(action, in: namespace, caller: agent, target: nil) != .allow {
+        let mayWrite = denialReason(forWritingIn: namespace) == nil
+        for action in ActionKind.allCases {
+            if mayWrite, try evaluate(action, under: policy, caller: agent, target: nil) == .allow { continue }
             let hint =
                 isUnowned
                 ? "it has no keeper: clear it without a name, then set it with yours"

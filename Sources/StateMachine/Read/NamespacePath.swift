@@ -17,6 +17,19 @@ enum NamespacePath {
         return result
     }
 
+    /// Returns the patterns of the subtrees that contain the path, innermost first: `a/b` gives `a/b/**`, `a/**` and
+    /// `**`. Each appears in every Unicode spelling, and a path that is itself a pattern is left out.
+    static func subtrees(around path: String) -> [String] {
+        let patterns = ancestors(path).flatMap { ComposedText.variants(of: $0 + "/**") } + [Grant.everywhere]
+        return patterns.filter { !$0.hasSameBytes(as: path) }
+    }
+
+    /// Whether a path matches `**`, `team/**` or the name of one namespace.
+    static func matches(_ path: String, pattern: String) -> Bool {
+        guard pattern.hasSuffix("**") else { return pattern.hasSameBytes(as: path) }
+        return NamespaceSet(.read, by: [Grant(.read, in: pattern)])?.contains(path) ?? true
+    }
+
     /// Number of non-empty segments.
     static func depth(_ path: String) -> Int {
         var depth = 0

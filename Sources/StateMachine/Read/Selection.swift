@@ -74,26 +74,37 @@ extension StoreReader {
     ) throws(StoreError) -> Selection<ArchivedMemory> {
         let numbers = try archiveRowNumbers(namespace: namespace, limit: limit, offset: offset, after: after)
         return Self.selection(numbers, "SELECT \(ArchivedMemory.columns) FROM archive WHERE rowid = ?1") {
-            ArchivedMemory($0)
+            (statement, _) in ArchivedMemory(statement)
         }
     }
 
     /// Selects the rows that `pendingActions` would return, without loading them.
+    /// - Parameter now: if given, each undecided action is loaded with the memory that it would replace at this time.
     public func selectPending(
-        status: String?, limit: Int, before: Int64?
+        status: String?, limit: Int, before: Int64?, now: String? = nil
     ) throws(StoreError) -> Selection<PendingAction> {
         let numbers = try pendingNumbers(status: status, limit: limit, before: before)
-        return Self.selection(numbers, "SELECT \(PendingRow.columns) FROM pending WHERE number = ?1") {
-            (statement) throws(StoreError) in PendingAction(try PendingRow(statement))
+        let sql = "SELECT \(PendingRow.columns) FROM pending WHERE number = ?1"
+        return Self.selection(numbers, sql) { [namespaces, viewingNamespace] (statement, reader) throws(StoreError) in
+            let row = try PendingRow(statement)
+            var action = PendingAction(row)
+            if let now, row.status == PendingRow.pending {
+                action.replaced = try reader.restricted(to: namespaces).viewed(from: viewingNamespace)
+                    .memory(replacedBy: row.request().command.action, now: now)
+            }
+            return action
         }
     }
 
     private func selection(_ numbers: [Int64]) -> Selection<Memory> {
-        Self.selection(numbers, "SELECT \(MemoryRow.columns) FROM memories WHERE row = ?1") { MemoryRow($0).memory }
+        Self.selection(numbers, "SELECT \(MemoryRow.columns) FROM memories WHERE row = ?1") { (statement, _) in
+            MemoryRow(statement).memory
+        }
     }
 
     private static func selection<Row>(
-        _ numbers: [Int64], _ sql: String, _ make: @escaping @Sendable (Statement) throws(StoreError) -> Row
+        _ numbers: [Int64], _ sql: String,
+        _ make: @escaping @Sendable (Statement, StoreReader) throws(StoreError) -> Row
     ) -> Selection<Row> {
         Selection(numbers: numbers[...]) { (reader, number) throws(StoreError) in
             let statement = try reader.database.statement(sql)
@@ -103,7 +114,7 @@ extension StoreReader {
                 throw StoreError(
                     doing: "read row \(number)", message: "an index refers to the row, but it does not exist")
             }
-            return try make(statement)
+            return try make(statement, reader)
         }
     }
 }
@@ -119,7 +130,7 @@ extension ArchivedMemory: SizedRow {
 }
 
 extension PendingAction: SizedRow {
-    public var estimatedBytes: Int { 400 + payload.utf8.count + approvals.utf8.count }
+    public var estimatedBytes: Int { 400 + payload.utf8.count + approvals.utf8.count + (replaced?.estimatedBytes ?? 0) }
 }
 
 extension Link: SizedRow {

@@ -169,8 +169,9 @@ extension StoreReader {
                 })
             object["sets_life"] = .bool(!terms.explicitExpiryIDs.isEmpty)
             object["replaces_rank"] = .bool(terms.replacesRank)
-            if case .delete(let delete) = command.action, let version = delete.expectedVersion {
-                object["is_version_current"] = .bool(try reader.memory(id: delete.id)?.version == version)
+            object["tier_expires_at"] = terms.tierDefaultExpiry.map { .string($0) }
+            if let id = row.memoryID, let version = command.action.expectedVersion {
+                object["is_version_current"] = .bool(try reader.memory(id: id)?.version == version)
             }
             return object
         }

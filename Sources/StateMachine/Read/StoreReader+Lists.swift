@@ -30,6 +30,13 @@ public struct PendingAction: Hashable, Sendable {
     public var decidedAt: String?
     /// JSON text.
     public var approvals: String
+    /// The visible memory that an approval would overwrite or delete. Only `selectPending` loads it, on request.
+    public var replaced: Memory?
+
+    public var isUndecided: Bool { status == PendingRow.pending }
+    /// Whether federation peers are told of the action. ai-memory v0.6.3 cannot execute an update, so peers get only
+    /// its result.
+    public var isSharedWithPeers: Bool { action != ActionKind.update.name }
 }
 
 /// A memory that represents a named entity, with the aliases by which it can be looked up.
@@ -125,6 +132,33 @@ extension StoreReader {
         let statement = try database.statement(
             "SELECT number FROM pending \(parts.whereClause) ORDER BY number DESC LIMIT ?")
         return try rows(statement, parts.arguments + [.integer(StoreReader.limit(limit))])
+    }
+
+    /// Returns the memory that an action would overwrite or delete, if this reader may see it.
+    func memory(replacedBy action: GovernedCommand.Action, now: String) throws(StoreError) -> Memory? {
+        var found: Memory?
+        switch action {
+        case .delete(let delete): found = try memory(id: delete.id)
+        case .update(let update): found = try memory(id: update.id)
+        case .store(let store): found = try memory(overwrittenBy: store.title, in: store.namespace, now: now)
+        case .promote(let promotion):
+            guard let target = promotion.toNamespace, let source = try memory(id: promotion.id) else { break }
+            found = try memory(overwrittenBy: source.title, in: target, now: now)
+        }
+        return found.flatMap { canSee($0) ? $0 : nil }
+    }
+
+    /// A store overwrites neither a message nor an expired memory.
+    private func memory(overwrittenBy title: String, in namespace: String, now: String) throws(StoreError) -> Memory? {
+        guard !MessageRow.isInbox(namespace) else { return nil }
+        for spelling in ComposedText.variants(of: title) {
+            let held = try database.row(
+                "SELECT \(MemoryRow.columns) FROM memories WHERE namespace = ?1 AND title = ?2",
+                [.text(storedSpelling(namespace)), .text(spelling)]
+            ) { MemoryRow($0).memory }
+            if let held { return held.expiresAfter(now) ? held : nil }
+        }
+        return nil
     }
 
     /// Counts the actions that still await a decision.

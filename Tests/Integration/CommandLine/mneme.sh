@@ -31,7 +31,7 @@ test_mneme_usage_errors() {
     ends 2 "^Error: unrecognized subcommand 'xyzzy'$" mneme xyzzy
     ends 2 "^Error: unrecognized subcommand 'rm'$" mneme rm x
     ends 2 '^Usage: mneme link <source-id> <target-id>' mneme link one
-    ends 2 'a subcommand is required: list, approve, reject' mneme pending
+    ends 2 'a subcommand is required: list, show, approve, reject' mneme pending
     ends 2 'give the text to store' mneme store -T title
     ends 2 "unexpected argument 'day'" mneme store -T Deploy day -c Tuesday
     ends 2 'Missing expected argument' mneme recall
@@ -84,6 +84,12 @@ test_mneme_short_ids() {
     first=$(mneme --json store -n held one | jq -r .pending_id) second=$(mneme --json store -n held two | jq -r .pending_id)
     is "approved + executed: $first (by ada)" mneme --agent-id ada pending approve "${first:0:8}"
     is "rejected: $second (by ada)" mneme pending --agent-id ada reject "${second:0:8}"
+    held=$(mneme --agent-id ada --json store -n held -T Rule -c old | jq -r .pending_id)
+    held=$(mneme --agent-id bo --json pending approve "$held" | jq -r .memory_id)
+    has '^update queued for approval: pending_id=' mneme --agent-id ada update "$held" -c new
+    has 'action=update by=ada .* Rule$' mneme pending list
+    second=$(mneme --json pending list | jq -r '.pending[0].id')
+    for text in old new; do has "^  \\| $text$" mneme pending show "${second:0:8}"; done
 
     mneme export | jq '.links = [] | .memories = [.memories[0] + (("note-1", "note-10", "note-2") | {id: ., title: ., namespace: "notes"})]' > notes.json
     mneme import notes.json

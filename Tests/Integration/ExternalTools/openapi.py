@@ -148,6 +148,11 @@ def memories(call):
     call("unlinkMemories", link)
     call("consolidateMemories", {"ids": [four, five], "title": "both", "summary": "s", "namespace": "home"})
     call("deleteMemory", id=two)
+    versions = call("getHistory", id=one, limit=1, before=2**40)["versions"]
+    call("revertMemory", {"version": versions[0]["version"]}, id=one)
+    assert call("getHistory", id=two)["removed"]
+    assert call("planUndo", agent_id="ada", since="2020-01-01")["steps"]
+    assert call("setRetention", {"history_secs": 86400}) == call("getRetention")
 
 
 def approvals(call):
@@ -158,6 +163,7 @@ def approvals(call):
     policy = {"write": "approve", "promote": "approve", "delete": "approve", "approver": {"consensus": 2}}
     call("setStandard", {"governance": policy, "parent": "home"}, ns="team/a", X_Agent_Id="ada")
     call("setStandardByBody", {"namespace": "other"})
+    call("setStandardByBody", {"namespace": "team/a/**", "governance": {"write": "any", "delete": "any"}})
     for inherits in (False, True):
         call("getStandard", ns="team/a", inherit=inherits)
         call("listNamespaces", namespace="none", inherit=inherits)
@@ -167,7 +173,9 @@ def approvals(call):
     call("approve", id=waiting, X_Agent_Id="ada", expect=[202])
     call("approve", id=waiting, X_Agent_Id="bo", expect=[200])
     call("reject", id=call("deleteMemory", id=old, expect=[202])["pending_id"], X_Agent_Id="ada")
-    assert call("listPending", cursor="")["count"] == 3
+    call("updateMemory", {"priority": 9}, id=old, expect=[202])
+    assert call("listPending", cursor="")["count"] == 4
+    call("removePending", id=waiting)
     call("startSession", {"namespace": "team/a", "agent_id": "ada"})
     call("clearStandard", ns="team/a", X_Agent_Id="ada")
     call("clearStandardByQuery", namespace="other")
@@ -204,6 +212,18 @@ def node(call):
     call("setRegister", b"\0\xff", key="r", If_None_Match="*")
     call("setRegister", b"", key="r", If_None_Match="*", expect=[409])
     assert call("getRegister", key="r") == b"\0\xff"
+    position = call.answer_headers["X-Mneme-Position"]
+    assert position.encode() in call("watch", namespace="home/**", Last_Event_ID=position)
+    call("watch", after="0" * 32, expect=[410])
+    erasure = call("eraseMemory", {"wait_ms": 0}, id=store(call, "to erase")["id"])["erasure"]
+    until("the erasure", lambda: call("getErasure", erasure=str(erasure))["complete"])
+    assert call("listErasures")["erasures"]
+    held = {"token": call("acquireLease", {"ttl_secs": 600}, name="job")["token"]}
+    call("acquireLease", {"ttl_secs": 600, "wait_secs": 0}, name="job", expect=[409])
+    call("renewLease", {**held, "ttl_secs": 900}, name="job")
+    assert call("listLeases")["leases"] == [call("getLease", name="job")]
+    call("releaseLease", held, name="job")
+    call("storeMemory", {"title": "late", "content": "c"}, If_Lease=f"job/{held['token']}", expect=[409])
     assert call("getBackup").startswith(b"manifest.json")
     call("forgetPeer", address="unknown", expect=[404])
     call("useModel", {"name": "e5-small-v2"}, expect=[409])

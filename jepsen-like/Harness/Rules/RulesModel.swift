@@ -153,7 +153,7 @@ struct RulesModel {
         }
     }
 
-    mutating func update(_ id: String, _ change: Change, _ caller: Caller) -> Int {
+    mutating func update(_ id: String, _ change: Change, _ caller: Caller, isApproved: Bool = false) -> Int {
         guard let old = lookUp(id, caller) else { return 404 }
         var new = old
         var decisions = [may(caller, \.write, in: old.namespace, owner: old.author)]
@@ -174,7 +174,10 @@ struct RulesModel {
             new.namespace = target
         case .long, .move: break
         }
-        guard decisions.max() == .allow else { return 403 }
+        guard decisions.max() != .deny else { return 403 }
+        if decisions.max() == .wait, !isApproved {
+            return withSameTitle(new).map { $0.id != id && $0.expiry != .over } == true ? 409 : 202
+        }
         guard new.namespace == old.namespace || freeTitle(of: new) else { return 409 }
         memories[id] = new
         return 200

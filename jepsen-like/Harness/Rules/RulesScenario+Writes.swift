@@ -181,7 +181,12 @@ extension RulesScenario {
         changes.append((.expiry(.over), ["expires_at": Self.longAgo]))
         changes.append((.expiry(.set(nextExpiry)), ["expires_at": .string(UnixSeconds.text(nextExpiry))]))
         let (change, body) = rng.pick(changes)
-        try expect("update", await call("PUT", "memories/\(id)", body), status: model.update(id, change, caller))
+        let reply = try await call("PUT", "memories/\(id)", body)
+        try expect("update", reply, status: model.update(id, change, caller))
+        guard let request = reply.body["pending_id"]?.stringValue else { return }
+        let status = model.update(id, change, caller, isApproved: true)
+        caller = RulesModel.Caller(name: "\(tenant)-approver")
+        try expect("approve", await call("POST", "pending/\(request)/approve"), status: status)
     }
 
     private mutating func consolidate() async throws(End) {

@@ -84,9 +84,9 @@ public struct PoliciesWorkload: Workload {
     private static func move(_ number: Int, _ worker: inout Worker) async {
         guard let id = await worker.writeStep("store", .post(memories, memory(number, in: "open")))?["id"]?.stringValue
         else { return }
-        let promise: JSONValue = ["promise": "move", "expects": ["is_refused": true]]
+        let promise: JSONValue = ["promise": "move", "expects": ["status": "pending"]]
         let move = ClientRequest.with("PUT", "\(memories)/\(id)", ["namespace": .string(namespaces[number % 2])])
-        await worker.writeStep("move", move, promise) { ["is_refused": .bool($0["refused"] != nil)] }
+        await worker.writeStep("move", move, promise) { ["status": $0["status"] ?? .null] }
     }
 
     /// Sets a policy on a new namespace, clears it, and checks that it applies only while it is set.

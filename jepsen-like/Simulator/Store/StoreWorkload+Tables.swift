@@ -7,12 +7,13 @@ import StateMachine
 ///
 /// Every command type and most denials occur. The commands must not depend on the store's contents.
 extension StoreWorkload {
-    private static let namespaces = ["global", "team", "team/a", "team/a/b", "team-b"]
+    private static let namespaces = ["global", "team", "team/a", "team/a/b", "team-b", "team/a/**"]
     private static let callers = ["ada", "bob", "cyd"]
     private static let relations = ["related_to", "supersedes", "contradicts", "derived_from"]
 
     mutating func tableCommand() -> Command {
-        switch random.next(below: 43) {
+        switch random.next(below: 45) {
+        case 43, 44: return historyCommand()
         case 0..<5: return .governed(governed())
         case 5..<7:
             return .decide(
@@ -43,7 +44,7 @@ extension StoreWorkload {
         case 22: return subscription()
         case 23, 24: return .setVectors(lateVectors())
         case 25..<28: return .push(push())
-        case 28: return .recordProgress(peerProgress())
+        case 28: return random.next(below: 4) == 0 ? erasureCommand() : .recordProgress(peerProgress())
         case 29: return .requestTime(RequestTimeCommand(voters: [1, 2, 3]))
         case 30: return .reportTime(clockReading())
         case 31:
@@ -61,6 +62,25 @@ extension StoreWorkload {
         }
     }
 
+    /// A revert names a log index, which the workload cannot know, so it guesses one near its own command count.
+    private mutating func historyCommand() -> Command {
+        switch random.next(below: 8) {
+        case 0:
+            var limits = Retention()
+            limits.historySeconds = Int64(random.next(below: 2_000))
+            limits.auditSeconds = Retention.auditSecondsMin
+            limits.textBytesPerNamespace = Int64(random.next(below: 20_000))
+            return .retention(RetentionCommand(limits))
+        case 1: return .trimHistory(TrimHistoryCommand())
+        case 2: return .removeRequest(RemoveRequestCommand(pendingID: pendingID()))
+        default:
+            return .revert(
+                RevertCommand(
+                    id: id(), version: UInt64(max(0, Int(sequence) - random.next(below: 40))), expectedVersion: nil,
+                    caller: random.pick(Self.callers), pendingID: pendingID(), at: time()))
+        }
+    }
+
     /// Adds a caller and the command options of feature level 4 to a request.
     mutating func addOptions(to envelope: inout CommandEnvelope) {
         var options = CommandOptions()
@@ -73,6 +93,14 @@ extension StoreWorkload {
         }
         envelope.options = options
         envelope.caller = random.pick(Self.callers + ["system"])
+    }
+
+    private mutating func erasureCommand() -> Command {
+        guard random.next(below: 3) == 0 else {
+            return .erase(EraseCommand(id: random.next(below: 3) == 0 ? pendingID() : id()))
+        }
+        let report = ScrubReport(finished: UInt64(random.next(below: 1_000)), stage: random.pick(ScrubStage.allCases))
+        return .reportScrub(ReportScrubCommand(node: UInt64(1 + random.next(below: 3)), report: report))
     }
 
     private mutating func fullImport() -> FullImportCommand {
@@ -155,7 +183,12 @@ extension StoreWorkload {
 
     private mutating func governed() -> GovernedCommand {
         let action: GovernedCommand.Action
-        switch random.next(below: 4) {
+        switch random.next(below: 5) {
+        case 4:
+            action = .update(
+                UpdateCommand(
+                    id: id(), content: text(), namespace: random.next(below: 3) == 0 ? namespace() : nil, at: time(),
+                    expectedVersion: version()))
         case 0: action = .delete(DeleteCommand(id: id(), expectedVersion: version()))
         case 1:
             let isVertical = random.next(below: 2) == 0

@@ -42,8 +42,8 @@ enum AgentCommands {
     }
 
     static let pending = Subcommand(
-        "pending", "List, approve or reject requests for approval",
-        actions: [listPending, approve, reject],
+        "pending", "List, show, approve or reject requests for approval",
+        actions: [listPending, showPending, approve, reject],
         otherwise: nil)
 
     private static let actionID = Parameter.argument(
@@ -53,16 +53,29 @@ enum AgentCommands {
         "list", "List actions, newest first",
         [.option("status", help: "Only this status: pending, approved or rejected"), .limit(100)]
     ) { call in
-        let rows = try await call.store().rows(
+        var rows = try await call.store().rows(
             "/api/v1/pending", "pending", [("status", call["status"])], limit: call.count("limit"))
+        if call.host.isCalledAsAIMemory { rows = rows.map { $0.removing("replaces") } }
         let table = call.table(
-            rows,
-            ["ID": "id", "STATUS": "status", "ACTION": "action_type", "NAMESPACE": "namespace", "BY": "requested_by"],
-            whole: ["ID"])
+            rows.map { $0.adding("title", .string(PendingText.subject(of: $0))) },
+            [
+                "ID": "id", "STATUS": "status", "ACTION": "action_type", "NAMESPACE": "namespace", "BY": "requested_by",
+                "TITLE": "title",
+            ], whole: ["ID"])
         call.report(list: "pending", rows, unit: "pending action(s)", none: "no pending actions", table: table) { row in
-            "[\(MemoryText.shortID(row.string("id")))] \(row.string("status")) ns=\(row.string("namespace")) "
-                + "action=\(row.string("action_type")) by=\(row.string("requested_by")) (\(row.string("requested_at")))"
+            let subject = call.host.isCalledAsAIMemory ? "" : PendingText.subject(of: row)
+            return PendingText.summary(of: row) + (subject.isEmpty ? "" : " " + subject)
         }
+    }
+
+    private static let showPending = Subcommand("show", "Show an action and what it would replace", [actionID]) {
+        call in
+        let rows = try await call.store().rows("/api/v1/pending", "pending", limit: .max)
+        let id = try MemoryInput.expand(call.text("id"), among: rows.map { $0.string("id") })
+        guard let row = rows.first(where: { $0.string("id") == id }) else {
+            throw CommandFailure("pending action not found: \(id.escapedLine)")
+        }
+        call.report(row, lines: PendingText.details(of: row))
     }
 
     private static let approve = Subcommand("approve", "Approve an action and execute it", [actionID]) {

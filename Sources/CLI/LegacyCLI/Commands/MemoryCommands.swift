@@ -74,19 +74,18 @@ enum MemoryCommands {
             "confidence": try call.number("confidence").map { .double($0) }, "expires_at": .optional(end),
         ])
         let store = try await call.store()
-        let id = try await store.memory(call.text("id")).string("id")
-        let memory: JSONValue
-        if end == "" {
-            // The HTTP API of v0.6.3 cannot remove an expiry, so this uses the MCP tool.
-            let arguments = change.removing("expires_at").adding("clear_expiry", true).adding("id", .string(id))
-            memory = (try await store.tool("update", arguments)["memory"] ?? [:]).removing("version")
-            guard memory["expires_at"] == nil else {
-                throw ToolError(
-                    "the node is too old to remove an expiry; the other changes were made. Upgrade it, or promote \(id)"
-                )
-            }
-        } else {
-            memory = try await store.send("PUT", StoreClient.path("memories", id), change)
+        let before = try await store.memory(call.text("id"))
+        let id = before.string("id")
+        // The HTTP API of v0.6.3 cannot remove an expiry, so that uses the MCP tool.
+        let arguments = change.removing("expires_at").adding("clear_expiry", true).adding("id", .string(id))
+        let result =
+            try await end == ""
+            ? store.tool("update", arguments) : store.send("PUT", StoreClient.path("memories", id), change)
+        if reportIfQueued(result, "update", before, call) { return }
+        let memory = end == "" ? (result["memory"] ?? [:]).removing("version") : result
+        guard end != "" || memory["expires_at"] == nil else {
+            throw ToolError(
+                "the node is too old to remove an expiry; the other changes were made. Upgrade it, or promote \(id)")
         }
         call.print(
             call.wantsJSON ? memory.text(inOrder: FieldOrderJSON.order) : "updated: \(id) [\(memory.string("title"))]")
@@ -168,7 +167,7 @@ enum MemoryCommands {
         let winnerID = try await call.memoryID(call.text("winner-id"), in: store)
         let loserID = try await call.memoryID(call.text("loser-id"), in: store)
         try await store.send("POST", "/api/v1/links", edge(winnerID, "supersedes", loserID))
-        try await store.send("PUT", StoreClient.path("memories", loserID), ["confidence": 0.1, "priority": 1])
+        try await store.update(loserID, ["confidence": 0.1, "priority": 1])
         // Count one access of the winner. Only a recall does that, so send one whose filters match only the winner.
         let winner = try await store.memory(winnerID)
         let request = JSONValue.present([

@@ -101,8 +101,7 @@ struct Curator: Sendable {
         var annotated = row
         if !isDryRun {
             _ = try await current(row)
-            annotated = try await store.send(
-                "PUT", StoreClient.path("memories", row.string("id")), ["metadata": metadata])
+            annotated = try await store.update(row.string("id"), ["metadata": metadata])
         }
         report.tagged += 1
         if isContradicted { report.contradictions += 1 }

@@ -32,7 +32,7 @@ struct CuratorLog {
     }
 
     func setPriority(of row: JSONValue, to priority: Int) async throws {
-        try await store.send("PUT", StoreClient.path("memories", row.string("id")), ["priority": .count(priority)])
+        try await store.update(row.string("id"), ["priority": .count(priority)])
         try await add(
             "priority_adjust",
             [
@@ -95,8 +95,7 @@ struct CuratorLog {
             let id = record.string("memory_id")
             isApplied = try await store.find(id) != nil
             if isApplied {
-                try await store.send(
-                    "PUT", StoreClient.path("memories", id), ["priority": .count(record.integer("before"))])
+                try await store.update(id, ["priority": .count(record.integer("before"))])
             }
         default:
             throw ToolError(
@@ -106,9 +105,7 @@ struct CuratorLog {
                 """
             )
         }
-        try await store.send(
-            "PUT", StoreClient.path("memories", entry.string("id")),
-            ["tags": .strings(entry.texts("tags") + [Self.reversedTag])])
+        try await store.update(entry.string("id"), ["tags": .strings(entry.texts("tags") + [Self.reversedTag])])
         return isApplied
     }
 

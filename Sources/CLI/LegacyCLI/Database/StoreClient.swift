@@ -58,6 +58,14 @@ struct StoreClient: Sendable {
                 method: method, target: path, body: body?.encoded(), idempotencyKey: IdempotencyKey.random()))
     }
 
+    /// Updates a memory for a command that cannot go on while the change waits for approval, and returns the memory.
+    @discardableResult
+    func update(_ id: String, _ fields: JSONValue) async throws -> JSONValue {
+        let result = try await send("PUT", Self.path("memories", id), fields)
+        guard let pendingID = result["pending_id"]?.stringValue else { return result }
+        throw ToolError("the update of \(id) waits for approval as request \(pendingID), and has not been made yet")
+    }
+
     /// Returns `memory` and `links` for an id or id prefix, or nil if nothing matches.
     func find(_ id: String) async throws -> JSONValue? {
         guard !id.isEmpty else { throw ToolError("id cannot be empty") }

@@ -47,6 +47,7 @@ enum AuditRoutes {
         object["index"] = .number(Change.index(ofNumber: change.number))
         object["key"] = .nullable(credential?.kind.name)
         object["kind"] = .string(change.kind.name)
+        object["namespace"] = .nullable(change.namespace)
         object["origin"] = .nullable(change.origin)
         object["other"] = .nullable(change.other)
         return .object(object)

@@ -10,13 +10,17 @@ enum AgentDescriptions {
         "approver?": .either(.choice(["human"]), ["agent": .text], ["consensus": .count]),
     ]).named("Policy")
 
+    private static let subtreePolicies = Shape.list(["namespace": .text, "governance": policy])
+        .described("The policies of the subtrees around the namespace, such as `team/**`, which also hold in it.")
+
     private static let standard = Shape.object([
         "namespace": .text, "standard_id": .text.orNull, "title?": .text, "content?": .text, "priority?": .integer,
-        "governance?": policy, "warning?": .text,
+        "governance?": policy, "warning?": .text, "subtree_policies?": subtreePolicies,
     ]).named("Standard")
 
     private static let inherited = Shape.object([
         "namespace": .text, "chain": .texts, "count": .count, "standards": .list(standard),
+        "subtree_policies?": subtreePolicies,
     ]).named("InheritedStandards")
 
     private static let newStandard = Shape.object([

@@ -36,13 +36,14 @@ enum KeyDescriptions {
 
     private static let change = Shape.object([
         "index": .count.described("The index of the log entry."), "at": .time, "kind": .text, "id": .text,
-        "other": .text.orNull,
+        "namespace": .text.orNull, "other": .text.orNull,
         "agent_id": .text.orNull, "key": .text.orNull, "address": .text.orNull, "origin": .text.orNull,
         "detail": .text.orNull,
     ]).named("Change")
 
     private static let auditQuery: Shape = [
-        "agent_id?": .text, "key?": .text, "id?": .text, "namespace?": .text, "since?": .writtenTime,
+        "agent_id?": .text, "key?": .text, "id?": .text,
+        "namespace?": .text.described("`ops` and `ops/**` both include the namespaces below."), "since?": .writtenTime,
         "until?": .writtenTime, "before?": .text.described("The `next` value of the previous page."), "limit?": .count,
     ]
 

@@ -22,7 +22,7 @@ enum MemoryDescriptions {
         "quorum_acks?": .count,
     ]).named("StoreReceipt")
 
-    private static let queued = Shape.object([
+    static let queued = Shape.object([
         "status": .text, "pending_id": .text, "action": .text, "reason": .text, "memory_id?": .text,
         "namespace?": .text,
     ]).named("QueuedAction")
@@ -51,7 +51,7 @@ enum MemoryDescriptions {
         ).with(\.isVersioned, true),
         RouteDescription(
             "PUT /api/v1/memories/{id}", "updateMemory", "Change the given fields of a memory", body: change,
-            responses: [200: .memory, 409: ["error": .text, "current?": .memory]]
+            responses: [200: .memory, 202: queued, 409: ["error": .text, "current?": .memory]]
         ).with(\.headers, .ifMatch).with(\.isVersioned, true),
         RouteDescription(
             "DELETE /api/v1/memories/{id}", "deleteMemory", "Delete a memory",

@@ -19,6 +19,7 @@ extension Shape {
     ]
 
     static let failureMembers: Shape = [
+        "lease?": .text.described("With 409: the lease that is not held, as `NAME/TOKEN`."),
         "error": .text, "outcome?": .choice(["unknown"]), "committed?": .flag, "detail?": .text, "got?": .count,
         "needed?": .count, "reason?": .text,
     ]
@@ -49,10 +50,10 @@ extension Shape {
     static let namespaceCount = object(["namespace": .text, "count": .count]).named("NamespaceCount")
 
     static let pendingAction = object([
-        "id": .text, "action_type": .choice(["store", "delete", "promote"]), "memory_id": .text.orNull,
+        "id": .text, "action_type": .choice(["store", "delete", "promote", "update"]), "memory_id": .text.orNull,
         "namespace": .text, "payload": .anyObject, "requested_by": .text, "requested_at": .time,
         "status": .pendingStatus, "decided_by?": .text, "decided_at?": .time,
-        "approvals": .list(["agent_id": .text, "approved_at": .time]),
+        "approvals": .list(["agent_id": .text, "approved_at": .time]), "replaces?": memory.orNull,
     ]).named("PendingAction")
     static let pendingStatus = Shape.choice(["pending", "approved", "rejected"]).named("PendingStatus")
 

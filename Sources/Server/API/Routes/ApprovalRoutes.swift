@@ -40,7 +40,8 @@ enum ApprovalRoutes {
             call.caller)
         return try await call.response(
             page.value.fields(hasCursor: cursor != nil, PageCursor.init),
-            lists: ["pending": ListMember(page.value.rows) { $0.pendingAction($1) }], at: page.stamp)
+            lists: ["pending": ListMember(page.value.rows) { $0.pendingAction($1, withReplaced: true) }], at: page.stamp
+        )
     }
 
     private static func approve(_ call: RouteCall) async throws -> APIResponse {

@@ -77,6 +77,18 @@ enum MemoryRoutes {
 
     private static func update(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.body()
+        let input = try updateInput(fields)
+        let version = try VersionCondition.ifMatch(call.request.headers).expectedVersion
+        let result = try await call.operations.update(
+            id: call.parameter, input, expectedVersion: version, call.claimant(fields))
+        switch result.value {
+        case .done(let memory):
+            return APIResponse(200, json: memory.json, at: result.stamp).tagged(version: memory.version)
+        case .waitsForApproval(let pendingID, let id): return result.response(202, pendingJSON(.update, pendingID, id))
+        }
+    }
+
+    static func updateInput(_ fields: BodyFields) throws -> UpdateInput {
         var input = UpdateInput()
         input.title = try fields.optionalText("title")
         input.content = try fields.optionalText("content")
@@ -88,10 +100,7 @@ enum MemoryRoutes {
         input.expiresAt = try fields.storedTime("expires_at")
         input.signature = try MemorySignature.parse(fields.value("signature"))
         input.metadata = fields.present("metadata")
-        let version = try VersionCondition.ifMatch(call.request.headers).expectedVersion
-        let result = try await call.operations.update(
-            id: call.parameter, input, expectedVersion: version, call.claimant(fields))
-        return APIResponse(200, json: result.value.json, at: result.stamp).tagged(version: result.value.version)
+        return input
     }
 
     private static func delete(_ call: RouteCall) async throws -> APIResponse {
@@ -161,7 +170,7 @@ enum MemoryRoutes {
         return writer.bytes
     }
 
-    private static func pendingJSON(_ action: ActionKind, _ pendingID: String, _ memoryID: String?) -> JSONValue {
+    static func pendingJSON(_ action: ActionKind, _ pendingID: String, _ memoryID: String?) -> JSONValue {
         let body: JSONValue = [
             "action": .string(action.name), "pending_id": .string(pendingID), "reason": "governance requires approval",
             "status": "pending",

@@ -31,16 +31,16 @@ enum NamespaceRoutes {
     private static func standard(of namespace: String, inherits: Bool?, _ call: RouteCall) async throws -> APIResponse {
         guard inherits == true else {
             let found = try await call.operations.standard(of: namespace, call.caller)
-            return found.response(200, found.value?.json ?? ["namespace": .string(namespace), "standard_id": .null])
+            let own = found.value.own?.json ?? ["namespace": .string(namespace), "standard_id": .null]
+            return found.response(200, own.adding(subtreePolicies: found.value.subtrees))
         }
         let found = try await call.operations.inheritedStandards(of: namespace, call.caller)
-        let (chain, standards) = found.value
-        return found.response(
-            200,
-            [
-                "chain": .strings(chain), "count": .count(standards.count), "namespace": .string(namespace),
-                "standards": .array(standards.map(\.json)),
-            ])
+        let (chain, standards, subtrees) = found.value
+        let body: JSONValue = [
+            "chain": .strings(chain), "count": .count(standards.count), "namespace": .string(namespace),
+            "standards": .array(standards.map(\.json)),
+        ]
+        return found.response(200, body.adding(subtreePolicies: subtrees))
     }
 
     private static func setStandard(_ call: RouteCall) async throws -> APIResponse {

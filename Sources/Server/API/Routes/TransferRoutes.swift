@@ -93,6 +93,7 @@ enum TransferRoutes {
                 request.options.explicitExpiryIDs = [store.id]
             }
             request.options.replacesRank = try row.optionalBool("replaces_rank") ?? false
+            request.options.tierDefaultExpiry = try row.time("tier_expires_at")
             request.isVersionCurrent = try row.optionalBool("is_version_current")
             batch.add(request)
         }

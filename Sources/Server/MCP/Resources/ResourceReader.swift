@@ -56,7 +56,9 @@ struct ResourceReader: Sendable {
             let arguments = JSONObject([("namespace", .string(name)), ("format", "json"), ("limit", 50)])
             let call = ToolCall(arguments: arguments, caller: caller, operations: operations)
             return try await SearchTools.list.handler(call)
-        case .standard(let name): return try await operations.standard(of: name, caller).value?.json
+        case .standard(let name):
+            let (own, subtrees) = try await operations.standard(of: name, caller).value
+            return own?.json.adding(subtreePolicies: subtrees)
         }
     }
 
@@ -96,7 +98,7 @@ struct ResourceReader: Sendable {
             if changed.standards.contains(name) { return true }
             // Removing a memory that is a namespace's standard also clears the standard, without a separate change
             // record.
-            guard let standard = try await operations.standard(of: name, caller.afterBarrier).value else {
+            guard let standard = try await operations.standard(of: name, caller.afterBarrier).value.own else {
                 return changed.hasRemovals
             }
             return changed.memoryIDs.contains(standard.memoryID)

@@ -81,9 +81,12 @@ enum MemoryTools {
         input.clearsExpiry = call.flag("clear_expiry")
         input.metadata = call.object("metadata").map { .object($0) }
         input.signature = try MemorySignature.parse(call.arguments["signature"])
-        let updated = try await call.operations.update(
+        let result = try await call.operations.update(
             id: id, input, expectedVersion: call.expectedVersion(), call.claimant)
-        return ["memory": versioned(updated.value), "updated": true]
+        switch result.value {
+        case .done(let memory): return ["memory": versioned(memory), "updated": true]
+        case .waitsForApproval(let id, let memoryID): return pendingJSON(.update, id, memoryID)
+        }
     }
 
     static let delete = Tool("delete", .replaces, "Permanently erase a memory.", [.id, .version.advanced]) { call in

@@ -46,11 +46,13 @@ enum NamespaceTools {
         let namespace = try call.requiredName("namespace")
         guard call.flag("inherit") else {
             let found = try await call.operations.standard(of: namespace, call.caller).value
-            return found?.json ?? ["namespace": .string(namespace), "standard_id": .null]
+            let own = found.own?.json ?? ["namespace": .string(namespace), "standard_id": .null]
+            return own.adding(subtreePolicies: found.subtrees)
         }
-        let (chain, standards) = try await call.operations.inheritedStandards(of: namespace, call.caller).value
+        let (chain, standards, subtrees) = try await call.operations.inheritedStandards(of: namespace, call.caller)
+            .value
         return JSONValue.counted("standards", standards.map(\.json)).adding("chain", .strings(chain))
-            .adding("namespace", .string(namespace))
+            .adding("namespace", .string(namespace)).adding(subtreePolicies: subtrees)
     }
 
     static let clearStandard = Tool(
@@ -68,7 +70,7 @@ enum NamespaceTools {
     ) { call in
         let page = try await call.operations.pending(
             status: call.name("status"), limit: call.unsigned("limit"), before: nil, call.caller)
-        return try await call.list("pending", page.value) { $0.pendingAction($1) }
+        return try await call.list("pending", page.value) { $0.pendingAction($1, withReplaced: true) }
     }
 
     static let approve = Tool(

@@ -42,8 +42,9 @@ extension MemoryOperations {
         status: String?, limit: Int?, before: Int64?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Page<PendingAction>> {
         let limit = min(limit ?? Self.pendingDefault, PageLimits.rowsMax)
-        return try await pagedQuery("pending", caller) { (reader, _) throws(StoreError) in
-            try reader.page(reader.selectPending(status: status, limit: limit, before: before), limit: limit)
+        return try await pagedQuery("pending", caller) { (reader, now) throws(StoreError) in
+            let rows = try reader.selectPending(status: status, limit: limit, before: before, now: now.text)
+            return try reader.page(rows, limit: limit)
         }
     }
 
@@ -91,14 +92,10 @@ extension MemoryOperations {
         case .alreadyDecided: .denied("approve rejected: already decided: status=\(detail)")
         case .notExecuted:
             .failed("approved but execution failed: \(detail); nothing changed and the action is still pending")
-        case .wrongApprover, .voterUnknown, .ownRequest, .notAdmitted, .keyConflict, .badSignature:
-            reason(refusal, detail: detail)
         case .memoryMissing:
             .notFound(
                 "memory not found: \(detail); nothing was executed, and the action is pending until it is rejected")
-        case .notAnEntity, .ownParent, .metadataTooLarge, .stillThere, .notAnAncestor,
-            .tooManySubscriptions, .tooManyTags, .tooManyAliases:
-            .denied("approve rejected: \(refusal)")
+        default: reason(refusal, detail: detail)
         }
     }
 }

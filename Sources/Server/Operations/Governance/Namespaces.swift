@@ -28,24 +28,26 @@ extension MemoryOperations {
         }
     }
 
-    /// Returns the standard of a namespace, or nil if it has none.
+    /// Returns the standard of a namespace, or nil if it has none, and the subtree policies that also hold there.
     public func standard(
         of namespace: String, _ caller: Caller
-    ) async throws(OperationError) -> Stamped<NamespaceStandard?> {
+    ) async throws(OperationError) -> Stamped<(own: NamespaceStandard?, subtrees: [BoundPolicy])> {
         try check(Validation.namespace(namespace))
         return try await query("standard", caller, isBrief: true) { (reader, _) throws(StoreError) in
-            try reader.standard(of: namespace)
+            (try reader.standard(of: namespace), try reader.subtreePolicies(over: namespace))
         }
     }
 
-    /// Returns the inheritance chain of a namespace and the standards set along it.
+    /// Returns the inheritance chain of a namespace, the standards set along it, and the subtree policies over it.
     public func inheritedStandards(
         of namespace: String, _ caller: Caller
-    ) async throws(OperationError) -> Stamped<(chain: [String], standards: [NamespaceStandard])> {
+    ) async throws(OperationError) -> Stamped<
+        (chain: [String], standards: [NamespaceStandard], subtrees: [BoundPolicy])
+    > {
         try check(Validation.namespace(namespace))
         return try await query("standards", caller) { (reader, _) throws(StoreError) in
             let chain = try reader.standardChain(of: namespace)
-            return (chain, try reader.standards(along: chain))
+            return (chain, try reader.standards(along: chain), try reader.subtreePolicies(over: namespace))
         }
     }
 
@@ -62,6 +64,14 @@ extension MemoryOperations {
         try check(parent.flatMap(Validation.namespace))
         let (policy, now) = (try governance.map(Self.policy), now())
         if policy?.requiresSignature == true { try await requireSignatures(caller) }
+        if policy != nil, namespace == Grant.everywhere || namespace.hasSuffix("/**"),
+            try await !hasLevel(FeatureLevel.history, caller)
+        {
+            let reason =
+                "a subtree policy needs feature level \(FeatureLevel.history), which not all members have yet; "
+                + "nothing was written"
+            throw OperationError(.service(.unavailable(reason: reason)))
+        }
         let command = StandardCommand(
             namespace: namespace, memoryID: memoryID, placeholderID: freshID(), parent: parent,
             policy: policy?.json.text, at: now.text)

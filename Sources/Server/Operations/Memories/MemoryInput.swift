@@ -120,6 +120,11 @@ public struct UpdateInput: Sendable {
         return nil
     }
 
+    /// Returns the command of an imported request for approval, or nil if a field is invalid.
+    public func importedCommand(id: String, at: String) -> UpdateCommand? {
+        validationError == nil ? command(id: id, at: at, expectedVersion: nil, Caller(permissions: .all)) : nil
+    }
+
     func command(id: String, at: String, expectedVersion: UInt64?, _ caller: Caller) -> UpdateCommand {
         var command = UpdateCommand(
             id: id, title: title, content: content, tier: tier, namespace: namespace, tags: tags, priority: priority,

@@ -27,11 +27,11 @@ extension MemoryOperations {
         return found.with((try Self.single(found.value.0, id, at: found.stamp), found.value.links ?? []))
     }
 
-    /// Changes the given fields of a memory.
+    /// Changes the given fields of a memory, or queues the change if a policy requires approval.
     /// - Parameter expectedVersion: The required current version. Any other version is a conflict. Nil skips the check.
     public func update(
         id: String, _ input: UpdateInput, expectedVersion: UInt64?, _ caller: Caller
-    ) async throws(OperationError) -> Stamped<Memory> {
+    ) async throws(OperationError) -> Stamped<Governed<Memory>> {
         try check(Validation.id(id) ?? input.validationError)
         let (target, now) = (try await target(id, caller), try await synchronizedNow())
         let command = input.command(id: target.id, at: now.text, expectedVersion: expectedVersion, caller)
@@ -41,10 +41,14 @@ extension MemoryOperations {
             commandOptions.tierDefaultExpiry = Timestamp.text(
                 nanoseconds: Timestamp.adding(seconds: seconds, to: now.ttlStartNanoseconds))
         }
-        let committed = try await submit(.update(command), caller, at: now, commandOptions: commandOptions)
+        // v0.6.3 ignores an invalid agent id in an update.
+        let agentID = caller.effectiveAgentID ?? IDGenerator.anonymous(options.random())
+        let committed = try await submit(
+            try await governed(.update(command), by: agentID, caller, at: now), caller, at: now,
+            commandOptions: commandOptions)
         try target.checkOutcome(committed, expectedVersion: expectedVersion)
-        guard case .updated(let memory) = committed.outcome else { throw refusal(committed) }
-        return committed.with(memory)
+        guard case .updated(let memory) = committed.outcome else { return try pendingResult(committed, .update) }
+        return committed.with(.done(memory))
     }
 
     /// Deletes a memory, or queues the deletion if the namespace's policy requires approval.
@@ -140,9 +144,12 @@ extension MemoryOperations {
         switch found {
         case .found(let memory): return memory
         case .notFound: throw .notFound(at: stamp)
-        case .ambiguous(let ids):
-            let text = "ambiguous ID prefix '\(id)': \(ids.count) matches\n\(ids.joined(separator: "\n"))"
-            throw OperationError(.invalid(text), at: stamp)
+        case .ambiguous(let ids): throw ambiguous(id, ids, at: stamp)
         }
+    }
+
+    static func ambiguous(_ prefix: String, _ ids: [String], at stamp: StateStamp?) -> OperationError {
+        let text = "ambiguous ID prefix '\(prefix)': \(ids.count) matches\n\(ids.joined(separator: "\n"))"
+        return OperationError(.invalid(text), at: stamp)
     }
 }

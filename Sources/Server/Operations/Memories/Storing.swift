@@ -120,6 +120,7 @@ extension MemoryOperations {
         switch action {
         case .store(let command) where !service.hasBaseline(): return .store(command)
         case .delete(let command) where !service.hasBaseline(): return .delete(command)
+        case .update(let command) where service.featureLevel() < FeatureLevel.history: return .update(command)
         default: return .governed(GovernedCommand(action: action, caller: agentID, pendingID: freshID(), at: now.text))
         }
     }
@@ -131,7 +132,7 @@ extension MemoryOperations {
         switch committed.outcome {
         case .queued(let pendingID, let memoryID):
             committed.with(.waitsForApproval(pendingID: pendingID, memoryID: memoryID))
-        case .denied(let reason):
+        case .denied(let reason) where action != .update:
             throw OperationError(.denied(by: reason, action: action.name + " "), at: committed.stamp)
         default: throw refusal(committed)
         }

@@ -75,7 +75,7 @@ extension PeerPush {
             commands.append(next)
         }
         for element in pendings {
-            guard let pending = element else {
+            guard let pending = element, pending.request.action.kind != .update else {
                 skipped += 1
                 continue
             }

@@ -56,14 +56,15 @@ extension ApplyContext {
         }
         if isFromPeer { return try approve(&row, by: command.caller, command, isFromPeer: true) }
         // Use the current policy, not the one in force when the action was queued.
-        let approver = try policy(of: waitsAtTarget(row) ? row.namespace : namespace(of: row))?.policy.approver
-        if case .agent(let agent) = approver, !agent.hasSameBytes(as: command.caller) {
-            return .refused(.wrongApprover, detail: agent)
+        let approvers = try approvers(of: row, in: waitsAtTarget(row) ? row.namespace : namespace(of: row))
+        if approvers.quorum == nil, !approvers.agents.isEmpty, !approvers.includes(command.caller) {
+            return .refused(.wrongApprover, detail: approvers.agents.joined(separator: "' and '"))
         }
         // Votes are case-insensitive, so a name that differs only in case is the same agent.
         let isOwn = row.requestedBy.utf8.map(ASCIIFold.lowercased) == command.caller.utf8.map(ASCIIFold.lowercased)
         if meta.hasLevel4Rules, isOwn { return .refused(.ownRequest, detail: command.caller) }
-        if case .consensus(let quorum) = approver { return try vote(&row, quorum: quorum, command) }
+        if approvers.areJoint { return try vote(&row, among: approvers, command) }
+        if let quorum = approvers.quorum { return try vote(&row, quorum: quorum, command) }
         return try approve(&row, by: command.caller, command)
     }
 
@@ -100,19 +101,44 @@ extension ApplyContext {
         return .voted(votes: votes.count, quorum: quorum)
     }
 
+    /// Counts an approval of an action that needs a named agent and others. The vote keeps the case of the name, because
+    /// a named approver is compared exactly.
+    private func vote(
+        _ row: inout PendingRow, among approvers: Approvers, _ command: DecideCommand
+    ) throws(StoreError) -> Outcome {
+        if approvers.quorum != nil, try !isRegistered(command.caller) {
+            return .refused(.voterUnknown, detail: command.caller)
+        }
+        var votes = PendingVotes.decode(row.approvals)
+        let missing = approvers.missing(after: votes.map(\.agentID) + [command.caller])
+        // A vote that brings the approval no nearer is not kept, which bounds the list.
+        let counts = missing < approvers.missing(after: votes.map(\.agentID))
+        if counts { votes.append(PendingVotes.Vote(agentID: command.caller, approvedAt: command.at)) }
+        row.approvals = PendingVotes.encode(votes)
+        if missing == 0 { return try approve(&row, by: command.caller, command) }
+        if counts {
+            try update(.pending, row.values)
+            try record(.voted, id: row.id, other: row.namespace)
+        }
+        return .voted(votes: votes.count, quorum: votes.count + missing)
+    }
+
     private func approve(
         _ row: inout PendingRow, by decider: String, _ command: DecideCommand, isFromPeer: Bool = false
     ) throws(StoreError) -> Outcome {
         let (queued, requestOptions) = try row.request()
         if !isFromPeer, let refusal = try reauthorize(pending: queued) { return refusal }
         options.replacesRank = requestOptions.replacesRank
+        options.tierDefaultExpiry = Self.shifted(requestOptions.tierDefaultExpiry, from: queued.at, to: command.at)
         options.explicitExpiryIDs = requestOptions.explicitExpiryIDs.isEmpty ? [] : [command.freshID]
         let memoryID: String
         // The action is attributed to its requester, not to the approver.
         caller = queued.caller
+        if let refusal = try refusal(ofApproving: queued.action, row, at: command.at) { return refusal }
         if meta.hasLevel3Rules, !isFromPeer { try preserveChanges(since: row, queued.action, at: command.at) }
         switch try execute(queued.action, of: queued.caller, command, asOf: isFromPeer ? row.requestedAt : nil) {
         case .stored(let id, _, _), .deleted(let id), .promoted(let id): memoryID = id
+        case .updated(let memory): memoryID = memory.id
         case .notFound where meta.hasLevel4Rules && !isFromPeer:
             return .refused(.memoryMissing, detail: row.memoryID ?? "")
         case .notFound: memoryID = row.memoryID ?? ""
@@ -126,10 +152,24 @@ extension ApplyContext {
         row.status = PendingRow.approved
         row.decidedBy = decider
         row.decidedAt = command.at
+        // `row` was read before the deletion removed the memory's title from its requests.
+        if meta.hasLevel9Rules, row.action == .delete, try !isArchived(memoryID) { row = try row.withoutText() }
         try update(.pending, row.values)
         caller = command.caller
         try record(.decided, id: row.id, other: row.namespace, detail: row.status)
         return .decided(memoryID: memoryID.isEmpty ? nil : memoryID, by: decider)
+    }
+
+    /// Checks an update again, because its memory, its title or the policies may have changed while it waited.
+    private func refusal(
+        ofApproving action: GovernedCommand.Action, _ row: PendingRow, at: String
+    ) throws(StoreError) -> Outcome? {
+        guard case .update(var update) = action, let target = try memory(id: update.id)?.memory else { return nil }
+        if case .deny(let reason) = try reevaluate(row) { return .denied(reason: reason) }
+        update.at = at
+        let refusal = try refusal(ofDeferring: update, on: target)
+        if case .versionConflict = refusal { return .refused(.outdatedRequest, detail: target.id) }
+        return refusal
     }
 
     /// Prevents a late approval from losing data that the approver may not have seen. A memory that was written after
@@ -143,6 +183,7 @@ extension ApplyContext {
         case .store(let store): target = try memory(equivalentTo: store.namespace, store.title)?.memory
         case .delete(let delete) where delete.expectedVersion == nil: target = try memory(id: delete.id)?.memory
         case .delete: target = nil
+        case .update(let update): target = try memory(id: update.id)?.memory
         case .promote(let promote):
             // Restore only an expired memory, not one that was archived deliberately.
             guard try memory(id: promote.id) == nil, let ended = try archivedRow(promote.id),
@@ -158,10 +199,10 @@ extension ApplyContext {
     }
 
     /// Returns the expiry shifted by the time spent waiting, so that the requested TTL starts at approval.
-    private static func expiry(of store: StoreCommand, approvedAt: String) -> String? {
-        guard let text = store.expiresAt, let expiry = Timestamp.parse(text), let requested = Timestamp.parse(store.at),
+    private static func shifted(_ expiresAt: String?, from requestedAt: String, to approvedAt: String) -> String? {
+        guard let text = expiresAt, let expiry = Timestamp.parse(text), let requested = Timestamp.parse(requestedAt),
             let approved = Timestamp.parse(approvedAt), approved > requested, expiry < .max
-        else { return store.expiresAt.map { Timestamp.normalized($0) ?? $0 } }
+        else { return expiresAt.map { Timestamp.normalized($0) ?? $0 } }
         let (moved, overflow) = expiry.addingReportingOverflow(Timestamp.difference(approved, requested))
         return Timestamp.text(nanoseconds: overflow ? .max : moved)
     }
@@ -175,9 +216,11 @@ extension ApplyContext {
         switch action {
         case .store(var store):
             if meta.hasLevel3Rules {
-                store.expiresAt = Self.expiry(of: store, approvedAt: command.at)
+                store.expiresAt = Self.shifted(store.expiresAt, from: store.at, to: command.at)
             }
-            store.id = command.freshID
+            // A revert of a deletion keeps the memory's id.
+            let isRevert = meta.hasLevel9Rules && peerRequestTime == nil ? try hasTombstone(store.id) : false
+            if !isRevert { store.id = command.freshID }
             store.at = peerRequestTime ?? command.at
             if peerRequestTime != nil, let existing = try memory(namespace: store.namespace, title: store.title)?.memory
             {
@@ -193,6 +236,9 @@ extension ApplyContext {
             promote.at = command.at
             promote.cloneID = command.freshID
             return try self.promote(promote)
+        case .update(var update):
+            update.at = command.at
+            return try self.update(update)
         }
     }
 }

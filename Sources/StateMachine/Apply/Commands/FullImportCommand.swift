@@ -11,6 +11,10 @@ public struct FullImportCommand: CommandDefinition {
         self.extras = extras
     }
 
+    var requiredLevel: UInt16 {
+        extras.requests.reduce(Self.featureLevel) { max($0, $1.pending.request.requiredLevel) }
+    }
+
     func write(to writer: inout ByteWriter) {
         merge.write(to: &writer)
         extras.write(to: &writer)
@@ -71,10 +75,15 @@ extension ApplyContext {
         case .store(let store): namespaces = [try storedSpelling(store.namespace)]
         case .delete(let delete):
             let id = report.resolvedID(delete.id)
-            let version = try memory(id: id)?.memory.version ?? 0
-            let expected = request.isVersionCurrent.map { $0 ? version : 0 }
-            command.action = .delete(DeleteCommand(id: id, expectedVersion: expected))
+            command.action = .delete(DeleteCommand(id: id, expectedVersion: try expectedVersion(of: id, request)))
             memoryID = id
+        case .update(var update):
+            update.id = report.resolvedID(update.id)
+            update.expectedVersion = try expectedVersion(of: update.id, request)
+            try update.normalizeNamespaces(in: self)
+            command.action = .update(update)
+            memoryID = update.id
+            if let target = update.namespace { namespaces.append(target) }
         case .promote(var promotion):
             promotion.id = report.resolvedID(promotion.id)
             command.action = .promote(promotion)
@@ -97,8 +106,14 @@ extension ApplyContext {
         if row.status == PendingRow.pending { try record(.queued, id: row.id, other: row.namespace) }
     }
 
+    /// Translates a request's version condition, which refers to another cluster's log, to this store.
+    private func expectedVersion(of id: String, _ request: ExportExtras.Request) throws(StoreError) -> UInt64? {
+        let version = try memory(id: id)?.memory.version ?? 0
+        return request.isVersionCurrent.map { $0 ? version : 0 }
+    }
+
     /// An imported pending action names its own requester and votes, so importing one needs the same permission as
-    /// changing the policy.
+    /// changing every policy that holds there.
     private func evaluate(
         importingPending command: GovernedCommand, about id: String?, into namespaces: [String]
     ) throws(StoreError) -> PolicyDecision {
@@ -108,11 +123,10 @@ extension ApplyContext {
         if case .store(let store) = command.action {
             target = try memory(equivalentTo: store.namespace, store.title)?.memory
         }
-        if let target {
-            all = try evaluate(changingPoliciesIn: target, by: callerName).and(
-                evaluate(changingPolicyOf: target.namespace, by: callerName))
+        if let target { all = try evaluate(changingPoliciesIn: target, by: callerName) }
+        for name in ([target?.namespace].compactMap { $0 } + namespaces).flatMap(policyNames(over:)) {
+            all = try all.and(evaluate(changingPolicyOf: name, by: callerName))
         }
-        for namespace in namespaces { all = try all.and(evaluate(changingPolicyOf: namespace, by: callerName)) }
         return all
     }
 

@@ -1,7 +1,7 @@
 import JSON
 
-/// A store, delete or promote that the namespace's policy may deny or queue for approval. The decision depends only on
-/// the state at the command's log index, so concurrent requests are evaluated in one order.
+/// A store, update, delete or promote that the namespace's policies may deny or queue for approval. The decision
+/// depends only on the state at the command's log index, so concurrent requests are evaluated in one order.
 public struct GovernedCommand: CommandDefinition {
     static let number: UInt8 = 16
     static let featureLevel = FeatureLevel.baseline
@@ -11,12 +11,24 @@ public struct GovernedCommand: CommandDefinition {
         case store(StoreCommand)
         case delete(DeleteCommand)
         case promote(PromoteCommand)
+        /// From feature level 9 on.
+        case update(UpdateCommand)
 
         public var kind: ActionKind {
             switch self {
             case .store: .store
             case .delete: .delete
             case .promote: .promote
+            case .update: .update
+            }
+        }
+
+        /// The version that the memory must have, if the request named one.
+        var expectedVersion: UInt64? {
+            switch self {
+            case .delete(let command): command.expectedVersion
+            case .update(let command): command.expectedVersion
+            case .store, .promote: nil
             }
         }
     }
@@ -33,12 +45,15 @@ public struct GovernedCommand: CommandDefinition {
         self.at = at
     }
 
+    var requiredLevel: UInt16 { action.kind == .update ? FeatureLevel.history : Self.featureLevel }
+
     func write(to writer: inout ByteWriter) {
         writer.byte(action.kind.rawValue)
         switch action {
         case .store(let command): command.write(to: &writer)
         case .delete(let command): command.write(to: &writer)
         case .promote(let command): command.write(to: &writer)
+        case .update(let command): command.write(to: &writer)
         }
         writer.text(caller)
         writer.text(pendingID)
@@ -51,6 +66,7 @@ public struct GovernedCommand: CommandDefinition {
         case .store: action = .store(try StoreCommand(from: &reader))
         case .delete: action = .delete(try DeleteCommand(from: &reader))
         case .promote: action = .promote(try PromoteCommand(from: &reader))
+        case .update: action = .update(try UpdateCommand(from: &reader))
         }
         caller = try reader.text("caller")
         pendingID = try reader.text("pending id")
@@ -58,55 +74,66 @@ public struct GovernedCommand: CommandDefinition {
     }
 
     mutating func normalizeNamespaces(in context: ApplyContext) throws(StoreError) {
-        guard case .store(var store) = action else { return }
-        try store.normalizeNamespaces(in: context)
-        action = .store(store)
+        switch action {
+        case .store(var store):
+            try store.normalizeNamespaces(in: context)
+            action = .store(store)
+        case .update(var update):
+            try update.normalizeNamespaces(in: context)
+            action = .update(update)
+        case .delete, .promote: break
+        }
     }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.governed(self) }
 }
 
-/// The result of evaluating a policy: allow, deny with a reason, or queue for approval.
-enum PolicyDecision: Hashable {
-    case allow
-    case deny(String)
-    case queue
-}
-
 extension ApplyContext {
     func governed(_ command: GovernedCommand) throws(StoreError) -> Outcome {
-        caller = command.caller
-        let target: MemoryRow?
-        let namespace: String
-        let decision: PolicyDecision
-        switch command.action {
-        case .store(let store):
-            target = nil
-            namespace = store.namespace
-            decision = try evaluate(store, in: namespace, by: command.caller)
-            if decision == .allow || decision == .queue, let refusal = try refusal(ofSigning: store, isSent: true) {
-                return refusal
-            }
-        case .delete(let delete):
-            guard let row = try visibleMemory(id: delete.id) else { return .notFound }
-            if let expected = delete.expectedVersion, expected != row.memory.version {
-                return .versionConflict(current: row.memory)
-            }
-            target = row
-            namespace = row.memory.namespace
-            decision = try evaluate(removing: row.memory, by: command.caller)
-        case .promote(let promote):
-            guard let row = try visibleMemory(id: promote.id) else { return .notFound }
-            target = row
-            (decision, namespace) = try evaluate(promote, of: row.memory, by: command.caller)
+        // An update records its writer, and the generated name of an anonymous caller identifies nobody.
+        if command.action.kind != .update || Authorship.isNamed(command.caller) { caller = command.caller }
+        if case .update(let update) = command.action, !needsAuthorization { return try self.update(update) }
+        guard let (decision, namespace, target) = try evaluate(command.action) else { return .notFound }
+        if case .delete(let delete) = command.action, let target, let expected = delete.expectedVersion,
+            expected != target.version
+        {
+            return .versionConflict(current: target)
         }
-        switch decision {
-        case .allow:
-            return try perform(command.action, caller: command.caller)
-        case .deny(let reason):
-            return .denied(reason: reason)
-        case .queue:
-            return try queue(command, namespace: namespace, target: target?.memory)
+        if case .deny(let reason) = decision { return .denied(reason: reason) }
+        if case .store(let store) = command.action, let refusal = try refusal(ofSigning: store, isSent: true) {
+            return refusal
+        }
+        if decision == .allow { return try perform(command.action, caller: command.caller) }
+        var request = command
+        if case .update(var update) = command.action, let target {
+            if let refusal = try refusal(ofDeferring: update, on: target) { return refusal }
+            // A recall may extend the expiry during the wait, and the earlier one would then shorten it.
+            if try echoesExpiry(update, of: target) { update.expiresAt = nil }
+            request.action = .update(update)
+        }
+        return try queue(request, namespace: namespace, target: target)
+    }
+
+    /// Evaluates an action of the current caller.
+    /// - Returns: the decision, the namespace in which the action would wait, and the memory that it names. The result
+    ///   is nil if the caller cannot see that memory.
+    func evaluate(
+        _ action: GovernedCommand.Action
+    ) throws(StoreError) -> (decision: PolicyDecision, namespace: String, target: Memory?)? {
+        switch action {
+        case .store(let store):
+            return (try evaluate(store, in: store.namespace, by: callerName), store.namespace, nil)
+        case .delete(let delete):
+            guard let memory = try visibleMemory(id: delete.id)?.memory else { return nil }
+            return (try evaluate(removing: memory, by: callerName), memory.namespace, memory)
+        case .promote(let promote):
+            guard let memory = try visibleMemory(id: promote.id)?.memory else { return nil }
+            let (decision, namespace) = try evaluate(promote, of: memory, by: callerName)
+            return (decision, namespace, memory)
+        case .update(let update):
+            guard let memory = try visibleMemory(id: update.id)?.memory else { return nil }
+            let (decision, namespace) = try evaluate(update, of: memory)
+            return (decision, namespace, memory)
         }
     }
 
@@ -118,48 +145,8 @@ extension ApplyContext {
             return try delete(command)
         case .promote(let command):
             return try promote(command)
-        }
-    }
-
-    /// Evaluates the key's write permission and the policy of exactly this namespace. Policies are not inherited, and a
-    /// missing or invalid policy allows everything.
-    func evaluate(
-        _ action: ActionKind, in namespace: String, caller: String, target: Memory?
-    ) throws(StoreError) -> PolicyDecision {
-        if let reason = denialReason(forWritingIn: namespace) { return .deny(reason) }
-        guard let (policy, standard) = try policy(of: namespace) else { return .allow }
-        switch policy.level(action) {
-        case .any:
-            return .allow
-        case .registered:
-            return try isRegistered(caller)
-                ? .allow : .deny("governance: caller '\(caller)' is not a registered agent")
-        case .owner:
-            // A new memory has no owner yet, so the owner of the namespace's standard (the memory that holds the
-            // policy) applies.
-            let owned = target ?? standard
-            guard let owner = MetadataFields(metadata: owned.metadata).agentID else {
-                return .deny("governance: owner-level action has no resolvable owner")
-            }
-            return owner.hasSameBytes(as: caller)
-                ? .allow : .deny("governance: caller '\(caller)' is not the owner ('\(owner)')")
-        case .approve:
-            return .queue
-        }
-    }
-
-    func policy(of namespace: String) throws(StoreError) -> (policy: GovernancePolicy, standard: Memory)? {
-        guard standardsCount > 0, let standard = try standard(of: namespace),
-            let memory = try memory(id: standard.memoryID)?.memory,
-            let value = memory.metadataObject["governance"], !value.isNull
-        else { return nil }
-        do throws(GovernancePolicy.ParseError) {
-            var policy = try GovernancePolicy(value)
-            // Feature levels below 5 ignored this field, and their entries must replay to the same rows.
-            if !meta.hasKeys { policy.requiresSignature = false }
-            return (policy, memory)
-        } catch {
-            return nil
+        case .update(let command):
+            return try update(command)
         }
     }
 
@@ -183,6 +170,8 @@ extension ApplyContext {
             var object = JSONObject([("id", .string(promote.id))])
             if let to = promote.toNamespace { object["to_namespace"] = .string(to) }
             payload = object
+        case .update(let update):
+            payload = update.jsonObject
         }
         var bytes = ByteWriter(capacity: 512)
         command.write(to: &bytes)
@@ -205,5 +194,6 @@ public enum ActionKind: UInt8, Sendable, CaseIterable {
     case store = 1
     case delete = 2
     case promote = 3
+    case update = 4
     public var name: String { "\(self)" }
 }

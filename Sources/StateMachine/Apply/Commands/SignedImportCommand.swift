@@ -16,6 +16,8 @@ public struct SignedImportCommand: CommandDefinition {
         self.links = links
     }
 
+    var requiredLevel: UInt16 { max(Self.featureLevel, rows.requiredLevel) }
+
     func write(to writer: inout ByteWriter) {
         writer.bodies(signers)
         rows.write(to: &writer)

@@ -60,7 +60,7 @@ extension ApplyContext {
         command.memoryID = sent.memoryID ?? existing.memoryID
         command.parent = sent.parent ?? existing.parent
         if sent.policy == nil, let id = sent.memoryID, try memory(id: id)?.memory.metadataObject["governance"] == nil {
-            command.policy = try policy(of: sent.namespace)?.policy.json.text
+            command.policy = try policy(of: sent.namespace)?.rules.json.text
         }
         return command
     }

@@ -101,7 +101,7 @@ extension ApplyContext {
     /// Sets the caller as the author if the namespace has a policy. A bulk store names no author, and a policy cannot
     /// protect a memory without one.
     private func withCallerAsAuthor(_ sent: StoreCommand) throws(StoreError) -> StoreCommand {
-        guard meta.hasLevel4Rules, let caller, try policy(of: sent.namespace) != nil else { return sent }
+        guard meta.hasLevel4Rules, let caller, try !policies(over: sent.namespace).isEmpty else { return sent }
         var command = sent
         var metadata = MetadataFields.object(sent.metadata) ?? JSONObject()
         metadata["agent_id"] = .string(caller)
@@ -124,6 +124,8 @@ extension ApplyContext {
         if let held { return try store(command, over: held) }
         guard try row(id: command.id) == nil else { return .idTaken(id: command.id) }
         let memory = command.memory(version: index)
+        // A revert stores a deleted memory under its own id.
+        if meta.hasLevel9Rules { try revive(memory.id) }
         try insert(memory)
         if options.hasExplicitExpiry(of: command.id) { try recordExplicitExpiry(memory) }
         return .stored(id: memory.id, version: memory.version, created: true)

@@ -1,3 +1,5 @@
+import JSON
+
 /// Changes fields of one memory. Fields that are nil keep their value. The id must be exact, because the proposer
 /// resolves prefixes.
 public struct UpdateCommand: CommandDefinition {
@@ -75,6 +77,25 @@ public struct UpdateCommand: CommandDefinition {
     }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.update(self) }
+
+    /// The id and the changed fields, named as in a request's body. A null expiry removes the expiry.
+    var jsonObject: JSONObject {
+        var object = JSONObject([("id", .string(id))])
+        object["title"] = title.map { .string($0) }
+        object["content"] = content.map { .string($0) }
+        object["tier"] = tier.map { .string($0.name) }
+        object["namespace"] = namespace.map { .string($0) }
+        object["tags"] = tags.map { .array($0.map { .string($0) }) }
+        object["priority"] = priority.map { .integer(Int64($0)) }
+        object["confidence"] = confidence.map { .double($0) }
+        object["expires_at"] = expiresAt.map { $0.isEmpty ? .null : .string($0) }
+        object["signature"] = signature?.value.json
+        if signature?.keepsMetadata != true, var fields = metadata.flatMap(MetadataFields.object) {
+            fields[MemorySignature.metadataKey] = nil
+            object["metadata"] = .object(fields)
+        }
+        return object
+    }
 }
 
 extension ApplyContext {
@@ -98,7 +119,9 @@ extension ApplyContext {
         {
             return .titleTaken(title: updated.title, namespace: updated.namespace, ownerID: other.memory.id)
         }
-        if let refusal = try refusal(ofMoving: existing.memory, to: updated.namespace) { return refusal }
+        if !meta.hasLevel9Rules, let refusal = try refusal(ofMoving: existing.memory, to: updated.namespace) {
+            return refusal
+        }
         updated.content = command.content ?? updated.content
         updated.tags = command.tags ?? updated.tags
         updated.priority = command.priority ?? updated.priority
@@ -106,10 +129,7 @@ extension ApplyContext {
         if let tier = command.tier { updated.tier = Tier.raised(from: updated.tier, to: tier) }
         let signature = meta.hasKeys ? command.signature : nil
         if let refusal = try sign(&updated, with: signature?.value, over: existing.memory) { return refusal }
-        // A client that sends back the expiry that it read has not set an explicit expiry.
-        var isEcho = meta.hasLevel4Rules && command.expiresAt.hasSameBytes(as: updated.expiresAt)
-        if isEcho { isEcho = try !hasExplicitExpiry(id: updated.id, expiry: updated.expiresAt) }
-        if let expiry = command.expiresAt, !isEcho {
+        if let expiry = command.expiresAt, try !echoesExpiry(command, of: existing.memory) {
             updated.expiresAt = expiry.isEmpty || expiry.hasSameBytes(as: "null") ? nil : expiry
             try recordExplicitExpiry(updated)
         } else if meta.hasLevel4Rules, let tier = command.tier, tier == .long || updated.tier != existing.memory.tier {
@@ -131,8 +151,32 @@ extension ApplyContext {
         return .updated(updated)
     }
 
-    /// Checks a move to another namespace as a store there. An update cannot be queued, so a move that needs approval
-    /// is denied.
+    /// Whether the client sent back the default expiry that it read, which does not set an explicit one.
+    func echoesExpiry(_ command: UpdateCommand, of memory: Memory) throws(StoreError) -> Bool {
+        guard meta.hasLevel4Rules, command.expiresAt.hasSameBytes(as: memory.expiresAt) else { return false }
+        return try !hasExplicitExpiry(id: memory.id, expiry: memory.expiresAt)
+    }
+
+    /// Checks the version, title and signature of an update that waits for approval, without changing anything.
+    func refusal(ofDeferring command: UpdateCommand, on memory: Memory) throws(StoreError) -> Outcome? {
+        if let expected = command.expectedVersion, expected != memory.version {
+            return .versionConflict(current: memory)
+        }
+        var updated = memory
+        updated.title = command.title ?? memory.title
+        updated.namespace = command.namespace ?? memory.namespace
+        updated.content = command.content ?? memory.content
+        updated.tags = command.tags ?? memory.tags
+        if let holder = try titleHolder(updated.namespace, updated.title, at: command.at),
+            !holder.id.hasSameBytes(as: memory.id)
+        {
+            return .titleTaken(title: updated.title, namespace: updated.namespace, ownerID: holder.id)
+        }
+        return try sign(&updated, with: command.signature?.value, over: memory)
+    }
+
+    /// Checks a move to another namespace as a store there. Below feature level 9 an update cannot be queued, so a move
+    /// that needs approval is denied.
     private func refusal(ofMoving memory: Memory, to namespace: String) throws(StoreError) -> Outcome? {
         guard meta.hasLevel3Rules, standardsCount > 0,
             !namespace.hasSameBytes(as: memory.namespace)

@@ -178,7 +178,7 @@ public struct PromiseChecker {
                 recordFinding(
                     .approver, "\(command.caller) approved a deletion in \(old.namespace), where \(agent) decides")
             }
-        case .promote: return
+        case .promote, .update: return
         }
     }
 

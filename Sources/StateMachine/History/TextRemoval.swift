@@ -1,0 +1,234 @@
+// Removes the copies of a memory's text that other tables hold, from feature level 9 on.
+//
+// A deletion removes the aliases and the copies in approval requests. A purge also drops the history and the copies in
+// stored idempotency outcomes. An erasure does all of that for a memory in any state. None of them touches the files.
+
+import JSON
+
+extension PendingRow {
+    /// The title in a request's payload, as the index `pending_title` has it.
+    static let titleSQL = "(CASE WHEN json_valid(payload) THEN json_extract(payload, '$.title') END)"
+    /// Replaces a removed title or content. An empty text would not be valid in an export.
+    static let removedText = "(removed)"
+
+    /// Returns the request without the memory's title, content, tags and metadata.
+    func withoutText() throws(StoreError) -> PendingRow {
+        var (command, options) = try request()
+        var object = MetadataFields.object(payload) ?? JSONObject()
+        // The scope decides who may see the request.
+        var metadata = JSONObject()
+        metadata["scope"] = object["metadata"]?["scope"]
+        for key in ["title", "content"] where object[key] != nil { object[key] = .string(Self.removedText) }
+        if object["tags"] != nil { object["tags"] = .array([]) }
+        if object["metadata"] != nil { object["metadata"] = .object(metadata) }
+        switch command.action {
+        case .store(var store):
+            store.title = Self.removedText
+            store.content = Self.removedText
+            store.tags = []
+            store.metadata = metadata.text
+            command.action = .store(store)
+        case .update(var update):
+            update.title = update.title.map { _ in Self.removedText }
+            update.content = update.content.map { _ in Self.removedText }
+            update.tags = update.tags.map { _ in [] }
+            update.metadata = update.metadata.map { _ in metadata.text }
+            object["signature"] = nil
+            command.action = .update(update)
+        case .delete, .promote: break
+        }
+        var bytes = ByteWriter(capacity: 512)
+        command.write(to: &bytes)
+        options.write(to: &bytes)
+        var row = self
+        row.payload = object.text
+        row.command = bytes.bytes
+        return row
+    }
+}
+
+extension ApplyContext {
+    /// Removes the aliases of a memory that is neither live nor archived, and its text from approval requests.
+    /// - Parameter isErasing: undecided requests to store under one of the memory's titles are included.
+    func removeCopies(of id: String, last: Memory?, isErasing: Bool = false) throws(StoreError) {
+        guard meta.hasLevel9Rules, try !isArchived(id), try memory(id: id) == nil else { return }
+        let aliases = try rows("SELECT alias FROM aliases WHERE entity_id = ?1 ORDER BY 1", [.text(id)]) { $0.text(0) }
+        for alias in aliases { try remove(.aliases, key: [.text(id), .text(alias)]) }
+        if !aliases.isEmpty {
+            for number in try changeNumbers(of: id, where: "kind = \(ChangeKind.aliased.rawValue)") {
+                try dropText(ofChange: number)
+            }
+        }
+        guard try row("SELECT 1 FROM pending LIMIT 1", [], { _ in true }) != nil else { return }
+        var numbers = try rows("SELECT number FROM pending WHERE memory_id = ?1", [.text(id)]) { $0.int64(0) }
+        // A request to store names no id, so it is found by the titles that the memory has had.
+        for (namespace, title) in try titles(of: id) + (last.map { [($0.namespace, $0.title)] } ?? []) {
+            for spelling in ComposedText.variants(of: title) {
+                numbers += try rows(
+                    """
+                    SELECT number FROM pending WHERE namespace = ?1 AND \(PendingRow.titleSQL) = ?2
+                    AND memory_id IS NULL AND (?3 OR status <> 'pending')
+                    """, [.text(namespace), .text(spelling), .integer(isErasing ? 1 : 0)]
+                ) { $0.int64(0) }
+            }
+        }
+        for number in Set(numbers).sorted() { try removeText(ofRequest: number) }
+    }
+
+    /// Removes an archived memory permanently, with its history. Call `removeText(fromOutcomesOf:)` afterwards.
+    func purgeArchived(id: String) throws(StoreError) {
+        let memory = try archivedRow(id)?.memory
+        try remove(.archive, key: [.text(id)])
+        try cleanUpAfterRemoval(of: id, in: memory?.namespace)
+        if meta.hasLevel9Rules, let memory {
+            try removeCopies(of: id, last: memory)
+            let isLive = try self.memory(id: id) != nil
+            for number in try changeNumbers(of: id) {
+                // The archive may hold an earlier text of a live memory, whose other versions must stay.
+                if isLive, try change(number)?.before?.content.hasSameBytes(as: memory.content) != true { continue }
+                try dropText(ofChange: number)
+            }
+        }
+        try record(.purged, id: id, subject: memory)
+    }
+
+    /// Removes a memory and every copy of its text, whether it is live, archived or deleted. The id of an approval
+    /// request removes that request's text.
+    /// - Returns: false if the store knows nothing about the id.
+    func eraseText(of id: String) throws(StoreError) -> Bool {
+        if let number = try row("SELECT number FROM pending WHERE id = ?1", [.text(id)], { $0.int64(0) }) {
+            try removeText(ofRequest: number)
+            try record(.erased, id: id)
+            return true
+        }
+        let live = try memory(id: id)
+        let archived = try archivedIDs(of: id)
+        let place = try changeNumbers(of: id, where: "namespace IS NOT NULL").last.flatMap(change)?.place
+        let isMentioned = try row(
+            "SELECT 1 FROM aliases WHERE entity_id = ?1 UNION ALL SELECT 1 FROM pending WHERE memory_id = ?1",
+            [.text(id)]
+        ) { _ in true }
+        let isDeleted = try hasTombstone(id)
+        guard live != nil || !archived.isEmpty || place != nil || isMentioned != nil || isDeleted else { return false }
+        let last = try lastState(of: id)
+        if let live { try remove(live) }
+        // Erase the requests before a purge drops the titles by which they are found.
+        for archivedID in archived {
+            let memory = try archivedRow(archivedID)?.memory
+            try remove(.archive, key: [.text(archivedID)])
+            try cleanUpAfterRemoval(of: archivedID, in: memory?.namespace)
+            try removeCopies(of: archivedID, last: memory, isErasing: true)
+        }
+        // The deletion stops federation peers from sending the memory back.
+        if try !hasTombstone(id) { try record(.deleted, id: id, other: last?.namespace, subject: last) }
+        try dropClaim(of: id)
+        try removeCopies(of: id, last: last, isErasing: true)
+        for number in try changeNumbers(of: id) { try dropText(ofChange: number) }
+        try removeText(fromOutcomesOf: [id])
+        var erased = Change(number: 0, kind: .erased, id: id)
+        erased.place = last.map(Change.Place.init(of:)) ?? place
+        try append(erased)
+        return true
+    }
+
+    /// Removes the titles and texts of these memories from the stored idempotency outcomes. The outcomes stay, so that
+    /// a retry is still not applied twice.
+    func removeText(fromOutcomesOf ids: [String]) throws(StoreError) {
+        guard meta.hasLevel9Rules, !ids.isEmpty else { return }
+        let removed = Set(ids.map { Array($0.utf8) })
+        try rewriteOutcomes { $0.withoutText { removed.contains(Array($0.utf8)) } }
+    }
+
+    /// Removes the text of an approval request. One that would write that text can no longer be approved.
+    private func removeText(ofRequest number: Int64) throws(StoreError) {
+        let found = try row("SELECT \(PendingRow.columns) FROM pending WHERE number = ?1", [.integer(number)]) {
+            statement throws(StoreError) in try PendingRow(statement)
+        }
+        guard var row = try found?.withoutText() else { return }
+        let isRejected = row.status == PendingRow.pending && row.action != .delete && row.action != .promote
+        if isRejected {
+            row.status = PendingRow.rejected
+            row.decidedBy = caller ?? StandardRow.owner
+            row.decidedAt = Timestamp.text(nanoseconds: entryTime)
+        }
+        try update(.pending, row.values)
+        if isRejected { try record(.decided, id: row.id, other: row.namespace, detail: row.status) }
+    }
+
+    /// The id itself if it is archived, and the ids to which `saveToArchive` has moved its earlier texts.
+    private func archivedIDs(of id: String) throws(StoreError) -> [String] {
+        let found = try rows(
+            "SELECT id FROM archive WHERE id = ?1 OR (id > ?1 || '-' AND id < ?1 || '.') ORDER BY id DESC", [.text(id)]
+        ) { $0.text(0) }
+        let createdAt = try lastState(of: id)?.createdAt
+        var copies: [String] = []
+        for other in found {
+            let suffix = other.utf8.dropFirst(id.utf8.count)
+            guard suffix.allSatisfy({ $0 == UInt8(ascii: "-") || (0x30...0x39).contains($0) }) else { continue }
+            // An imported id such as `note-2` is not a copy of `note`, unless both were created at the same time.
+            let isSameAge = try archivedRow(other)?.memory.createdAt == createdAt
+            if suffix.isEmpty || id.utf8.count == 36 || isSameAge { copies.append(other) }
+        }
+        return copies
+    }
+
+    private func lastState(of id: String) throws(StoreError) -> Memory? {
+        if let live = try memory(id: id) { return live.memory }
+        if let archived = try archivedRow(id) { return archived.memory }
+        return try changeNumbers(of: id, where: "length(before) > 0").last.flatMap(change)?.before
+    }
+
+    /// The namespaces and titles that the history knows for a memory.
+    private func titles(of id: String) throws(StoreError) -> [(String, String)] {
+        var titles = try rows(
+            "SELECT DISTINCT namespace, title FROM changes WHERE id = ?1 AND title IS NOT NULL", [.text(id)]
+        ) { ($0.text(0), $0.text(1)) }
+        for number in try changeNumbers(of: id, where: "(detail = '\(Change.renamed)' OR kind <> 1)") {
+            if let before = try change(number)?.before { titles.append((before.namespace, before.title)) }
+        }
+        return titles
+    }
+
+    private func changeNumbers(of id: String, where condition: String = "1") throws(StoreError) -> [Int64] {
+        try rows("SELECT number FROM changes WHERE id = ?1 AND \(condition) ORDER BY number", [.text(id)]) {
+            $0.int64(0)
+        }
+    }
+
+    private func change(_ number: Int64) throws(StoreError) -> Change? {
+        try row("SELECT \(database.changeColumns) FROM changes WHERE number = ?1", [.integer(number)]) {
+            statement throws(StoreError) in try Change(statement)
+        }
+    }
+}
+
+extension Outcome {
+    /// Returns the outcome without the text of the memories that `isRemoved` selects, or nil if it has none.
+    fileprivate func withoutText(of isRemoved: (String) -> Bool) -> Outcome? {
+        func blank(_ memory: Memory) -> Memory {
+            var blank = memory
+            blank.title = PendingRow.removedText
+            blank.content = PendingRow.removedText
+            blank.tags = []
+            blank.metadata = "{}"
+            return blank
+        }
+        // A line of an import report, or a printed outcome, has the id in parentheses or quotes after the title.
+        func mentions(_ line: String) -> Bool {
+            line.split { "()\"".contains($0) }.contains { isRemoved(String($0)) }
+        }
+        switch self {
+        case .updated(let memory) where isRemoved(memory.id): return .updated(blank(memory))
+        case .versionConflict(let memory) where isRemoved(memory.id): return .versionConflict(current: blank(memory))
+        case .titleTaken(_, let namespace, let owner) where isRemoved(owner):
+            return .titleTaken(title: PendingRow.removedText, namespace: namespace, ownerID: owner)
+        case .entity(let id, let created, _) where isRemoved(id): return .entity(id: id, created: created, aliases: [])
+        case .refused(.notExecuted, let detail) where mentions(detail): return .refused(.notExecuted, detail: "")
+        case .merged(var report) where (report.notes + report.errors).contains(where: mentions):
+            report.notes = report.notes.map { mentions($0) ? PendingRow.removedText : $0 }
+            report.errors = report.errors.map { mentions($0) ? PendingRow.removedText : $0 }
+            return .merged(report)
+        default: return nil
+        }
+    }
+}
