@@ -12,6 +12,11 @@ enum LocalTime {
 
     /// Parses an option's value. An empty value counts as absent, since it often comes from an unset shell variable.
     static func begin(_ text: String) throws -> String { try read(text)?.text ?? "" }
+    /// Like `begin`, but also accepts a duration such as `2h`, which means that long ago.
+    static func beginOrAgo(_ text: String) throws -> String {
+        guard text.wholeMatch(of: #/\d+[smhd]/#) != nil else { return try begin(text) }
+        return try begin(String(max(0, Int64(time(nil)) - TimeSpan.seconds(text))))
+    }
     static func end(_ text: String) throws -> String { try read(text)?.endText ?? "" }
 
     private static func read(_ text: String) throws -> WrittenTime? {

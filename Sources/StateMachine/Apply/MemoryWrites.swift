@@ -10,6 +10,7 @@ extension ApplyContext {
         _ existing: MemoryRow, as kind: ChangeKind = .deleted, isArchived: Bool = false
     ) throws(StoreError) {
         writtenTexts = nil
+        try recordCascades(of: existing.memory.id)
         try removeText(existing)
         try statements.deleteMemory.bind(1, existing.row)
         try statements.deleteMemory.run()
@@ -25,8 +26,18 @@ extension ApplyContext {
         // (`PresenceTime`), which `cleanUpAfterRemoval` would delete.
         if meta.hasLevel8Rules, kind == .deleted { try addTombstone(memory.id) }
         try cleanUpAfterRemoval(of: memory.id, in: memory.namespace)
-        try record(kind, id: memory.id, other: memory.namespace, before: isArchived ? nil : memory)
+        try record(kind, id: memory.id, other: memory.namespace, before: isArchived ? nil : memory, subject: memory)
+        try removeCopies(of: memory.id, last: memory)
         try recordRemovalOfOtherIDs(kind, of: memory)
+    }
+
+    /// Records the removal of a memory's links and standards, from feature level 9 on.
+    private func recordCascades(of id: String) throws(StoreError) {
+        guard meta.hasLevel9Rules else { return }
+        for key in try links(of: id, in: .links).map(\.key) {
+            try recordCascade(.unlinked, id: key.sourceID, other: key.targetID, detail: key.relation)
+        }
+        for namespace in try namespaces(withStandard: id) { try recordCascade(.standardCleared, id: namespace) }
     }
 
     // MARK: Rows
@@ -65,7 +76,7 @@ extension ApplyContext {
         try addNameKey(row: row, memory)
         try recordLocalVersion(memory)
         if kind == .restored { try recordVersionOwner(memory.restoreFingerprint, id: memory.id, isFirstHand: true) }
-        try record(kind, id: memory.id, other: memory.namespace)
+        try record(kind, id: memory.id, other: memory.namespace, subject: memory)
     }
 
     func write(_ memory: Memory, over existing: MemoryRow) throws(StoreError) {
@@ -97,7 +108,8 @@ extension ApplyContext {
         }
         try recordLocalVersion(memory)
         try record(
-            .stored, id: memory.id, other: memory.namespace, detail: moved ? Change.renamed : nil, before: old)
+            .stored, id: memory.id, other: memory.namespace, detail: moved ? Change.renamed : nil, before: old,
+            subject: memory)
     }
 
     /// Records that a local client wrote this version. It supersedes any row that a peer merge has set aside for this

@@ -151,6 +151,35 @@ extension ApplyContext {
         outcomeLedger.oldest = try OutcomeLedger.oldest(statements.oldestOutcome)
     }
 
+    /// Replaces each stored outcome that can hold a memory's text and for which `replacement` returns a new one.
+    func rewriteOutcomes(_ replacement: (Outcome) -> Outcome?) throws(StoreError) {
+        var last: Int64 = .min
+        while true {
+            let page = try rows(
+                """
+                SELECT number, key, request_digest, logged_at, outcome FROM sessions
+                WHERE number > ?1 AND instr(?2, substr(outcome, 2, 1)) ORDER BY number LIMIT ?3
+                """, [.integer(last), .blob(OutcomeCodec.kindsWithText), .integer(Self.restampBatchSize)]
+            ) { ($0.int64(0), Idempotency(key: $0.text(1), requestDigest: $0.blob(2)), $0.int64(3), $0.blob(4)) }
+            for (number, request, loggedAt, old) in page {
+                last = number
+                let outcome: Outcome
+                do throws(CodecError) { outcome = try OutcomeCodec.decode(old) } catch {
+                    throw StoreError(doing: "read the stored outcome \(number)", message: "\(error)")
+                }
+                guard let new = replacement(outcome).map(OutcomeCodec.encode) else { continue }
+                _ = try rows("UPDATE sessions SET outcome = ?2 WHERE number = ?1", [.integer(number), .blob(new)]) {
+                    _ in
+                }
+                digest.outcomeWritten(number: number, request, loggedAt: loggedAt, outcome: new)
+                outcomeLedger.outcomeBytes += Int64(new.count - old.count)
+                outcomeLedger.owners.add(key: request.key, rows: 0, bytes: Int64(new.count - old.count))
+            }
+            guard page.count == Self.restampBatchSize else { break }
+        }
+        outcomeLedger.oldest = try OutcomeLedger.oldest(statements.oldestOutcome)
+    }
+
     private func removeOutcome(number: Int64, outcomeBytes: Int64) throws(StoreError) {
         let key = try row("SELECT key FROM sessions WHERE number = ?1", [.integer(number)]) { $0.text(0) }
         if let key { outcomeLedger.owners.add(key: key, rows: -1, bytes: -outcomeBytes) }

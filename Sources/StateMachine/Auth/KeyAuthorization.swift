@@ -22,7 +22,8 @@ extension Command {
         case .touch, .collect, .settleDeliveries, .setVectors, .push, .recordProgress, .requestTime, .reportTime,
             .migrateRows:
             true
-        case .setPassages, .modelStep: true
+        case .setPassages, .modelStep, .reportScrub, .trimHistory: true
+        case .ageLeases, .endLeases: true
         case .purge(let purge): purge.countMax != nil
         default: false
         }
@@ -49,7 +50,7 @@ extension ApplyContext {
                 auth.permit = nil
                 auth.namespaces = nil
             case .forget, .purge: auth.namespaces = permit.namespaces(for: .write)
-            case .decide: auth.namespaces = permit.namespaces(for: .approve)
+            case .decide, .removeRequest: auth.namespaces = permit.namespaces(for: .approve)
             case .storeBatch: auth.isSending = true
             default: break
             }
@@ -76,6 +77,8 @@ extension ApplyContext {
         case .purge(let purge):
             return purge.countMax == nil ? options.namespace.flatMap(denialReason(forWritingIn:)) : everywhere(.admin)
         case .setRegister(let register): return denialReason(forWritingIn: Permit.namespace(ofRegister: register.key))
+        case .lease(let lease): return denialReason(forWritingIn: lease.name)
+        case .ageLeases, .endLeases: return everywhere(.admin)
         case .setStandard(let standard): return try denialReason(of: permit, forSetting: standard)
         case .clearStandard(let clear): return permit.denialReason(for: .admin, in: clear.namespace)
         case .subscribe(let hook): return permit.denialReason(for: .read, in: hook.namespaceFilter ?? Grant.everywhere)
@@ -83,14 +86,15 @@ extension ApplyContext {
         case .signer(let signer): return denialReason(forActingAs: MemorySignature.agent(ofSigner: signer.name))
         case .collect: return everywhere(.write)
         case .push: return everywhere(.sync)
-        case .useModel, .modelStep, .setPassages: return everywhere(.admin)
+        case .erase, .reportScrub: return everywhere(.admin)
+        case .useModel, .modelStep, .setPassages, .retention, .trimHistory: return everywhere(.admin)
         // Only a node proposes a touch (the record of a recall), for memories that the key has read.
         case .touch: return meta.hasLevel8Rules ? nil : everywhere(.admin)
         case .key, .recordProgress, .importRows, .settleDeliveries, .requestTime, .reportTime, .migrateRows:
             return everywhere(.admin)
         // These commands check the permission for each row that they access.
         case .store, .storeBatch, .update, .delete, .governed, .decide, .archive, .restore, .consolidate, .mergeRows,
-            .fullImport, .signedImport, .unsubscribe:
+            .fullImport, .signedImport, .unsubscribe, .revert, .removeRequest:
             return nil
         // Clients cannot request this command. A node proposes it after a write that was allowed.
         case .setVectors: return nil

@@ -7,11 +7,12 @@ public struct NamespaceSet: Hashable, Sendable {
 
     /// The names as bytes, for speed: a recall checks every namespace of the store against them.
     private var patterns: [Pattern] = []
-    private(set) var names: [String] = []
+    public private(set) var names: [String] = []
     /// The namespaces whose descendants also belong to the set.
     fileprivate var roots: [String] = []
 
-    init?(_ access: Access, by grants: [Grant]) {
+    /// Collects the namespaces in which `grants` allow `access`. Returns nil if they allow it everywhere.
+    public init?(_ access: Access, by grants: [Grant]) {
         for grant in grants where grant.roles.implied.contains(access) {
             if grant.pattern == Grant.everywhere { return nil }
             // The store keeps a namespace as it was first typed, so match both its composed and decomposed Unicode
@@ -97,30 +98,6 @@ extension StoreReader {
         guard let count = try rows(statement, bounds + [.integer(limit)]).first, count < limit else { return nil }
         parts.require("memories.row IN (\(own))", with: bounds)
         return "memories NOT INDEXED"
-    }
-
-    /// Returns the change without the fields that this reader may not see, or nil if it may not see the change at all.
-    public func redacted(_ change: Change) throws(StoreError) -> Change? {
-        guard namespaces != nil else { return change }
-        func isLive(_ id: String?) throws(StoreError) -> Bool {
-            try memory(id: id ?? "").map { canRead($0.namespace) } ?? false
-        }
-        var seen = change
-        switch change.kind {
-        case .stored, .restored, .deleted, .archived, .expired, .queued, .voted, .decided:
-            if let before = change.before, !canRead(before.namespace) { seen.before = nil }
-            // A move to a hidden namespace is reported as a change in the namespace that the memory left.
-            if change.other.map(canRead) != true { seen.other = seen.before?.namespace }
-            return seen.other == nil ? nil : seen
-        case .linked, .unlinked, .invalidated:
-            guard try isLive(change.id), try isLive(change.other) else { return nil }
-            return change
-        case .aliased: return try isLive(change.id) ? change : nil
-        case .standardSet, .standardCleared:
-            if try !isLive(change.other) { seen.other = nil }
-            return canRead(change.id) ? seen : nil
-        case .purged, .key, .signer: return nil
-        }
     }
 
     /// Counts the readable rows that match a full-text query, up to a limit.

@@ -29,6 +29,8 @@ public enum ChangeKind: UInt8, Sendable, CaseIterable {
     /// A key was created, replaced or revoked, or keys became required or optional. `detail` says which.
     case key = 16
     case signer = 17
+    /// The text of a memory or an approval request was erased.
+    case erased = 18
 
     public var name: String { "\(self)" }
 }
@@ -53,8 +55,19 @@ public struct Change: Hashable, Sendable {
     /// Depending on the kind: the link's relation, the decision, or one of the markers `renamed`, `announced` and
     /// `otherID`.
     public var detail: String?
-    /// The memory before the change, or nil if it did not exist or is in the archive.
+    /// The memory before the change, or nil if it did not exist or is in the archive, or is no longer kept.
     public var before: Memory?
+    /// The title of the memory, the link's source or the entity. It is nil once the text is no longer kept.
+    public var title: String?
+    /// Where the subject of the change is. It is nil for keys and signers.
+    public var place: Place?
+    /// Where the link's target or the standard's memory is, or where a memory was before the change moved it.
+    public var otherPlace: Place?
+
+    public var namespace: String? { place?.namespace }
+    public var scope: String? { place?.scope }
+    /// The log index of the change. After a write, it is the memory's version.
+    public var version: UInt64 { Self.index(ofNumber: number) }
 
     public init(
         number: Int64, kind: ChangeKind, id: String, other: String? = nil, detail: String? = nil,
@@ -72,13 +85,19 @@ public struct Change: Hashable, Sendable {
     }
 
     public static let sequenceBits: Int64 = 24
+    /// The highest log index for which change numbers can be computed.
+    static let indexMax = UInt64(Int64.max >> sequenceBits) - 1
     /// The `detail` of a change to a memory's title or namespace.
     public static let renamed = "renamed"
     /// The `detail` of a single (not bulk) store, which is delivered to webhook subscribers.
     public static let announced = "announced"
     /// The `detail` of a change to a peer's id that was merged into a local memory with a different id.
     public static let otherID = "other id"
+    /// The `detail` of a promotion that recalls caused, from feature level 9 on. It does not change the version.
+    public static let promotedByRecall = "promoted by recall"
 
+    /// The origin of the removal of a link or standard together with its memory. Peers remove those themselves.
+    public static let cascade = "removed with its memory"
     /// The origin of a change that only resends a memory to the peers, because one of them has a wrong version.
     public static let correction = "peer correction"
 

@@ -7,7 +7,7 @@
 /// removed.
 enum ChangeLimits {
     static let countMax: Int64 = 100_000
-    /// The earlier states of memories take at most this many bytes.
+    /// The total size of earlier memories, and the age of changes, below feature level 9. `Retention` replaces both.
     static let beforeBytesMax: Int64 = 64 << 20
     static let ageNanosecondsMax: Int64 = 7 * 86_400 * 1_000_000_000
     /// Old rows are removed in batches of this size, so that most entries remove nothing.
@@ -21,7 +21,9 @@ enum ChangeLimits {
 
 /// The change stream's counters, which apply caches between entries and rebuilds from the tables at startup.
 struct ChangeCounters {
+    /// The number of changes in the stream.
     var count: Int64
+    /// Used only below feature level 9.
     var beforeBytes: Int64
     var tombstones: Int64
     var otherIDs: Int64
@@ -31,8 +33,9 @@ struct ChangeCounters {
     var sequence: Int64 = 0
 
     init(_ database: Database) throws(StoreError) {
-        count = try database.integer("SELECT count(*) FROM changes")
-        beforeBytes = try database.integer("SELECT coalesce(sum(length(before)), 0) FROM changes")
+        count = try database.integer("SELECT count(*) FROM changes WHERE number > \(Table.streamStartSQL)")
+        beforeBytes =
+            database.hasLevel9Tables ? 0 : try database.integer("SELECT coalesce(sum(length(before)), 0) FROM changes")
         tombstones = try database.integer("SELECT count(*) FROM tombstones")
         otherIDs = try database.integer("SELECT count(*) FROM other_ids")
         last = try database.integer(
@@ -49,48 +52,71 @@ extension ApplyContext {
     /// - Parameters:
     ///   - other, detail: see `Change.other` and `Change.detail`.
     ///   - before: the memory before the change.
+    ///   - subject: the changed memory, which saves looking it up. It is required if the memory has been removed.
     func record(
-        _ kind: ChangeKind, id: String, other: String? = nil, detail: String? = nil, before: Memory? = nil
+        _ kind: ChangeKind, id: String, other: String? = nil, detail: String? = nil, before: Memory? = nil,
+        subject: Memory? = nil
     ) throws(StoreError) {
+        guard changeCounters != nil else { return }
+        var change = Change(number: 0, kind: kind, id: id, other: other, detail: detail, before: before)
+        if notifiesSubscribers, kind == .stored, detail == nil { change.detail = Change.announced }
+        if meta.hasLevel9Rules { try database.locate(&change, subject: subject) }
+        try append(change)
+    }
+
+    /// Records the removal of a link or standard together with its memory, which must still exist.
+    func recordCascade(_ kind: ChangeKind, id: String, other: String? = nil, detail: String? = nil) throws(StoreError) {
+        let sender = origin
+        origin = Change.cascade
+        defer { origin = sender }
+        try record(kind, id: id, other: other, detail: detail)
+    }
+
+    /// Inserts a change under the next number, with the current entry's time, caller and origin.
+    func append(_ change: Change) throws(StoreError) {
         guard var counters = changeCounters else { return }
         // An entry has about 16 million change numbers. Further changes, as from a huge forget, count as already
         // trimmed.
         guard counters.sequence < 1 << Change.sequenceBits - 1 else { return try skipChange(&counters) }
         let number = Change.number(index: index, sequence: counters.sequence)
-        var bytes: [UInt8]?
-        if let before {
-            var writer = ByteWriter(capacity: 512)
-            OutcomeCodec.write(before, to: &writer)
-            bytes = writer.bytes
+        var before = ByteWriter(capacity: change.before == nil ? 0 : 512)
+        if let memory = change.before { OutcomeCodec.write(memory, to: &before) }
+        var values: [Value] = [
+            .integer(number), .integer(entryTime), .integer(Int64(change.kind.rawValue)), .optional(caller),
+            .optional(origin), .text(change.id), .optional(change.other), .optional(change.detail),
+            change.before == nil ? .null : .blob(before.bytes),
+        ]
+        if meta.hasLevel9Rules {
+            values += [.optional(change.title)] + Change.Place.values(change.place)
+            values += Change.Place.values(change.otherPlace)
         }
-        try insert(
-            .changes,
-            [
-                .integer(number), .integer(entryTime), .integer(Int64(kind.rawValue)), .optional(caller),
-                .optional(origin), .text(id), .optional(other),
-                .optional(detail ?? (notifiesSubscribers && kind == .stored ? Change.announced : nil)),
-                bytes.map { .blob($0) } ?? .null,
-            ])
+        try insert(meta.hasLevel9Rules ? .placedChanges : .changes, values)
         if counters.sequence == 0 { try recordCredential() }
         counters.sequence += 1
         counters.count += 1
-        counters.beforeBytes += Int64(bytes?.count ?? 0)
+        counters.beforeBytes += Int64(before.bytes.count)
         counters.last = number
         changeCounters = counters
         peerProgress.lastChange = number
-        if kind == .deleted { try addTombstone(id) }
-        try removeOldChanges()
+        if change.kind == .deleted { try addTombstone(change.id) }
+        if meta.hasLevel9Rules {
+            try trim(after: change, textBytes: before.bytes.count)
+        } else {
+            try removeOldChanges()
+        }
     }
 
     private func skipChange(_ counters: inout ChangeCounters) throws(StoreError) {
         let last = Change.number(index: index, sequence: 1 << Change.sequenceBits - 1)
         guard counters.last != last else { return }
         counters.last = last
+        if meta.hasLevel9Rules { counters.count = 0 }
         changeCounters = counters
         peerProgress.lastChange = last
         try recordTrimmed(through: last)
     }
 
+    /// Trims the stream by the fixed limits that apply below feature level 9.
     private func removeOldChanges() throws(StoreError) {
         guard let counters = changeCounters else { return }
         let isLarge = counters.count > ChangeLimits.countMax || counters.beforeBytes > ChangeLimits.beforeBytesMax
@@ -113,8 +139,8 @@ extension ApplyContext {
         if let last { try recordTrimmed(through: last) }
     }
 
-    private func recordTrimmed(through number: Int64) throws(StoreError) {
-        try removeCredentials(before: number)
+    func recordTrimmed(through number: Int64) throws(StoreError) {
+        if !meta.hasLevel9Rules { try removeCredentials(before: number) }
         try removeVersionOwners(before: number)
         let values: [Value] = [.integer(1), .integer(number)]
         if try row("SELECT 1 FROM changes_removed", [], { _ in true }) == nil {

@@ -6,8 +6,9 @@ extension Table {
     /// One row for each change, oldest removed first.
     static let changes = Table(
         9, "changes", key: ["number"], ["at", "kind", "agent_id", "origin", "id", "other", "detail", "before"])
-    /// One row: the newest change that was removed.
+    /// One row: the newest change that is no longer in the stream. From level 9 on, `changes` may keep older rows.
     static let changesRemoved = Table(10, "changes_removed", key: ["one"], ["number"])
+    static let streamStartSQL = "coalesce((SELECT number FROM changes_removed), 0)"
     /// The ids of deleted memories, which a peer's row must not bring back.
     static let tombstones = Table(11, "tombstones", key: ["id"], ["number"])
     /// The newest time that each sender of a push is known to have seen.

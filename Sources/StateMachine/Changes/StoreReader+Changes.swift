@@ -1,14 +1,18 @@
-// Queries for federation with other stores: the change stream, dead letters, and the pages of a full copy.
+// The pages of the change stream that all its consumers read, and the dead letters and full copy of federation.
 //
 // These reads never skip a change without reporting the gap, and paging never loses rows with equal sort keys.
 
 /// A page of the change stream, which also reports whether changes were missed.
 public struct ChangePage: Hashable, Sendable {
     public var changes: [Change]
-    /// Whether some changes after the requested number have already been trimmed.
-    public var hasGap: Bool
+    /// The cursor for the next page. The stream has no further matching change up to this number.
+    public var end: Int64
     /// The number of the newest change in the whole stream.
     public var last: Int64
+    /// The newest trimmed change, if changes after the requested number were trimmed. The page starts after it.
+    public var removedThrough: Int64?
+
+    public var hasGap: Bool { removedThrough != nil }
 }
 
 extension StoreReader {
@@ -16,22 +20,21 @@ extension StoreReader {
     /// - Parameters:
     ///   - number: the last change that the caller has seen, or 0 for none.
     ///   - limit: the maximum number of changes.
-    public func changes(after number: Int64, limit: Int) throws(StoreError) -> ChangePage {
-        guard hasChanges else { return ChangePage(changes: [], hasGap: false, last: 0) }
-        let removed = try database.integer("SELECT coalesce((SELECT number FROM changes_removed), 0)")
-        let newest = try database.integer("SELECT coalesce((SELECT max(number) FROM changes), 0)")
-        let statement = try database.statement(
+    ///   - onlyAnnounced: whether to return only the changes that are delivered to webhooks, without their `before`.
+    public func changes(after number: Int64, limit: Int, onlyAnnounced: Bool = false) throws(StoreError) -> ChangePage {
+        guard hasChanges else { return ChangePage(changes: [], end: number, last: 0) }
+        let removed = try database.integer("SELECT \(Table.streamStartSQL)")
+        let last = max(removed, try database.integer("SELECT coalesce((SELECT max(number) FROM changes), 0)"))
+        let (start, limit) = (max(number, removed), StoreReader.limit(limit))
+        let found = try database.rows(
             """
-            SELECT \(Table.changes.columns.joined(separator: ", ")) FROM changes \
-            WHERE number > ?1 ORDER BY number LIMIT ?2
-            """
-        )
-        defer { statement.reset() }
-        try statement.bind(1, number)
-        try statement.bind(2, StoreReader.limit(limit))
-        var found: [Change] = []
-        while try statement.step() { found.append(try Change(statement)) }
-        return ChangePage(changes: found, hasGap: removed > number, last: max(removed, newest))
+            SELECT \(database.changeColumns(before: onlyAnnounced ? "NULL" : "before")) FROM changes
+            WHERE number > ?1 \(onlyAnnounced ? "AND detail = '\(Change.announced)'" : "") ORDER BY number LIMIT ?2
+            """, [.integer(start), .integer(limit)]
+        ) { statement throws(StoreError) in try Change(statement) }
+        return ChangePage(
+            changes: found, end: found.count < limit ? max(start, last) : found.last?.number ?? start, last: last,
+            removedThrough: removed > number ? removed : nil)
     }
 
     /// Returns the sync clocks (the newest `updated_at` that each sender is known to have) recorded under a receiver's
@@ -109,7 +112,7 @@ extension StoreReader {
     public func changes(through number: Int64, limit: Int) throws(StoreError) -> [Change] {
         try database.rows(
             """
-            SELECT \(Table.changes.columns.joined(separator: ", ")) FROM changes WHERE number <= ?1
+            SELECT \(database.changeColumns) FROM changes WHERE number <= ?1
             ORDER BY number DESC LIMIT ?2
             """, [.integer(number), .count(limit)]
         ) { statement throws(StoreError) in try Change(statement) }
@@ -202,7 +205,7 @@ extension StoreReader {
 }
 
 extension Change {
-    /// Reads the current row of a statement that selected the columns of `changes`.
+    /// Reads the current row of a statement that selected `Database.changeColumns`.
     init(_ statement: Statement) throws(StoreError) {
         let raw = statement.int64(2)
         guard let kind = ChangeKind(rawValue: UInt8(truncatingIfNeeded: raw)) else {
@@ -216,6 +219,9 @@ extension Change {
         id = statement.text(5)
         other = statement.optionalText(6)
         detail = statement.optionalText(7)
+        title = statement.optionalText(9)
+        place = Place(statement, at: 10)
+        otherPlace = Place(statement, at: 12)
         let bytes = statement.blob(8)
         guard !bytes.isEmpty else { return }
         var reader = ByteReader(bytes)

@@ -44,6 +44,15 @@ public enum Command: Hashable, Sendable {
     case setPassages(SetPassagesCommand)
     case useModel(UseModelCommand)
     case modelStep(ModelStepCommand)
+    case lease(LeaseCommand)
+    case ageLeases(AgeLeasesCommand)
+    case endLeases(EndLeasesCommand)
+    case retention(RetentionCommand)
+    case trimHistory(TrimHistoryCommand)
+    case revert(RevertCommand)
+    case removeRequest(RemoveRequestCommand)
+    case erase(EraseCommand)
+    case reportScrub(ReportScrubCommand)
 
     func accept<Visitor: CommandVisitor>(_ visitor: inout Visitor) throws(Visitor.Failure) -> Visitor.Output {
         switch self {
@@ -88,6 +97,15 @@ public enum Command: Hashable, Sendable {
         case .setPassages(let body): try visitor.visit(body)
         case .useModel(let body): try visitor.visit(body)
         case .modelStep(let body): try visitor.visit(body)
+        case .lease(let body): try visitor.visit(body)
+        case .ageLeases(let body): try visitor.visit(body)
+        case .endLeases(let body): try visitor.visit(body)
+        case .retention(let body): try visitor.visit(body)
+        case .trimHistory(let body): try visitor.visit(body)
+        case .revert(let body): try visitor.visit(body)
+        case .removeRequest(let body): try visitor.visit(body)
+        case .erase(let body): try visitor.visit(body)
+        case .reportScrub(let body): try visitor.visit(body)
         }
     }
 
@@ -135,5 +153,14 @@ public enum Command: Hashable, Sendable {
         CommandDecoder(Command.setPassages),
         CommandDecoder(Command.useModel),
         CommandDecoder(Command.modelStep),
+        CommandDecoder(Command.lease),
+        CommandDecoder(Command.ageLeases),
+        CommandDecoder(Command.endLeases),
+        CommandDecoder(Command.retention),
+        CommandDecoder(Command.trimHistory),
+        CommandDecoder(Command.revert),
+        CommandDecoder(Command.removeRequest),
+        CommandDecoder(Command.erase),
+        CommandDecoder(Command.reportScrub),
     ]
 }

@@ -36,8 +36,10 @@ public enum CommandCodec {
     static let withCaller: UInt8 = 4
     /// The version that adds `CommandOptions` after the caller name.
     static let withOptions: UInt8 = 5
-    /// The latest version, which adds a credential after the caller name, optionally followed by `CommandOptions`.
-    public static let version: UInt8 = 6
+    /// The version that adds a credential after the caller name, optionally followed by `CommandOptions`.
+    static let withCredential: UInt8 = 6
+    /// The latest version, which adds a `LeaseCondition` after an optional credential and optional `CommandOptions`.
+    public static let version: UInt8 = 7
 
     /// Encodes an envelope in the lowest version that can represent it.
     /// - Note: Encoding does not validate. A proposer must call `check` first, because a committed command that cannot
@@ -54,11 +56,11 @@ public enum CommandCodec {
         if found >= withCaller {
             writer.optional(envelope.vectors) { $1.write(to: &$0) }
             writer.optionalText(envelope.caller)
-            if let credential = envelope.credential {
-                credential.write(to: &writer)
-                writer.byte(envelope.options == nil ? 0 : 1)
-            }
+            if found > withCredential { writer.byte(envelope.credential == nil ? 0 : 1) }
+            envelope.credential?.write(to: &writer)
+            if found > withOptions { writer.byte(envelope.options == nil ? 0 : 1) }
             envelope.options?.write(to: &writer)
+            envelope.lease?.write(to: &writer)
         } else {
             envelope.vectors?.write(to: &writer)
         }
@@ -69,7 +71,8 @@ public enum CommandCodec {
     /// Returns the lowest version that can encode the envelope, so that commands that an earlier build could propose
     /// keep their encoding.
     private static func version(of envelope: CommandEnvelope) -> UInt8 {
-        if envelope.credential != nil { return version }
+        if envelope.lease != nil { return version }
+        if envelope.credential != nil { return withCredential }
         let level = envelope.featureLevel
         if level >= FeatureLevel.changeStream { return envelope.options == nil ? withCaller : withOptions }
         return BaselineVersions.lowestVersion(level: level, hasVectors: envelope.vectors != nil)
@@ -108,9 +111,11 @@ public enum CommandCodec {
         } else if found == BaselineVersions.withVectors {
             vectors = try TextVectors(from: &reader)
         }
-        let credential = found == version ? try Credential(from: &reader) : nil
-        let hasOptions = found == version ? try reader.bool("options") : found == withOptions
+        let hasCredential = found > withCredential ? try reader.bool("credential") : found == withCredential
+        let credential = hasCredential ? try Credential(from: &reader) : nil
+        let hasOptions = found > withOptions ? try reader.bool("options") : found == withOptions
         let options = hasOptions ? try CommandOptions(from: &reader) : nil
+        let lease = found == version ? try LeaseCondition(from: &reader) : nil
         let kindOffset = reader.offset
         let kindByte = try reader.byte("command type")
         guard let decoder = CommandDecoder.byNumber[Int(kindByte)],
@@ -128,6 +133,7 @@ public enum CommandCodec {
             timeNanoseconds: time, idempotency: idempotency, command: command, vectors: vectors, caller: caller)
         envelope.options = options
         envelope.credential = credential
+        envelope.lease = lease
         // Each command has one canonical encoding, so that equal commands have equal bytes.
         guard version(of: envelope) == found else {
             throw CodecError(

@@ -19,6 +19,8 @@ public enum FeatureLevel {
     /// Level 8 adds reversible peer merges and corrected rules for the agreed time and access keys. They prevent peers,
     /// wrong clocks and other teams from destroying or exposing data.
     public static let mergeAndAuthFixes: UInt16 = 8
+    /// Level 9 adds history with its retention, erasure, leases, subtree policies and updates that wait for approval.
+    public static let history: UInt16 = 9
     /// The highest level that this build supports.
-    public static let max = mergeAndAuthFixes
+    public static let max = history
 }

@@ -35,7 +35,11 @@ public enum OutcomeCodec {
         case imported = 28
         case pushed = 29
         case merged = 36
+        case leased = 100
     }
+
+    /// The second bytes of the encoded outcomes that can contain the title or text of a memory.
+    static let kindsWithText = [Kind.updated, .versionConflict, .titleTaken, .entity, .refused, .merged].map(\.rawValue)
 
     /// Encodes an outcome, preceded by the version byte.
     public static func encode(_ outcome: Outcome) -> [UInt8] {
@@ -105,6 +109,9 @@ public enum OutcomeCodec {
             writer.byte(Kind.unfinished.rawValue)
             writer.signed(Int64(count))
             cursor.write(to: &writer)
+        case .leased(let lease):
+            writer.byte(Kind.leased.rawValue)
+            lease.write(to: &writer)
         case .denied, .queued, .refused, .voted, .decided, .promoted, .linked, .counted, .invalidated, .entity,
             .standardSet, .archived, .imported, .pushed, .merged:
             writeLaterKind(outcome, to: &writer)
@@ -170,7 +177,7 @@ public enum OutcomeCodec {
             begin(.merged)
             write(report, to: &writer)
         case .none, .stored, .storedBatch, .updated, .deleted, .touched, .registerSet, .notFound, .versionConflict,
-            .registerConflict, .titleTaken, .idTaken, .idempotencyMismatch, .unfinished:
+            .registerConflict, .titleTaken, .idTaken, .idempotencyMismatch, .unfinished, .leased:
             preconditionFailure("\(outcome) must be encoded by write(_:to:)")
         }
     }
@@ -208,6 +215,7 @@ public enum OutcomeCodec {
             let title = try text("title", from: &reader)
             let namespace = try text("namespace", from: &reader)
             return .titleTaken(title: title, namespace: namespace, ownerID: try text("owner id", from: &reader))
+        case .leased: return .leased(try Lease(from: &reader))
         case .idTaken: return .idTaken(id: try text("id", from: &reader))
         case .denied, .queued, .refused, .voted, .decided, .promoted, .linked, .counted, .unfinished, .invalidated,
             .entity, .standardSet, .archived, .imported, .pushed, .merged:
@@ -288,7 +296,7 @@ public enum OutcomeCodec {
             report.merged = try mergedIDs(from: &reader)
             return .merged(report)
         case .none, .stored, .storedBatch, .updated, .deleted, .touched, .registerSet, .notFound, .versionConflict,
-            .registerConflict, .titleTaken, .idTaken, .idempotencyMismatch:
+            .registerConflict, .titleTaken, .idTaken, .idempotencyMismatch, .leased:
             throw reader.failure("outcome type \(kind.rawValue) was passed to the wrong decoder")
         }
     }

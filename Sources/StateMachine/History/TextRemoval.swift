@@ -6,8 +6,11 @@
 import JSON
 
 extension PendingRow {
-    /// The title in a request's payload, as the index `pending_title` has it.
-    static let titleSQL = "(CASE WHEN json_valid(payload) THEN json_extract(payload, '$.title') END)"
+    /// Copies the title of a request to store from its payload to the indexed column `title`. An index on the expression
+    /// is not possible, because SQLite 3.40 refuses JSON functions in a schema that is not trusted.
+    static let indexTitleSQL = """
+        UPDATE pending SET title = json_extract(payload, '$.title') WHERE memory_id IS NULL AND json_valid(payload)
+        """
     /// Replaces a removed title or content. An empty text would not be valid in an export.
     static let removedText = "(removed)"
 
@@ -48,6 +51,12 @@ extension PendingRow {
 }
 
 extension ApplyContext {
+    /// Call this after writing a request's payload, so that `removeCopies` finds the request.
+    func indexTitle(ofRequest number: Int64) throws(StoreError) {
+        guard meta.hasLevel9Rules else { return }
+        _ = try rows(PendingRow.indexTitleSQL + " AND number = ?1", [.integer(number)]) { _ in }
+    }
+
     /// Removes the aliases of a memory that is neither live nor archived, and its text from approval requests.
     /// - Parameter isErasing: undecided requests to store under one of the memory's titles are included.
     func removeCopies(of id: String, last: Memory?, isErasing: Bool = false) throws(StoreError) {
@@ -66,8 +75,8 @@ extension ApplyContext {
             for spelling in ComposedText.variants(of: title) {
                 numbers += try rows(
                     """
-                    SELECT number FROM pending WHERE namespace = ?1 AND \(PendingRow.titleSQL) = ?2
-                    AND memory_id IS NULL AND (?3 OR status <> 'pending')
+                    SELECT number FROM pending WHERE namespace = ?1 AND title = ?2
+                    AND (?3 OR status <> 'pending')
                     """, [.text(namespace), .text(spelling), .integer(isErasing ? 1 : 0)]
                 ) { $0.int64(0) }
             }
@@ -152,6 +161,7 @@ extension ApplyContext {
             row.decidedAt = Timestamp.text(nanoseconds: entryTime)
         }
         try update(.pending, row.values)
+        try indexTitle(ofRequest: number)
         if isRejected { try record(.decided, id: row.id, other: row.namespace, detail: row.status) }
     }
 

@@ -48,6 +48,8 @@ extension ApplyContext {
         for link in try links(of: id, in: .links) {
             try put(.archivedLinks, link.values)
             try remove(.links, key: link.key.values)
+            guard meta.hasLevel9Rules else { continue }
+            try recordCascade(.unlinked, id: link.key.sourceID, other: link.key.targetID, detail: link.key.relation)
         }
     }
 
@@ -87,7 +89,7 @@ extension ApplyContext {
         for time in times { try remove(.linkHistory, key: key + [.text(time)]) }
     }
 
-    private func links(of id: String, in table: Table) throws(StoreError) -> [ImportedLink] {
+    func links(of id: String, in table: Table) throws(StoreError) -> [ImportedLink] {
         try rows(
             """
             SELECT * FROM \(table.name) WHERE source_id = ?1

@@ -77,6 +77,7 @@ extension StoreReader {
         if hasKeys { later += Table.ofKeys.map(\.name) }
         if database.hasModelTables { later += Table.ofModels.map(\.name) }
         if database.hasLevel8Tables { later += Table.ofLevel8.map(\.name) }
+        if database.hasLevel9Tables { later += Table.ofLevel9.map(\.name) }
         return (names + later).compactMap { name in Table.keys[name].map { (name, $0) } }
     }
 }

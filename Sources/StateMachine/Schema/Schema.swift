@@ -24,7 +24,10 @@ enum Schema {
     /// The tables of feature level 8 raise the version from 10 to 12, or from 11 to 13.
     static let level8Version: Int64 = 12
     static let level8AndWordsVersion: Int64 = 13
-    static let version = level8AndWordsVersion
+    /// The tables of feature level 9 raise the version from 12 to 14, or from 13 to 15.
+    static let level9Version: Int64 = 14
+    static let level9AndWordsVersion: Int64 = 15
+    static let version = level9AndWordsVersion
     /// The SQLite page size. An FTS5 leaf (4050 bytes) fills one page; twice the size measured no faster and writes
     /// more per commit.
     static let pageBytes = 4096
@@ -120,12 +123,15 @@ struct Meta: Hashable {
     var hasModels: Bool { schemaVersion >= Schema.modelsVersion }
     /// Whether the apply rules of feature level 8 (`FeatureLevel.mergeAndAuthFixes`) are in force.
     var hasLevel8Rules: Bool { schemaVersion >= Schema.level8Version }
+    /// Whether the apply rules of feature level 9 (`FeatureLevel.history`) are in force.
+    var hasLevel9Rules: Bool { schemaVersion >= Schema.level9Version }
     /// Whether the apply rules of feature level 3 are in force. They preserve TTLs, version conditions and policies in
     /// cases where ai-memory v0.6.3 and lower levels lose them (docs/internals/state-machine.md). Earlier log entries
     /// must still replay to the same rows.
     var hasLevel3Rules: Bool { hasChangeStream }
     /// The highest feature level whose commands can be applied with this schema.
     var featureLevel: UInt16 {
+        if hasLevel9Rules { return FeatureLevel.history }
         if hasLevel8Rules { return FeatureLevel.mergeAndAuthFixes }
         if hasModels { return FeatureLevel.embeddingModels }
         if hasKeys { return FeatureLevel.accessKeys }

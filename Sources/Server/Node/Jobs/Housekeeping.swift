@@ -3,7 +3,7 @@ import Raft
 import Service
 import StateMachine
 
-/// Garbage-collects expired memories and purges old archived ones.
+/// Garbage-collects expired memories, purges old archived ones, and trims the history.
 ///
 /// The leader proposes each removal as an ordinary write, so that every node removes the same rows at the same index. A
 /// node never removes rows on its own, and each proposed command must be quick to apply.
@@ -65,13 +65,14 @@ struct Housekeeping: Sendable {
         return clock.agreementAgeNanoseconds.map { $0 < Self.agreementNanosecondsMax } ?? false
     }
 
-    /// - Parameter isFirst: The clock may have been wrong since start-up, so the first pass only archives, which can be
-    ///   undone.
+    /// - Parameter isFirst: The clock may have been wrong since start-up, so the first pass removes no memory
+    ///   permanently.
     private func pass(isFirst: Bool) async {
         let now = clock.wallNanoseconds()
         do throws(ServiceError) {
             if options.archivesOnCollect || !isFirst { try await collect(at: now) }
             if !isFirst { try await purge(at: now) }
+            try await trimHistory(at: now)
         } catch {
             // This leader or the next one retries; nothing depends on when it happens.
             logger.notice("housekeeping postponed: \(error)")
@@ -95,6 +96,14 @@ struct Housekeeping: Sendable {
             total += count
         }
         if total > 0 { logger.info("collected \(total) expired memories") }
+    }
+
+    private func trimHistory(at now: Int64) async throws(ServiceError) {
+        while try await service.read({ reader throws(StoreError) in try reader.hasExpiredHistory(atNanoseconds: now) })
+        {
+            let envelope = CommandEnvelope(timeNanoseconds: now, command: .trimHistory(TrimHistoryCommand()))
+            if try await service.submit(envelope, timeoutMilliseconds: 10_000).outcome == .counted(0) { return }
+        }
     }
 
     private func purge(at now: Int64) async throws(ServiceError) {

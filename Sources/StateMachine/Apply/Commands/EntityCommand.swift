@@ -61,7 +61,7 @@ extension ApplyContext {
         if existing == nil, try memory(id: command.id) != nil { return .idTaken(id: command.id) }
         if existing == nil, let refusal = try refusal(ofUnsignedIn: command.namespace) { return refusal }
         let id = existing?.id ?? command.id
-        // Aliases outlive their entity's memory.
+        // Below feature level 9, aliases outlive their entity's memory.
         var known = Set(try aliases(of: id).map { Array($0.utf8) })
         let all = known.union(command.aliases.map { Array($0.utf8) })
         guard all.count <= max(known.count, ApplyLimits.aliasesMax) else {

@@ -103,6 +103,7 @@ extension ApplyContext {
             requestedBy: command.caller, requestedAt: command.at, status: sent.status, decidedBy: sent.decidedBy,
             decidedAt: sent.decidedAt, approvals: PendingVotes.encode(votes))
         try insert(.pending, row.values)
+        try indexTitle(ofRequest: row.number)
         if row.status == PendingRow.pending { try record(.queued, id: row.id, other: row.namespace) }
     }
 

@@ -184,6 +184,7 @@ extension ApplyContext {
                 requestedBy: command.caller, requestedAt: command.at, status: PendingRow.pending, decidedBy: nil,
                 decidedAt: nil, approvals: "[]"
             ).values)
+        try indexTitle(ofRequest: Int64(bitPattern: index))
         try record(.queued, id: command.pendingID, other: namespace)
         return .queued(pendingID: command.pendingID, memoryID: target?.id)
     }

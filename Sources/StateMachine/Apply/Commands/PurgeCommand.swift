@@ -73,16 +73,16 @@ extension ApplyContext {
             }
             ids.append(id)
         }
-        for (count, id) in ids.enumerated() where !options.isDryRun {
-            if isStepFull { return .unfinished(count: count, cursor) }
+        var purged: [String] = []
+        for id in ids where !options.isDryRun && !isStepFull {
             cursor.id = id
             // The pages that hold the row's text are freed without being written, so the text costs nothing.
             countRemoval(of: nil)
-            let namespace = try row("SELECT namespace FROM archive WHERE id = ?1", [.text(id)]) { $0.text(0) }
-            try remove(.archive, key: [.text(id)])
-            try cleanUpAfterRemoval(of: id, in: namespace)
-            try record(.purged, id: id)
+            try purgeArchived(id: id)
+            purged.append(id)
         }
+        try removeText(fromOutcomesOf: purged)
+        if !options.isDryRun, purged.count < ids.count { return .unfinished(count: purged.count, cursor) }
         guard found.count == laterRowsMax, let pageEnd = found.last else { return .counted(ids.count) }
         cursor.id = pageEnd
         return .unfinished(count: ids.count, cursor)

@@ -143,9 +143,11 @@ extension ApplyContext {
         if let info = try database.archiveInfo(id) {
             guard info.isFromPeer || info.isMerged && meta.hasLevel8Rules else { return }
             // The peer restored the memory and then deleted it, so the archived copy must be removed here too.
+            let memory = try archivedRow(id)?.memory
             try remove(.archive, key: [.text(id)])
             try cleanUpAfterRemoval(of: id)
-            try record(.purged, id: id)
+            try removeCopies(of: id, last: memory)
+            try record(.purged, id: id, subject: memory)
             report.changed += 1
         }
         try dropClaim(of: id)
@@ -210,6 +212,7 @@ extension ApplyContext {
         } else {
             try insert(.pending, row.values)
         }
+        try indexTitle(ofRequest: row.number)
         report.changed += 1
         let kind: ChangeKind = row.status == PendingRow.pending ? .queued : .decided
         try record(kind, id: row.id, other: row.namespace, detail: row.status)

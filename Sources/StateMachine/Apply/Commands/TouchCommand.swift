@@ -92,7 +92,8 @@ extension ApplyContext {
         guard changeCounters != nil else { return }
         after.updatedAt = later(after.updatedAt, than: before.updatedAt)
         let memory = try memory(id: id)?.memory
-        try record(.stored, id: id, other: memory?.namespace, before: memory)
+        let detail = meta.hasLevel9Rules ? Change.promotedByRecall : nil
+        try record(.stored, id: id, other: memory?.namespace, detail: detail, before: memory)
     }
 
     private func touchable(id: String) throws(StoreError) -> (row: Int64, columns: TouchedColumns, confidence: Double)?

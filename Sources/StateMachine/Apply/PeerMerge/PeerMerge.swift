@@ -153,7 +153,7 @@ struct PeerMerge {
         guard try planner.isWrittenFirstHand(original) || original.isAsCreated else { return nil }
         let previous = try database.row(
             """
-            SELECT \(Table.changes.columns.joined(separator: ", ")) FROM changes
+            SELECT \(database.changeColumns) FROM changes
             WHERE number >= ?1 AND number < ?2 AND id = ?3 AND before IS NOT NULL ORDER BY number LIMIT 1
             """,
             [

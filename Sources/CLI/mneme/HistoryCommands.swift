@@ -1,0 +1,122 @@
+import ArgumentParser
+import Client
+import ClusterTools
+import JSON
+import Posix
+
+/// `mneme history`: prints the versions of a memory.
+struct HistoryCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "history", abstract: "Show the versions of a memory, also after it was deleted.",
+        discussion: "mneme history 3f2a91c0")
+
+    @Argument(help: "Id of the memory, or a unique prefix.")
+    var id: String
+    @Option(help: "Maximum number of versions, 1 to 1000.")
+    var limit = 20
+    @Option(help: "Only versions below this one.")
+    var before: Int?
+    @OptionGroup var client: ClientArguments
+
+    func run() async throws {
+        let page = try await client.memoryClient().keptHistory(id: id, before: before, limit: limit)
+        if client.json { return print(page.document.text) }
+        var lines: [String] = []
+        if let removal = page.document["removed"], !removal.isNull {
+            lines.append("\(removal.cell("kind")) at \(removal.cell("at"))" + by(removal["agent_id"]?.stringValue))
+        }
+        for entry in page.versions {
+            let memory = entry.memory
+            if !lines.isEmpty { lines.append("") }
+            lines.append("version \(entry.version) at \(entry.at)" + by(entry.agentID))
+            lines.append("  \(memory.title) [\(memory.tier)] (ns=\(memory.namespace))")
+            lines += memory.content.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).map {
+                "  | \($0)"
+            }
+        }
+        for line in lines { print(line) }
+        if let next = page.next { Console.error("earlier versions exist; to see them, add --before \(next)") }
+    }
+
+    private func by(_ agent: String?) -> String { agent.map { " by \($0)" } ?? "" }
+}
+
+/// `mneme revert`: gives a memory an earlier state.
+struct RevertSubcommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "revert", abstract: "Take back the last change of a memory, or go back to a given version.",
+        discussion: """
+            mneme revert 3f2a91c0
+            mneme revert 3f2a91c0 --to 812
+
+            A deleted or archived memory comes back under its id. A revert is a new version, so it can be reverted too.
+            """)
+
+    @Argument(help: "Id of the memory, or a unique prefix.")
+    var id: String
+    @Option(name: [.customLong("to"), .customLong("version")], help: "A version that 'mneme history' lists.")
+    var to: Int?
+    @Option(name: .long, help: ClientArguments.agentHelp)
+    var agentId: String?
+    @OptionGroup var client: ClientArguments
+
+    func run() async throws {
+        let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
+        let page = try await cluster.keptHistory(id: id, before: nil, limit: 2)
+        let isLive = page.state == "live"
+        guard let target = to ?? page.versions.dropFirst(isLive ? 1 : 0).first?.version else {
+            throw ToolError("no earlier version of \(page.id) is kept")
+        }
+        // "The last change" is the one that was just read, so a write in between must not be lost.
+        let current = isLive ? page.versions.first?.version : page.document["removed"]?["version"]?.integerValue
+        switch try await cluster.revert(id: page.id, to: target, expectedVersion: to == nil ? current : nil) {
+        case .reverted(let new):
+            print(
+                client.json ? new.memory.fields.text : "reverted: \(page.id) to version \(target), now \(new.version)")
+        case .queued(let action):
+            let text = "revert queued for approval: pending_id=\(action.pendingID) id=\(page.id)"
+            print(client.json ? action.document.text : text)
+        }
+    }
+}
+
+/// `mneme retention`: shows or changes the limits on history.
+struct RetentionSubcommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "retention", abstract: "Show or change how long earlier texts and the audit log are kept.",
+        discussion: "mneme retention --history 30d --audit 365d")
+
+    @Option(help: "How long a replaced or deleted text is kept, such as 7d.", transform: TimeSpan.seconds)
+    var history: Int64?
+    @Option(help: "How long changes and decided approval requests are kept.", transform: TimeSpan.seconds)
+    var audit: Int64?
+    @Option(help: "The total size of the earlier texts of one namespace, in bytes.")
+    var namespaceBytes: Int64?
+    @Option(help: "How many changes a namespace keeps, however much others write.")
+    var namespaceChanges: Int64?
+    @OptionGroup var client: ClientArguments
+
+    func run() async throws {
+        var body = JSONObject()
+        body["history_secs"] = history.map(JSONValue.integer)
+        body["audit_secs"] = audit.map(JSONValue.integer)
+        body["namespace_bytes"] = namespaceBytes.map(JSONValue.integer)
+        body["namespace_changes"] = namespaceChanges.map(JSONValue.integer)
+        let isChange = body.count > 0
+        let limits = try await client.memoryClient().document(
+            isChange ? "PUT" : "GET", "/api/v2/retention", body: isChange ? body : nil)
+        if client.json { return print(limits.text) }
+        func span(_ name: String) -> String { TimeSpan.text(seconds: limits[name]?.integerValue ?? 0) }
+        print("earlier texts: \(span("history_secs")), and \(limits.cell("namespace_bytes")) bytes per namespace")
+        print("audit log: \(span("audit_secs")), and \(limits.cell("namespace_changes")) changes per namespace")
+    }
+}
+
+extension MemoryClient {
+    fileprivate func keptHistory(id: String, before: Int?, limit: Int) async throws -> HistoryPage {
+        guard let page = try await history(id: id, before: before, limit: limit) else {
+            throw ToolError("no version of \(id) is kept: it does not exist, or its history has ended or was erased")
+        }
+        return page
+    }
+}

@@ -1,0 +1,112 @@
+import ArgumentParser
+import Client
+import ClusterTools
+import JSON
+import Posix
+
+/// `mneme undo`: shows the node's plan for undoing an agent's changes, and executes it with conditional writes.
+struct UndoCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "undo", abstract: "Take back what an agent has changed since a given time.",
+        discussion: """
+            mneme undo --agent ai:planner --since 2h
+            mneme undo --agent ai:planner --since "2026-01-05 14:00" --yes
+
+            Shows the plan first. Memories that the agent created are deleted, and those that it changed or removed \
+            get their earlier state back. Memories that others have changed since are skipped.
+            """)
+
+    @Option(help: "The agent, as 'mneme audit' or 'mneme history' shows it.")
+    var agent: String
+    @Option(help: "A time or date, or how long ago, such as 30m or 2h.", transform: LocalTime.beginOrAgo)
+    var since: String
+    @Flag(name: .shortAndLong, help: "Execute the plan without asking.")
+    var yes = false
+    @Flag(help: "Only show the plan.")
+    var dryRun = false
+    @Option(name: .long, help: ClientArguments.agentHelp)
+    var agentId: String?
+    @OptionGroup var client: ClientArguments
+
+    func run() async throws {
+        let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
+        var steps = try await plan(cluster)
+        let count = steps.count { $0["action"] != "skip" }
+        if !client.json { show(steps, count: count) }
+        let executes = count > 0 && !dryRun && (yes || confirms(count))
+        if executes {
+            for position in steps.indices where steps[position]["action"] != "skip" {
+                steps[position] = await execute(steps[position], cluster)
+            }
+        }
+        let results = Dictionary(grouping: steps) { $0["result"]?.stringValue ?? "skipped" }.mapValues(\.count)
+        if client.json {
+            let document: JSONValue = ["executed": .bool(executes), "steps": .array(steps)]
+            print(document.text)
+        } else if executes {
+            print(results.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }.joined(separator: ", "))
+        }
+        if count > 0, !executes, !dryRun { throw ToolError("nothing was changed; to execute the plan, add --yes") }
+        if results["failed"] != nil { throw ExitCode(ExitStatus.failure) }
+    }
+
+    /// Fetches all steps. Deletions come first, because they may free a title that a revert needs.
+    private func plan(_ cluster: MemoryClient) async throws -> [JSONValue] {
+        var steps: [JSONValue] = []
+        var after: String?
+        repeat {
+            var query = QueryString()
+            for (name, value) in [("agent_id", agent), ("since", since), ("after", after)] { query.add(name, value) }
+            let page = try await cluster.document("GET", "/api/v2/undo" + query.text)
+            if let count = page["other_changes"]?.integerValue, count > 0 {
+                Console.error("note: \(count) changes of links, aliases, standards, requests or the archive stay")
+            }
+            if let time = page["complete_since"]?.stringValue {
+                Console.error("note: changes before \(time) may no longer be kept, and are then not in the plan")
+            }
+            steps += page["steps"]?.arrayValue ?? []
+            after = page["next"]?.stringValue
+        } while after != nil
+        return ["delete", "revert", "skip"].flatMap { action in steps.filter { $0["action"]?.stringValue == action } }
+    }
+
+    private func show(_ steps: [JSONValue], count: Int) {
+        var table = TextTable(["ACTION", "ID", "NAMESPACE", "TITLE", "DETAIL"].map { ($0, .left) })
+        for step in steps {
+            let detail =
+                step["reason"]?.stringValue ?? step["version"].map { "to version \($0.text)" } ?? "the agent created it"
+            table.add(
+                [step.cell("action"), MemoryText.shortID(step.cell("id")), step.cell("namespace"), step.cell("title")]
+                    + [detail])
+        }
+        if !steps.isEmpty { print(block: table.text) }
+        if count == 0 { print("nothing to undo for \(agent) since \(since)") }
+    }
+
+    private func confirms(_ count: Int) -> Bool {
+        guard SystemText.isTerminal(0), !client.json else { return false }
+        Console.write("Undo the changes of \(count) memories? [y/N] ")
+        return ["y", "yes"].contains(readLine()?.lowercased())
+    }
+
+    /// Executes one step, unless its memory has changed since the plan was made.
+    /// - Returns: the step with its `result`.
+    private func execute(_ step: JSONValue, _ cluster: MemoryClient) async -> JSONValue {
+        let id = step.cell("id")
+        let current = step["current_version"]?.integerValue ?? 0
+        do throws(ClientError) {
+            var isQueued = false
+            if let version = step["version"]?.integerValue {
+                if case .queued = try await cluster.revert(id: id, to: version, expectedVersion: current) {
+                    isQueued = true
+                }
+            } else if case .queued = try await cluster.delete(id: id, expectedVersion: current) {
+                isQueued = true
+            }
+            return step.adding("result", isQueued ? "queued for approval" : "undone")
+        } catch {
+            Console.error("not undone: \(id): \(error)")
+            return step.adding("result", "failed").adding("reason", .string("\(error)"))
+        }
+    }
+}

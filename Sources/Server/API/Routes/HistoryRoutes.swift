@@ -1,0 +1,133 @@
+import APICodec
+import HTTPServer
+import JSON
+import Operations
+
+/// The routes for the versions of a memory, for undoing changes, and for their retention.
+enum HistoryRoutes {
+    static let all = [
+        Route("GET", "/api/v2/memories/{id}/history", .read, history),
+        Route("POST", "/api/v2/memories/{id}/revert", .write, revert),
+        Route("GET", "/api/v2/undo", .read, undoPlan),
+        Route("GET", "/api/v2/retention", .read, retention),
+        Route("PUT", "/api/v2/retention", .admin, setRetention, optionHeaders: .idempotency),
+        Route("DELETE", "/api/v2/pending/{id}", .approve, removeRequest),
+    ]
+
+    private static func history(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields(query: ["before", "limit"])
+        let found = try await call.operations.history(
+            id: call.parameter, before: call.query.unsigned("before").map(UInt64.init),
+            limit: call.query.unsigned("limit"), call.caller)
+        let history = found.value
+        let fields: JSONValue = [
+            "id": .string(history.id), "next": history.next.map(JSONValue.number) ?? .null,
+            "removed": history.removal.map(document) ?? .null, "state": .string(history.state.rawValue),
+        ]
+        let bytes = history.versions.reduce(0) { $0 + $1.memory.estimatedBytes }
+        return try await call.response(weightBytes: bytes, at: found.stamp) { writer in
+            writer.value(fields.adding("versions", .array(history.versions.map(document))))
+        }
+    }
+
+    private static func revert(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.strictFields(query: ["agent_id"], body: ["version", "agent_id"], needsBody: true)
+        // A version is also sent as text, and with the quotes of the ETag that it was read from.
+        let text = fields.value("version")?.stringValue
+        let sent = text.flatMap { UInt64($0) ?? EntityTag.parse($0) }
+        guard let version = try sent ?? fields.optionalUnsigned("version").map(UInt64.init) else {
+            throw fields.missing("version")
+        }
+        let result = try await call.operations.revert(
+            id: call.parameter, to: version,
+            expectedVersion: VersionCondition.ifMatch(call.request.headers).expectedVersion, call.claimant(fields))
+        switch result.value {
+        case .done(let memory):
+            return result.response(200, JSONValue.object(memory.jsonObject).adding("version", .number(memory.version)))
+                .tagged(version: memory.version)
+        case .waitsForApproval(let pendingID, let id):
+            return result.response(202, MemoryRoutes.pendingJSON(id == nil ? .store : .update, pendingID, id))
+        }
+    }
+
+    private static func undoPlan(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields(query: ["agent_id", "since", "after"])
+        guard let since = try call.query.time("since") else {
+            throw APIFailure.badRequest("since is required: the time of the first change to undo")
+        }
+        var query = UndoQuery(
+            agentID: try call.query.requiredText("agent_id"),
+            sinceNanoseconds: Timestamp.parse(since) ?? (since < "1970" ? .min : .max))
+        query.afterID = try call.query.text("after") ?? ""
+        let found = try await call.operations.undoPlan(query, call.caller)
+        let plan = found.value
+        let fields: JSONValue = [
+            "complete_since": .nullable(plan.completeSinceNanoseconds.map(Timestamp.text(nanoseconds:))),
+            "next": .nullable(plan.next), "other_changes": .count(plan.otherChanges),
+        ]
+        return try await call.response(
+            fields, lists: ["steps": ListMember(plan.steps) { document($0) }], at: found.stamp)
+    }
+
+    private static func retention(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields()
+        return response(try await call.operations.retention(call.caller))
+    }
+
+    private static func setRetention(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.strictFields(
+            body: ["history_secs", "audit_secs", "namespace_bytes", "namespace_changes"], needsBody: true,
+            refusesNull: true)
+        var input = RetentionInput()
+        input.historySeconds = try fields.optionalInteger64("history_secs")
+        input.auditSeconds = try fields.optionalInteger64("audit_secs")
+        input.textBytesPerNamespace = try fields.optionalInteger64("namespace_bytes")
+        input.changesPerNamespace = try fields.optionalInteger64("namespace_changes")
+        return response(try await call.operations.setRetention(input, call.caller))
+    }
+
+    private static func removeRequest(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields()
+        return try await call.operations.removeRequest(id: call.parameter, call.caller)
+            .response(200, ["id": .string(call.parameter), "removed": true])
+    }
+
+    private static func response(_ limits: Stamped<Retention>) -> APIResponse {
+        limits.response(
+            200,
+            [
+                "audit_secs": .integer(limits.value.auditSeconds),
+                "history_secs": .integer(limits.value.historySeconds),
+                "namespace_bytes": .integer(limits.value.textBytesPerNamespace),
+                "namespace_changes": .integer(limits.value.changesPerNamespace),
+            ])
+    }
+
+    private static func document(_ version: MemoryVersion) -> JSONValue {
+        var object = version.memory.jsonObject
+        object["agent_id"] = .nullable(version.agentID)
+        object["at"] = .string(version.at)
+        object["kind"] = .nullable(version.change?.kind.name)
+        object["version"] = .number(version.memory.version)
+        return .object(object)
+    }
+
+    private static func document(_ removal: Change) -> JSONValue {
+        [
+            "agent_id": .nullable(removal.agentID), "at": .string(Timestamp.text(nanoseconds: removal.atNanoseconds)),
+            "kind": .string(removal.kind.name), "version": .number(removal.version),
+        ]
+    }
+
+    private static func document(_ step: UndoStep) -> JSONValue {
+        let common: JSONValue = [
+            "current_version": .number(step.last.version), "id": .string(step.last.id),
+            "namespace": .nullable(step.last.namespace), "title": .nullable(step.last.title),
+        ]
+        switch step.action {
+        case .revert(let version): return common.adding("action", "revert").adding("version", .number(version))
+        case .delete: return common.adding("action", "delete")
+        case .skip(let reason): return common.adding("action", "skip").adding("reason", .string(reason))
+        }
+    }
+}

@@ -1,0 +1,109 @@
+/// The retention limits to change. A limit that is nil stays as it is.
+public struct RetentionInput: Sendable {
+    public var historySeconds: Int64?
+    public var auditSeconds: Int64?
+    public var textBytesPerNamespace: Int64?
+    public var changesPerNamespace: Int64?
+
+    public init() {}
+}
+
+/// Operations on the earlier versions of memories: reading them, going back to one, and limiting how long they are kept.
+extension MemoryOperations {
+    private static let versionsDefault = 100
+    private static let versionsMax = 1_000
+
+    /// Returns a page of the versions of a live, archived or deleted memory.
+    /// - Parameters:
+    ///   - id: An id or a unique prefix.
+    ///   - before: Only versions below this one.
+    public func history(
+        id: String, before: UInt64?, limit: Int?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<MemoryHistory> {
+        try check(Validation.id(id))
+        let limit = limit ?? Self.versionsDefault
+        guard (1...Self.versionsMax).contains(limit) else { throw .invalid("limit must be 1 to \(Self.versionsMax)") }
+        try await requireLevel(FeatureLevel.history, for: "history", caller)
+        let found = try await query("history", caller) { (reader, _) throws(StoreError) -> ([String], MemoryHistory?) in
+            let ids = try reader.knownIDs(withPrefix: id)
+            return (ids, ids.count == 1 ? try reader.history(of: ids[0], before: before, limit: limit) : nil)
+        }
+        let (ids, history) = found.value
+        guard ids.count <= 1 else { throw Self.ambiguous(id, ids, at: found.stamp) }
+        guard let history else {
+            let text = "no version of memory \(id) is kept: it does not exist, or its history has ended or was erased"
+            throw OperationError(.notFound(text), cause: .memoryNotFound, at: found.stamp)
+        }
+        return found.with(history)
+    }
+
+    /// Gives a memory the state of an earlier version, or queues that if a policy requires approval. A deleted or
+    /// archived memory comes back under its id.
+    /// - Parameter expectedVersion: The required version of the memory or of its removal. Nil skips the check.
+    public func revert(
+        id: String, to version: UInt64, expectedVersion: UInt64?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Governed<Memory>> {
+        try check(Validation.id(id))
+        try caller.authorize(.write)
+        try await requireLevel(FeatureLevel.history, for: "revert", caller)
+        var fullID = id
+        if !IDGenerator.isFullID(id) {
+            let found = try await query("lookup", caller) { (reader, _) throws(StoreError) in
+                try reader.knownIDs(withPrefix: id)
+            }
+            guard found.value.count <= 1 else { throw Self.ambiguous(id, found.value, at: found.stamp) }
+            fullID = found.value.first ?? id
+        }
+        let now = try await synchronizedNow()
+        let command = RevertCommand(
+            id: fullID, version: version, expectedVersion: expectedVersion, caller: try agentID(of: caller),
+            pendingID: freshID(), at: now.text)
+        let committed = try await submit(.revert(command), caller, at: now)
+        switch committed.outcome {
+        case .updated(let memory): return committed.with(.done(memory))
+        case .versionConflict(let current):
+            throw OperationError(
+                .versionConflict(current: current, expected: expectedVersion ?? 0), at: committed.stamp)
+        default: return try pendingResult(committed, .update)
+        }
+    }
+
+    /// Returns a page of the writes that would undo an agent's changes. Nothing is changed.
+    public func undoPlan(_ request: UndoQuery, _ caller: Caller) async throws(OperationError) -> Stamped<UndoPlan> {
+        try check(Validation.agentID(request.agentID), of: "agent_id")
+        try await requireLevel(FeatureLevel.history, for: "undo", caller)
+        return try await query("undo plan", caller) { (reader, _) throws(StoreError) in try reader.undoPlan(request) }
+    }
+
+    /// Returns the cluster's limits on history.
+    public func retention(_ caller: Caller) async throws(OperationError) -> Stamped<Retention> {
+        try await requireLevel(FeatureLevel.history, for: "retention", caller)
+        return try await query("retention", caller) { (reader, _) throws(StoreError) in try reader.retention() }
+    }
+
+    /// Changes the cluster's limits on history, and returns all of them.
+    public func setRetention(
+        _ input: RetentionInput, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Retention> {
+        try caller.authorize(.admin)
+        var limits = try await retention(caller).value
+        func set(_ limit: inout Int64, to value: Int64?, _ name: String, _ range: ClosedRange<Int64>) -> String? {
+            limit = value ?? limit
+            return range.contains(limit) ? nil : "\(name) must be \(range.lowerBound) to \(range.upperBound)"
+        }
+        let (seconds, size) = (Retention.secondsMax, Int64(1) << 50)
+        try check(set(&limits.historySeconds, to: input.historySeconds, "history_secs", 0...seconds))
+        try check(set(&limits.auditSeconds, to: input.auditSeconds, "audit_secs", Retention.auditSecondsMin...seconds))
+        try check(set(&limits.textBytesPerNamespace, to: input.textBytesPerNamespace, "namespace_bytes", 0...size))
+        try check(set(&limits.changesPerNamespace, to: input.changesPerNamespace, "namespace_changes", 0...size))
+        return try await submitCounting(.retention(RetentionCommand(limits)), caller, needs: .admin, at: now())
+            .with(limits)
+    }
+
+    /// Removes an approval request that has been decided.
+    public func removeRequest(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
+        try check(Validation.id(id))
+        return try await submitCounting(
+            .removeRequest(RemoveRequestCommand(pendingID: id)), caller, needs: .approve, at: now())
+    }
+}

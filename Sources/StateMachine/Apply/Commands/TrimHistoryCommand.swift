@@ -1,0 +1,14 @@
+/// Removes some of the history that is older than its retention, measured by the agreed cluster time. The leader
+/// proposes it regularly, so that a store without writes forgets too.
+public struct TrimHistoryCommand: CommandDefinition {
+    static let number: UInt8 = 61
+    static let featureLevel = FeatureLevel.history
+
+    public init() {}
+
+    func write(to writer: inout ByteWriter) {}
+    init(from reader: inout ByteReader) {}
+
+    /// - Returns: the number of changes, texts and requests that were removed. More may remain unless it is 0.
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { .counted(try context.trimExpiredHistory()) }
+}

@@ -1,0 +1,146 @@
+// Applies the `Retention`: removes old changes, and drops the earlier texts that changes hold.
+//
+// A dropped text leaves an empty `before`, whereas a change that never had one leaves it null. Undo needs the
+// difference, because only the second means that the change created the memory.
+
+/// The changes and texts of one namespace. It is derived from the table, so it can be forgotten at any time.
+struct NamespaceUsage {
+    /// The cache of all namespaces is emptied when it has this many entries.
+    static let cachedMax = 50_000
+
+    var changes: Int64
+    var textBytes: Int64
+    /// No change of the namespace up to this number has a text. It only shortens the search.
+    var searchStart: Int64 = 0
+}
+
+extension ApplyContext {
+    /// Counts a new change, and enforces the limits that it may have exceeded.
+    func trim(after change: Change, textBytes: Int) throws(StoreError) {
+        let key = Self.usageKey(change.namespace)
+        namespaceUsage[key]?.changes += 1
+        namespaceUsage[key]?.textBytes += Int64(textBytes)
+        if textBytes > 0 { try dropExcessTexts(in: change.namespace) }
+        if changeCounters?.count ?? 0 > ChangeLimits.countMax { try shortenStream() }
+    }
+
+    /// Removes a bounded number of the changes, texts and decided requests that are older than their retention.
+    /// - Returns: how many there were.
+    func trimExpiredHistory() throws(StoreError) -> Int {
+        let expired = try ExpiredHistory(database, retention, now: logTime)
+        if let last = expired.changes.last {
+            try removeFromStream(through: last)
+            for number in expired.changes { try removeChange(number) }
+        }
+        for number in expired.texts { try dropText(ofChange: number) }
+        for number in expired.requests { try remove(.pending, key: [.integer(number)]) }
+        retention.textsRemovedThrough = expired.texts.last ?? retention.textsRemovedThrough
+        if retention.sinceNanoseconds == 0 { retention.sinceNanoseconds = logTime }
+        try put(.retention, retention.values)
+        return expired.count
+    }
+
+    /// Drops the earlier memory that a change holds. The change itself stays, for the audit log and the stream.
+    /// - Parameter keepsTitle: whether watchers that have not read the change yet still get its title.
+    func dropText(ofChange number: Int64, keepsTitle: Bool = false) throws(StoreError) {
+        let columns = database.changeColumns(before: "length(before)")
+        let found = try row("SELECT \(columns) FROM changes WHERE number = ?1", [.integer(number)]) { statement in
+            (0..<Int32(Table.placedChanges.columns.count)).map(statement.value)
+        }
+        guard var values = found else { return }
+        let (other, before, title, namespace) = (6, 8, 9, 10)
+        var bytes: Int64 = 0
+        if case .integer(let length) = values[before] {
+            bytes = length
+            values[before] = .blob([])
+        }
+        let unchanged = values
+        if !keepsTitle { values[title] = .null }
+        if !keepsTitle, values[2] == .integer(Int64(ChangeKind.aliased.rawValue)) { values[other] = .null }
+        guard bytes > 0 || values != unchanged else { return }
+        try update(.placedChanges, values)
+        let key = if case .text(let name) = values[namespace] { Self.usageKey(name) } else { Self.usageKey(nil) }
+        namespaceUsage[key]?.textBytes -= bytes
+    }
+
+    private func dropExcessTexts(in namespace: String?) throws(StoreError) {
+        let key = Self.usageKey(namespace)
+        // The limit may have been lowered, so the work for one change is bounded.
+        for _ in 0..<ChangeLimits.removalBatchSize {
+            let usage = try usage(of: namespace)
+            guard usage.textBytes > retention.limits.textBytesPerNamespace else { return }
+            let oldest = try row(
+                """
+                SELECT number FROM changes WHERE namespace IS ?1 AND number > ?2 AND length(before) > 0
+                ORDER BY number LIMIT 1
+                """, [.optional(namespace), .integer(usage.searchStart)]
+            ) { $0.int64(0) }
+            guard let oldest else { return }
+            try dropText(ofChange: oldest, keepsTitle: true)
+            namespaceUsage[key]?.searchStart = oldest
+        }
+    }
+
+    /// Takes the oldest changes out of the stream. Each of their namespaces then loses its own oldest changes, if it
+    /// has more than its limit.
+    private func shortenStream() throws(StoreError) {
+        let oldest = try rows(
+            "SELECT number, namespace FROM changes WHERE number > \(Table.streamStartSQL) ORDER BY number LIMIT ?1",
+            [.count(ChangeLimits.removalBatchSize)]
+        ) { (number: $0.int64(0), namespace: $0.optionalText(1)) }
+        guard let last = oldest.last?.number else { return }
+        try removeFromStream(through: last)
+        var seen = Set<[UInt8]>()
+        for change in oldest where seen.insert(Self.usageKey(change.namespace)).inserted {
+            let excess = try usage(of: change.namespace).changes - retention.limits.changesPerNamespace
+            guard excess > 0 else { continue }
+            let numbers = try rows(
+                "SELECT number FROM changes WHERE namespace IS ?1 AND number <= ?2 ORDER BY number LIMIT ?3",
+                [.optional(change.namespace), .integer(last), .integer(min(excess, Int64(2 * oldest.count)))]
+            ) { $0.int64(0) }
+            for number in numbers { try removeChange(number) }
+        }
+    }
+
+    /// Moves the start of the stream, so that a consumer which has not read up to `last` detects a gap.
+    private func removeFromStream(through last: Int64) throws(StoreError) {
+        let count = try row(
+            "SELECT count(*) FROM changes WHERE number > \(Table.streamStartSQL) AND number <= ?1", [.integer(last)]
+        ) { $0.int64(0) }
+        guard let count, count > 0 else { return }
+        changeCounters?.count -= count
+        try recordTrimmed(through: last)
+    }
+
+    /// Removes a change that is no longer in the stream, and its entry's credential if no other change needs it.
+    private func removeChange(_ number: Int64) throws(StoreError) {
+        let found = try row("SELECT namespace, length(before) FROM changes WHERE number = ?1", [.integer(number)]) {
+            (key: Self.usageKey($0.optionalText(0)), bytes: $0.int64(1))
+        }
+        guard let found else { return }
+        try remove(.changes, key: [.integer(number)])
+        namespaceUsage[found.key]?.changes -= 1
+        namespaceUsage[found.key]?.textBytes -= found.bytes
+        let index = Change.index(ofNumber: number)
+        let sibling = try row(
+            "SELECT 1 FROM changes WHERE number >= ?1 AND number < ?2 LIMIT 1",
+            [.integer(Change.number(index: index)), .integer(Change.number(index: index + 1))]
+        ) { _ in true }
+        if sibling == nil { try removeIfPresent(.entryCredentials, key: [.integer(Int64(bitPattern: index))]) }
+    }
+
+    private func usage(of namespace: String?) throws(StoreError) -> NamespaceUsage {
+        let key = Self.usageKey(namespace)
+        if let cached = namespaceUsage[key] { return cached }
+        let usage =
+            try row("SELECT count(*), sum(length(before)) FROM changes WHERE namespace IS ?1", [.optional(namespace)]) {
+                NamespaceUsage(changes: $0.int64(0), textBytes: $0.int64(1))
+            } ?? NamespaceUsage(changes: 0, textBytes: 0)
+        if namespaceUsage.count >= NamespaceUsage.cachedMax { namespaceUsage = [:] }
+        namespaceUsage[key] = usage
+        return usage
+    }
+
+    /// Namespaces are compared by bytes, as SQLite does. Changes without one share a key that is not valid UTF-8.
+    private static func usageKey(_ namespace: String?) -> [UInt8] { namespace.map { Array($0.utf8) } ?? [0xFF] }
+}

@@ -1,0 +1,120 @@
+// How long the store keeps its history, from feature level 9 on.
+//
+// The newest `ChangeLimits.countMax` changes are kept without a gap, for the consumers of the stream. Older changes,
+// and all earlier texts, count against limits of their own namespace, so that no writer can displace the history of
+// another namespace.
+
+/// The replicated limits on history and on the audit log.
+public struct Retention: CommandBody {
+    /// How long a text is kept after it was replaced or deleted.
+    public var historySeconds: Int64 = 7 * 86_400
+    /// How long changes and decided approval requests are kept. A change that still has a text is kept longer.
+    public var auditSeconds: Int64 = 30 * 86_400
+    /// The total size of the earlier texts of one namespace.
+    public var textBytesPerNamespace: Int64 = 64 << 20
+    /// How many of its changes a namespace keeps although other changes have displaced them from the stream.
+    public var changesPerNamespace: Int64 = 10_000
+
+    /// Webhooks, peers and watchers read the changes, and must be able to be offline for at least this long.
+    public static let auditSecondsMin: Int64 = 3_600
+    public static let secondsMax: Int64 = 100 * 365 * 86_400
+
+    public init() {}
+
+    func write(to writer: inout ByteWriter) {
+        for value in [historySeconds, auditSeconds, textBytesPerNamespace, changesPerNamespace] { writer.signed(value) }
+    }
+
+    init(from reader: inout ByteReader) throws(CodecError) {
+        historySeconds = try reader.signed("history seconds")
+        auditSeconds = try reader.signed("audit seconds")
+        textBytesPerNamespace = try reader.signed("text bytes")
+        changesPerNamespace = try reader.signed("changes")
+        guard (0...Self.secondsMax).contains(historySeconds), min(textBytesPerNamespace, changesPerNamespace) >= 0,
+            (Self.auditSecondsMin...Self.secondsMax).contains(auditSeconds)
+        else { throw reader.failure("retention: a limit is out of range") }
+    }
+}
+
+/// The row of `retention`.
+struct RetentionState {
+    var limits = Retention()
+    /// No change up to this number has a text any more.
+    var textsRemovedThrough: Int64 = 0
+    /// The time at which history was first trimmed, or 0. Earlier builds kept decided approval requests forever, so
+    /// their age counts from this time at the earliest.
+    var sinceNanoseconds: Int64 = 0
+
+    init() {}
+
+    init(_ database: Database) throws(StoreError) {
+        guard database.hasLevel9Tables else { return }
+        let stored = try database.row("SELECT * FROM retention", []) { statement in (1...6).map(statement.int64) }
+        guard let stored else { return }
+        limits.historySeconds = stored[0]
+        limits.auditSeconds = stored[1]
+        limits.textBytesPerNamespace = stored[2]
+        limits.changesPerNamespace = stored[3]
+        textsRemovedThrough = stored[4]
+        sinceNanoseconds = stored[5]
+    }
+
+    var values: [Value] {
+        [
+            1, limits.historySeconds, limits.auditSeconds, limits.textBytesPerNamespace, limits.changesPerNamespace,
+            textsRemovedThrough, sinceNanoseconds,
+        ].map { .integer($0) }
+    }
+}
+
+/// The next rows that have outlived their retention, each list oldest first.
+struct ExpiredHistory {
+    static let rowsMax = 1_000
+
+    var changes: [Int64]
+    var texts: [Int64]
+    var requests: [Int64]
+
+    var count: Int { changes.count + texts.count + requests.count }
+
+    init(_ database: Database, _ state: RetentionState, now: Int64) throws(StoreError) {
+        func oldChanges(after number: Int64, seconds: Int64) throws(StoreError) -> [Int64] {
+            let cutoff = Timestamp.adding(seconds: -seconds, to: now)
+            let page = try database.rows(
+                "SELECT number, at FROM changes WHERE number > ?1 ORDER BY number LIMIT ?2",
+                [.integer(number), .count(Self.rowsMax)]
+            ) { (number: $0.int64(0), at: $0.int64(1)) }
+            // A change that a wrong clock dated in the future expires together with the next one.
+            let leading = page.prefix {
+                $0.at <= cutoff || Timestamp.difference($0.at, now) > AgreedTime.aheadNanosecondsMax
+            }
+            return leading.prefix(leading.lastIndex { $0.at <= cutoff }.map { $0 + 1 } ?? 0).map(\.number)
+        }
+        let limits = state.limits
+        changes = try oldChanges(after: 0, seconds: max(limits.auditSeconds, limits.historySeconds))
+        texts = try oldChanges(after: state.textsRemovedThrough, seconds: limits.historySeconds)
+        let cutoff = Timestamp.adding(seconds: -limits.auditSeconds, to: now)
+        requests = try database.rows(
+            "SELECT number FROM pending WHERE status <> 'pending' AND decided_at < ?1 ORDER BY decided_at, number LIMIT ?2",
+            [
+                .text(Timestamp.text(nanoseconds: cutoff)),
+                .count(state.sinceNanoseconds != 0 && state.sinceNanoseconds < cutoff ? Self.rowsMax : 0),
+            ]
+        ) { $0.int64(0) }
+    }
+}
+
+extension StoreReader {
+    /// Returns the cluster's limits on history.
+    public func retention() throws(StoreError) -> Retention { try RetentionState(database).limits }
+
+    /// Whether a `TrimHistoryCommand` has work to do at this time.
+    public func hasExpiredHistory(atNanoseconds now: Int64) throws(StoreError) -> Bool {
+        guard database.hasLevel9Tables else { return false }
+        let state = try RetentionState(database)
+        if state.sinceNanoseconds == 0, try database.integer("SELECT EXISTS (SELECT 1 FROM pending)") == 1 {
+            return true
+        }
+        return try ExpiredHistory(database, state, now: now).count > 0
+    }
+}

@@ -1,0 +1,177 @@
+// The versions of a memory, derived from its current row and the `before` of each of its changes.
+
+/// One state that a memory has had.
+public struct MemoryVersion: Hashable, Sendable {
+    public var memory: Memory
+    /// The change that wrote this state, without its `before`. It is nil once that change has been trimmed.
+    public var change: Change?
+
+    /// The time of the write, as RFC 3339 text.
+    public var at: String { change.map { Timestamp.text(nanoseconds: $0.atNanoseconds) } ?? memory.updatedAt }
+
+    /// The agent that wrote this state, if known.
+    public var agentID: String? {
+        if let change, change.agentID != nil || memory.createdAt != memory.updatedAt { return change.agentID }
+        return memory.metadataObject[Authorship.writerKey]?.stringValue ?? memory.author
+    }
+}
+
+/// A page of the versions of one memory.
+public struct MemoryHistory: Hashable, Sendable {
+    /// Where the memory is now.
+    public enum State: String, Sendable {
+        case live, archived, deleted
+        /// The memory exists in a place that the reader may not see.
+        case moved
+    }
+
+    public var id: String
+    public var state: State
+    /// The change that removed the memory, if it is not live and that change is still kept.
+    public var removal: Change?
+    /// The versions, newest first.
+    public var versions: [MemoryVersion]
+    /// The `before` value for the next page, or nil on the last page.
+    public var next: UInt64?
+}
+
+extension ChangeKind {
+    /// Whether the change wrote or removed a row of `memories`.
+    public var isOfMemory: Bool { rawValue <= ChangeKind.expired.rawValue }
+}
+
+extension Change {
+    /// An SQL condition for the changes by which a caller, a peer or expiry wrote or removed a memory of this store.
+    static let isWriteSQL = """
+        kind <= \(ChangeKind.expired.rawValue) AND origin IS NOT '\(correction)' AND other IS NOT NULL \
+        AND detail IS NOT '\(promotedByRecall)'
+        """
+}
+
+extension Database {
+    /// Returns the newest change that wrote or removed a memory at or before a log index, without its `before`.
+    func lastWrite(of id: String, through index: UInt64 = Change.indexMax) throws(StoreError) -> Change? {
+        try row(
+            """
+            SELECT \(changeColumns(before: "NULL")) FROM changes WHERE id = ?1 AND number < ?2 AND \(Change.isWriteSQL)
+            ORDER BY number DESC LIMIT 1
+            """, [.text(id), .integer(Change.number(index: min(index, Change.indexMax) + 1))]
+        ) { statement throws(StoreError) in try Change(statement) }
+    }
+
+    /// Calls `body` with each state of a memory whose version is below `limit`, newest first, until it returns false.
+    func forEachVersion(
+        of id: String, below limit: UInt64, _ body: (Memory) throws(StoreError) -> Bool
+    ) throws(StoreError) {
+        var limit = limit
+        let live = try row("SELECT \(MemoryRow.columns) FROM memories WHERE \(ApplyStatements.exactID)", [.text(id)]) {
+            MemoryRow($0).memory
+        }
+        if let current = live == nil ? try archivedVersion(of: id) : live, current.version < limit {
+            guard try body(current) else { return }
+            limit = current.version
+        }
+        // A state is kept by the change that replaced it, so the search starts at the first change from `limit` on.
+        let statement = try statement(
+            """
+            SELECT \(changeColumns) FROM changes WHERE id = ?1 AND length(before) > 0 AND number <= coalesce((
+                SELECT number | \((1 << Change.sequenceBits) - 1) FROM changes
+                WHERE id = ?1 AND number >= ?2 AND length(before) > 0 ORDER BY number LIMIT 1), \(Int64.max))
+            ORDER BY number DESC
+            """)
+        defer { statement.reset() }
+        try statement.bind([.text(id), .integer(Change.number(index: min(limit, Change.indexMax)))])
+        while try statement.step() {
+            guard let memory = try Change(statement).before, memory.version < limit else { continue }
+            guard try body(memory) else { return }
+            limit = memory.version
+        }
+    }
+
+    /// Returns one state of a memory, or nil if it is not kept.
+    func version(_ version: UInt64, of id: String) throws(StoreError) -> Memory? {
+        var found: Memory?
+        try forEachVersion(of: id, below: min(version, Change.indexMax) + 1) { memory in
+            found = memory.version == version ? memory : nil
+            return false
+        }
+        return found
+    }
+
+    /// Returns the archived state of a memory, unless the memory was live again afterwards. The archive stores no
+    /// version, so the state gets that of the write before the archiving, or else the index of the archiving itself.
+    func archivedVersion(of id: String) throws(StoreError) -> Memory? {
+        let archived = try row("SELECT \(ArchivedMemory.columns) FROM archive WHERE id = ?1", [.text(id)]) {
+            ArchivedMemory($0).memory
+        }
+        guard var memory = archived else { return nil }
+        guard let removal = try lastWrite(of: id) else { return memory }
+        guard removal.kind == .archived || removal.kind == .expired else { return nil }
+        memory.version = try lastWrite(of: id, through: removal.version - 1)?.version ?? removal.version
+        return memory
+    }
+}
+
+extension StoreReader {
+    /// A page of history ends early when its texts reach this size.
+    private static let historyBytesMax = 4 << 20
+
+    /// Returns the versions of a memory that this reader may see, or nil if there are none.
+    /// - Parameter before: only versions below this one, to continue an earlier page.
+    public func history(of id: String, before: UInt64?, limit: Int) throws(StoreError) -> MemoryHistory? {
+        var history = MemoryHistory(id: id, state: .deleted, versions: [])
+        var memories: [Memory] = []
+        var bytes = 0
+        try database.forEachVersion(of: id, below: before ?? .max) { memory in
+            guard canSee(memory) else { return true }
+            guard memories.count < limit, bytes < Self.historyBytesMax else {
+                history.next = memories.last?.version
+                return false
+            }
+            memories.append(memory)
+            bytes += memory.content.utf8.count + memory.metadata.utf8.count
+            return true
+        }
+        guard !memories.isEmpty else { return nil }
+        for memory in memories {
+            let change = try database.lastWrite(of: id, through: memory.version)
+            let isWriter = change?.version == memory.version && [.stored, .restored].contains(change?.kind)
+            history.versions.append(MemoryVersion(memory: memory, change: isWriter ? change : nil))
+        }
+        if let live = try memory(id: id) {
+            history.state = canSee(live) ? .live : .moved
+        } else {
+            history.removal = try database.lastWrite(of: id).flatMap(redacted)
+            if let archived = try database.archivedVersion(of: id) {
+                history.state = canSee(archived) ? .archived : .moved
+            }
+        }
+        return history
+    }
+
+    /// Resolves an id or an id prefix among the live, archived and deleted memories that this reader may see.
+    /// - Returns: the id itself if it is known, and otherwise at most `ambiguousIDsMax` ids that start with it.
+    public func knownIDs(withPrefix prefix: String) throws(StoreError) -> [String] {
+        func isVisible(_ id: String) throws(StoreError) -> Bool {
+            if try history(of: id, before: nil, limit: 1) != nil { return true }
+            return try database.lastWrite(of: id).flatMap(redacted) != nil
+        }
+        if try isVisible(prefix) { return [prefix] }
+        guard !prefix.isEmpty, try !wasID(prefix) else { return [] }
+        let statement = try database.statement(
+            """
+            SELECT id FROM memories WHERE id COLLATE NOCASE >= ?1 AND id COLLATE NOCASE < ?2
+            UNION SELECT id FROM archive WHERE id >= ?1 AND id < ?2
+            UNION SELECT id FROM changes WHERE id >= ?1 AND id < ?2 ORDER BY 1
+            """)
+        defer { statement.reset() }
+        // Generated ids are in lower case. U+10FFFF sorts after every character that can follow the prefix.
+        let start = prefix.lowercased()
+        try statement.bind([.text(start), .text(start + "\u{10FFFF}")])
+        var ids: [String] = []
+        while ids.count < Self.ambiguousIDsMax, try statement.step() {
+            if try isVisible(statement.text(0)) { ids.append(statement.text(0)) }
+        }
+        return ids
+    }
+}
