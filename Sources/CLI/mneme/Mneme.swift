@@ -25,12 +25,18 @@ struct Mneme: AsyncParsableCommand {
                 subcommands: [
                     StoreSubcommand.self, RecallCommand.self, SearchCommand.self, ListCommand.self, GetCommand.self,
                     Shared.Update.self, DeleteSubcommand.self, Shared.Promote.self, Shared.Link.self,
-                    Shared.Namespaces.self, Shared.Stats.self, ConsoleCommand.self, Shared.Shell.self,
+                    Shared.Namespaces.self, Shared.Stats.self, WatchCommand.self, LeaseSubcommand.self,
+                    ConsoleCommand.self,
+                    Shared.Shell.self,
                 ]),
+            CommandGroup(
+                name: "History",
+                subcommands: [HistoryCommand.self, RevertSubcommand.self, UndoCommand.self, RetentionSubcommand.self]),
             CommandGroup(
                 name: "Cleanup",
                 subcommands: [
-                    Shared.Forget.self, Shared.Archive.self, Shared.Resolve.self, Shared.Consolidate.self,
+                    Shared.Forget.self, Shared.Archive.self, EraseSubcommand.self, Shared.Resolve.self,
+                    Shared.Consolidate.self,
                     Shared.AutoConsolidate.self, Shared.Curator.self, Shared.GC.self,
                 ]),
             CommandGroup(

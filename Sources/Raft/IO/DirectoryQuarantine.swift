@@ -38,6 +38,14 @@ public enum DirectoryQuarantine {
             message: "\(path).damaged-1 to \(path).damaged-\(numberMax) already exist; move some of them away")
     }
 
+    /// Returns the absolute paths of the directories that `run` has set aside for the data directory at `path`.
+    public static func directories(of path: String) -> [String] {
+        guard let resolved = realpath(path, nil) else { return [] }
+        defer { free(resolved) }
+        let path = String(cString: resolved)
+        return (1...numberMax).flatMap { ["\(path).damaged-\($0)", "\(path)/damaged-\($0)"] }.filter(exists)
+    }
+
     /// The log is moved last, so that the directory keeps its votes and identity until the end.
     private static let parts = ["store", "log"]
 

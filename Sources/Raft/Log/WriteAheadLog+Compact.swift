@@ -31,6 +31,18 @@ extension WriteAheadLog {
         do throws(LogError) { try removeUnusedSegments() } catch { throw stop(error) }
     }
 
+    /// The sequence number of the oldest segment.
+    var firstSegment: UInt64 { segments[0].header.sequence }
+
+    /// Ends the active segment early, so that compaction can remove it.
+    /// - Returns: the sequence number of the new segment, or nil if there is no space for one.
+    func startSegment() throws(LogError) -> UInt64? {
+        try requireRunning()
+        guard try reserveSpaceForSegment() else { return nil }
+        do throws(LogError) { try beginSegment(state, isReset: false) } catch { throw stop(error) }
+        return segments[segments.count - 1].header.sequence
+    }
+
     /// Removes the segments before the first one that still holds a live entry; the last one always stays.
     func removeUnusedSegments() throws(LogError) {
         let needed = extents.firstSegment ?? UInt64.max

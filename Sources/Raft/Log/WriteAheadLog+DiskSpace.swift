@@ -28,6 +28,8 @@ extension WriteAheadLog {
         try reserveSpace(bytes: Self.compactionRecordBytes, resetCount: 0) == nil
     }
 
+    func reserveSpaceForSegment() throws(LogError) -> Bool { try reserveSpace(bytes: 0, resetCount: 1) == nil }
+
     private func reserveSpace(bytes: Int, resetCount: Int) throws(LogError) -> LogError? {
         let restBytes = Int(segments[segments.count - 1].header.segmentBytes - writeOffset)
         let freshBytes = options.segmentBytes - SegmentHeader.pageBytes

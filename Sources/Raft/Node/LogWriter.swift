@@ -12,6 +12,8 @@ final class LogWriter: @unchecked Sendable {
         case persist(PersistRequest)
         case load(peer: NodeID, from: LogIndex, through: LogIndex, bytesMax: Int)
         case compact(ClosedRange<LogIndex>, checkpoint: LogPosition)
+        /// - Parameter fetched: the lowest index that every responding follower has, or nil if there is none.
+        case scrub(through: LogIndex, fetched: LogIndex?, done: @Sendable (LogScrub) -> Void)
         case checkStorage
         case finish(@Sendable () -> Void)
     }
@@ -35,6 +37,9 @@ final class LogWriter: @unchecked Sendable {
     /// Bytes of entries written since the last free space check.
     private var uncheckedBytes = 0
     private var nextCheckNanoseconds: UInt64 = 0
+    private var lastCheckpoint = LogPosition.zero
+    /// The index of the latest scrub, the segment that it started, and the last entry before that segment.
+    private var scrubbing: (index: LogIndex, segment: UInt64, last: LogIndex)?
     /// Once set, nothing is ever written, read or compacted again.
     private var failed = false
 
@@ -84,7 +89,11 @@ final class LogWriter: @unchecked Sendable {
                 report(.entriesLoaded(peer: peer, from: from, entries: try load(from, through, bytesMax)))
             case .compact(let range, let checkpoint):
                 try flush()
+                lastCheckpoint = checkpoint
                 try compact(range, checkpoint: checkpoint)
+            case .scrub(let index, let fetched, let done):
+                try flush()
+                done(try scrub(through: index, fetched: fetched))
             case .checkStorage:
                 if gauges.problems.has(.apply) { try wal.releaseReserve() }
                 checkStorage()
@@ -219,9 +228,30 @@ final class LogWriter: @unchecked Sendable {
         let shortBytes = gauges.problems.isDiskSpaceShort ? UInt64(wal.options.segmentBytes / 2) : .max
         let beyondBudget = wal.lastIndex(beforeNewestBytes: min(wal.options.keepBytesMax, shortBytes))
         let index = min(max(range.lowerBound, beyondBudget), range.upperBound)
-        guard index > wal.base.index, let term = wal.term(at: index), try wal.reserveSpaceForCompaction() else {
-            return
+        if index > wal.base.index { try compact(through: index) }
+    }
+
+    /// Starts a new segment and removes all earlier ones. Removing only those up to `index` would not do, because a
+    /// segment also contains the entries that were truncated from it.
+    private func scrub(through index: LogIndex, fetched: LogIndex?) throws(LogError) -> LogScrub {
+        guard lastCheckpoint.index >= index, wal.term(at: lastCheckpoint.index) == lastCheckpoint.term else {
+            return .needsCheckpoint
         }
+        if scrubbing?.index != index {
+            guard !storage.isLow, let segment = try wal.startSegment() else { return .needsDiskSpace }
+            scrubbing = (index, segment, wal.lastIndex)
+            checkStorage()
+        }
+        guard let (_, segment, last) = scrubbing, wal.firstSegment < segment else { return .done }
+        let end = max(min(last, wal.lastIndex), wal.base.index)
+        guard end <= lastCheckpoint.index else { return .needsCheckpoint }
+        guard end <= fetched ?? end else { return .needsFollowers }
+        try compact(through: end)
+        return wal.firstSegment < segment ? .needsDiskSpace : .done
+    }
+
+    private func compact(through index: LogIndex) throws(LogError) {
+        guard let term = wal.term(at: index), try wal.reserveSpaceForCompaction() else { return }
         let position = LogPosition(index: index, term: term)
         try wal.compact(through: position)
         gauges.recordLogBatch(requests: 0, logBytes: wal.bytesOnDisk)

@@ -51,6 +51,9 @@ struct Route: Sendable {
 
     var label: String { "\(method) \(pattern)" }
 
+    /// Whether all changes of the route are log commands, which apply can check against `If-Lease`.
+    var honorsLease: Bool { optionHeaders == .idempotency || (method != "GET" && [.write, .sync].contains(access)) }
+
     /// Creates the MCP route. The required permission depends on the tool, so only the operations check it.
     static func mcp(_ handler: @escaping Handler) -> Route {
         Route("POST", MCPHandler.path, .open, handler, optionHeaders: .idempotency)
@@ -69,6 +72,9 @@ struct Route: Sendable {
         [
             compatible, MessageRoutes.sdkOnly, TransferRoutes.databaseImport, NodeRoutes.all, ModelRoutes.all,
             MembershipRoutes.all,
-            BackupRoutes.all, RegisterRoutes.all, KeyRoutes.all, AuditRoutes.all, OpenAPIDocument.routes,
+            BackupRoutes.all, RegisterRoutes.all, LeaseRoutes.all, KeyRoutes.all, AuditRoutes.all, HistoryRoutes.all,
+            WatchRoutes.all,
+            ErasureRoutes.all,
+            OpenAPIDocument.routes,
         ].joined())
 }

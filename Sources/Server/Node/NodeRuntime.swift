@@ -20,12 +20,13 @@ struct NodeRuntime {
     let directory: DataDirectory
     let store: MemoryStore
     let models: NodeModels
-    let reranking: RerankingService?
+    let reranking: NodeReranker
     let raftLoops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let clientLoops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let readers = ReadScheduler()
     let resolvers = ResolverPool()
     let leaders = LeaderMonitor()
+    let leaseTimer = LeaseTimer()
     let clock: SystemClock
     /// The cluster-corrected clock, used by everything except Raft.
     let clusterClock: ClusterClock
@@ -36,7 +37,7 @@ struct NodeRuntime {
     /// - Parameter replicated: The configuration in the state machine, or nil if none has been applied yet.
     init(
         configuration: ServeConfiguration, directory: DataDirectory, store: MemoryStore,
-        models: NodeModels, reranking: RerankingService? = nil, replicated: Configuration?,
+        models: NodeModels, reranking: NodeReranker, replicated: Configuration?,
         certificates: CertificateReloader, logger: Logger
     ) throws {
         self.configuration = configuration
@@ -166,11 +167,19 @@ struct NodeRuntime {
         ]
         tasks.append(Task { [certificates] in await certificates.run() })
         tasks.append(Task { [leaders, clusterClock] in await leaders.run(node, clock: clusterClock) })
+        tasks.append(
+            Task { [leaseTimer] in
+                await leaseTimer.run(service, isLeader: { node.status.role == .leader }, logger: logger)
+            })
         if let federation { tasks.append(Task { await federation.run() }) }
         let modelSync = ModelSyncJob(
             nodeID: configuration.nodeID, service: service, store: store, models: models, clock: clusterClock,
             logger: logger)
         tasks.append(Task { await modelSync.run() })
+        tasks.append(Task { [reranking] in await reranking.run(logger: logger) })
+        let scrub = ScrubJob(
+            node: node, service: service, store: store, dataDirectory: configuration.dataDirectory, logger: logger)
+        tasks.append(Task { await scrub.run() })
         if let backlog = makeBacklog(service, node, logger: logger) { tasks.append(Task { await backlog.run() }) }
         return tasks
     }
@@ -241,22 +250,31 @@ struct NodeRuntime {
 
     func makeAPI(
         _ service: ReplicatedMemoryService, _ node: RaftNode, _ federation: Federation?, _ clockSync: ClockSyncJob,
-        logger: Logger
+        connectionsMax: Int, logger: Logger
     ) -> MemoryAPI {
         let membership = MembershipService(
             backend: NodeMembershipBackend(node: node, clock: clock, tickMilliseconds: configuration.tickMilliseconds),
             clusterName: configuration.clusterName, nodeID: configuration.nodeID)
         let frontService: any MemoryService =
             if let federation { federation.waitingForPeers(service) } else { service }
+        var options = OperationOptions(
+            clockNanoseconds: { [clusterClock] in clusterClock.wallNanoseconds() },
+            clockSynchronization: clockSync,
+            timeToLive: configuration.timeToLive, archivesOnCollect: configuration.archivesOnCollect,
+            auth: configuration.effectiveAuthOptions,
+            removalStepBytes: directory.storage.budget.removalStepBytes, logger: logger)
+        // Each watcher holds a connection, and other requests need some too.
+        options.watchersMax = min(options.watchersMax, connectionsMax / 2)
+        options.leaseTimer = leaseTimer
+        options.waitForNewModel = { [models, store] in await models.waitForNewModel(in: store) }
+        options.modelHint = { [models, store, isPersonal = configuration.personal != nil] in
+            models.hint(for: store.modelState(), isPersonal: isPersonal)
+        }
         let operations = MemoryOperations(
             service: frontService, cluster: membership,
-            activeModel: { [models, store] in models.activeModel(in: store) }, reranking: reranking,
-            options: OperationOptions(
-                clockNanoseconds: { [clusterClock] in clusterClock.wallNanoseconds() },
-                clockSynchronization: clockSync,
-                timeToLive: configuration.timeToLive, archivesOnCollect: configuration.archivesOnCollect,
-                auth: configuration.effectiveAuthOptions,
-                removalStepBytes: directory.storage.budget.removalStepBytes, logger: logger),
+            activeModel: { [models, store] in models.activeModel(in: store) },
+            activeReranker: { [reranking] in reranking.service },
+            options: options,
             peers: federation.map {
                 FederationInfo(quorumWrites: $0.options.quorumWrites, health: $0.health, storeID: $0.storeID)
             },
@@ -277,7 +295,7 @@ struct NodeRuntime {
         await readers.stop()
         store.close()
         try await models.release(allBut: [])
-        try await reranking?.stop()
+        try await reranking.service?.stop()
         try await clientLoops.shutdownGracefully()
         try await raftLoops.shutdownGracefully()
     }

@@ -7,7 +7,7 @@ import VectorIndex
 struct ModelVectors {
     let model: VectorModel
     /// The file in which the index is saved, or nil if it is not persisted.
-    let path: String?
+    var path: String?
     var vectors: RowVectors
     /// While stored vectors are being loaded, the last row loaded so far; nil once all are in memory.
     var loadedRow: Int64?
@@ -18,6 +18,8 @@ struct ModelVectors {
     private var singlyWritten = SinglyWrittenRows()
     /// The number of vector changes since the index file was last written.
     var unsavedCount = 0
+    /// The number of `discardRemovedVectors` calls that no rebuild has followed. The index is saved only at 0.
+    var rebuildRequests = 0
     /// How many vectors the index rejected, and the reason for the last rejection.
     private var refused: (count: Int, reason: String)?
 
@@ -103,6 +105,12 @@ struct ModelVectors {
         vectors.remove(row)
     }
 
+    /// Keeps the removed vectors out of the index file. They stay in the index until it is rebuilt, and a vector reveals
+    /// much of its text.
+    mutating func discardRemovedVectors() {
+        if vectors.index.liveCount < vectors.index.slotCount { rebuildRequests += 1 }
+    }
+
     private mutating func refuse(_ reason: String) { refused = ((refused?.count ?? 0) + 1, reason) }
 
     func report(rows: Int) -> VectorReport {
@@ -119,6 +127,8 @@ public struct VectorReport: Sendable, Equatable {
     /// The number of rows that have a vector of the model. `rows` is the total number of rows.
     public var vectors: Int
     public var rows: Int
+    /// The number of rows that still wait for a vector.
+    public var pending: Int { max(0, rows - vectors - refused) }
     /// The total number of vectors. A long memory has one per passage.
     public var passages: Int
     /// Vectors not yet linked into the HNSW graph. Searches find them by a linear scan.

@@ -110,11 +110,14 @@ final class VectorIndexingJob: @unchecked Sendable {
     private func work(_ recall: RecallIndex, _ index: VectorIndex) -> Bool {
         var linkedCount = 0
         do throws(VectorIndexError) {
+            let requests = recall.state.withLock { state in
+                state.modelIndex(holding: index).map { state.models[$0].rebuildRequests } ?? 0
+            }
             // The rebuild does not wait for an idle period, because there may never be one.
-            if index.needsRebuild, ContinuousClock.now >= compactNotBefore {
+            if index.needsRebuild || requests > 0, ContinuousClock.now >= compactNotBefore {
                 // If the rebuild fails, keep linking into the current index until the retry is due.
                 compactNotBefore = .now + .seconds(options.retrySeconds)
-                let isDone = try compact(recall, index)
+                let isDone = try compact(recall, index, requests: requests)
                 compactNotBefore = .now
                 return isDone
             }
@@ -133,7 +136,7 @@ final class VectorIndexingJob: @unchecked Sendable {
         return linkedCount > 0
     }
 
-    private func compact(_ recall: RecallIndex, _ index: VectorIndex) throws(VectorIndexError) -> Bool {
+    private func compact(_ recall: RecallIndex, _ index: VectorIndex, requests: Int) throws(VectorIndexError) -> Bool {
         guard let rebuild = try index.rebuilt(shouldStop: { self.signal.hasEnded }) else { return false }
         var slots = SlotTable()
         for (slot, key) in rebuild.index.keysBySlot() { slots.set(PassageKey(key), slot) }
@@ -147,15 +150,16 @@ final class VectorIndexingJob: @unchecked Sendable {
             }
             state.models[position].vectors.move(to: finished.index, slots: slots)
             state.models[position].unsavedCount += finished.index.slotCount
+            state.models[position].rebuildRequests -= requests
         }
         return true
     }
 
     private func save(_ recall: RecallIndex, _ index: VectorIndex, if isWorthIt: (ModelVectors) -> Bool) {
         let path = recall.state.withLock { state -> String? in
-            guard let position = state.modelIndex(holding: index), state.models[position].loadedRow == nil else {
-                return nil
-            }
+            guard let position = state.modelIndex(holding: index), state.models[position].loadedRow == nil,
+                state.models[position].rebuildRequests == 0
+            else { return nil }
             return isWorthIt(state.models[position]) ? state.models[position].path : nil
         }
         guard let path, ContinuousClock.now >= saveNotBefore, hasDiskSpace(for: index, path) else { return }

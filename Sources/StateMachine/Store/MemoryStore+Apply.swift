@@ -39,6 +39,7 @@ extension MemoryStore {
                     try commit(writer)
                     try checkpointIfDue(writer)
                 }
+                rewrite?.record(batch.prefix(outcomes.count), bytesMax: options.rewriteBacklogBytesMax)
                 publish(writer)
                 return outcomes
             }

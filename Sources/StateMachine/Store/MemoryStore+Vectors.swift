@@ -49,8 +49,23 @@ extension MemoryStore {
             sources.append(
                 .init(model: model, path: path, existing: .init(index: vectors, coveredIndex: appliedBefore)))
         }
-        let contents = try RecallContents(fresh.database, sources, appliedIndex: fresh.context.meta.applied.index)
+        var contents = try RecallContents(fresh.database, sources, appliedIndex: fresh.context.meta.applied.index)
+        if try fresh.database.lastErasure() > 0 {
+            for position in contents.state.models.indices { contents.state.models[position].discardRemovedVectors() }
+        }
         return Self.recallIndex(contents, indexingJob: indexingJob)
+    }
+
+    /// Saves the vector indexes in a rewritten generation from now on, without the vectors of erased memories.
+    func moveVectors(to generation: Generation) throws(StoreError) {
+        try index.state.withLock { (state) throws(StoreError) in
+            for position in state.models.indices {
+                state.models[position].path = try Self.vectorPath(generation, model: state.models[position].model)
+                state.models[position].unsavedCount = state.models[position].vectors.index.liveCount
+                state.models[position].discardRemovedVectors()
+            }
+        }
+        index.wake()
     }
 
     static func recallIndex(_ contents: RecallContents, indexingJob: VectorIndexingJob?) -> RecallIndex {

@@ -5,9 +5,9 @@ import Synchronization
 /// The store owns its directory and connections. Its data is in one generation, a subdirectory that installing a
 /// snapshot replaces as a whole. It does not depend on leadership, clocks or the network.
 public final class MemoryStore: @unchecked Sendable {
-    // Sendable: `writer`, `uncommitted`, `failure`, `outgoing` and `outgoingAttempts` are accessed only while holding
-    // `writerLock`. `appliedState` is a mutex, `pool` and `indexingJob` synchronize internally, and the rest is
-    // immutable.
+    // Sendable: `writer`, `uncommitted`, `failure`, `rewrite`, `outgoing` and `outgoingAttempts` are accessed only
+    // while holding `writerLock`. `appliedState` is a mutex, `pool` and `indexingJob` synchronize internally, and the
+    // rest is immutable.
     let directory: StoreDirectory
     var files: any StoreFiles { directory.files }
     let options: StoreOptions
@@ -17,13 +17,14 @@ public final class MemoryStore: @unchecked Sendable {
     private let migrating: Mutex<Bool>
     private let peers: ObservedValue<PeerProgress>
     private let time: ObservedValue<AgreedTime>
+    private let leaseChange: Atomic<UInt64>
     private let models: Mutex<ModelState>
     private let recent = Mutex(RecentDigests())
     let keys = PublishedKeys()
     /// nil if no vectors are kept in memory, or if the store is single-threaded.
     let indexingJob: VectorIndexingJob?
     let vectorWarning: Mutex<String?>
-    private let installedPosition: Mutex<InstalledPosition>
+    let installedPosition: Mutex<InstalledPosition>
     /// The most recently started incoming snapshot.
     let incoming = Mutex<IncomingState?>(nil)
     let writerLock: WriterLock
@@ -34,6 +35,7 @@ public final class MemoryStore: @unchecked Sendable {
     let uncommittedTexts = Mutex(UncommittedTexts())
     /// The error that stopped the store during a commit by a reader. It is saved for the apply queue to report.
     var failure: StoreError?
+    var rewrite: Rewrite?
     var writerForTests: Writer? { writer }
     private var outgoingAttempts: UInt64 = 0
     /// The state that was most recently pinned for an outgoing snapshot.
@@ -60,6 +62,7 @@ public final class MemoryStore: @unchecked Sendable {
         self.migrating = Mutex(writer.context.isMigrating)
         self.peers = ObservedValue(writer.context.peerProgress)
         self.time = ObservedValue(writer.context.agreedTime)
+        self.leaseChange = Atomic(writer.context.lastLeaseChange)
         self.models = Mutex(writer.context.models)
         keys.advance(to: writer.context.keys)
         let applied = writer.context.meta.applied
@@ -162,6 +165,9 @@ public final class MemoryStore: @unchecked Sendable {
     /// The time agreed between the nodes' clocks, as of the applied index. Thread-safe.
     public func agreedTime() -> AgreedTime { time.value }
 
+    /// A log index at or after the last change to any lease. Thread-safe.
+    public func lastLeaseChange() -> UInt64 { leaseChange.load(ordering: .acquiring) }
+
     /// Registers an observer of the agreed time.
     /// - Parameter observer: called with the current value, then on the apply queue after each change. It must not
     ///   block.
@@ -172,13 +178,13 @@ public final class MemoryStore: @unchecked Sendable {
     /// Returns the state digest recorded at a log index, or nil if none is retained.
     public func recentDigest(at index: UInt64) -> [UInt8]? { recent.withLock { $0.digest(at: index) } }
 
-    /// The log position of the last installed snapshot, or zeros if none was installed. Thread-safe.
+    /// The log position of the last installed snapshot or rewrite, or zeros if there was none. Thread-safe.
     public func installed() -> (index: UInt64, term: UInt64) {
         installedPosition.withLock { ($0.index, $0.term) }
     }
 
     /// Whether `apply` can still be called. It is false after `close` and after a failure that requires reopening the
-    /// store. Call it only on the apply queue.
+    /// store. Thread-safe.
     public var isUsable: Bool { writerLock.withLock { writer != nil } }
 
     func openWriter(_ doing: String) throws(StoreError) -> Writer {
@@ -220,22 +226,38 @@ public final class MemoryStore: @unchecked Sendable {
         migrating.withLock { $0 = isMigrating }
         peers.publish(context.peerProgress)
         time.publish(context.agreedTime)
+        leaseChange.store(context.lastLeaseChange, ordering: .releasing)
     }
 
     // MARK: snapshots
 
     /// Pins the current state for a snapshot. The returned closure copies it to a file; call it once, on any thread.
-    public func prepareSnapshot() throws(StoreError) -> @Sendable () -> Result<StoreSnapshot, StoreError> {
+    /// - Parameter isClean: whether the copy must contain nothing of deleted rows (`CleanCopy`), which takes longer. It
+    ///   never contains erased text.
+    public func prepareSnapshot(
+        isClean: Bool = false
+    ) throws(StoreError) -> @Sendable () -> Result<StoreSnapshot, StoreError> {
         let pinned = try writerLock.withLock { () throws(StoreError) in
             let writer = try committedWriter("prepare a snapshot")
-            outgoingAttempts += 1
-            let applied = writer.context.meta.applied
-            let path = directory.outgoingPath(index: applied.index, attempt: outgoingAttempts)
-            let pinned = try PinnedState(generation: writer.generation, path: path, applied: applied)
-            outgoing = pinned
-            return pinned
+            let erasure = try writer.database.lastErasure()
+            return try pinState(writer, isClean: isClean || needsRewrite(for: erasure))
         }
         return { [options, directory] in pinned.copy { options.snapshotMarginBytes + directory.growth.pendingBytes } }
+    }
+
+    /// Pins the writer's committed state. Call it with the writer lock held.
+    func pinState(
+        _ writer: Writer, isClean: Bool, isCancelled: @escaping @Sendable () -> Bool = { false }
+    ) throws(StoreError) -> PinnedState {
+        outgoingAttempts += 1
+        let context = writer.context
+        let pinned = try PinnedState(
+            generation: writer.generation,
+            path: directory.outgoingPath(index: context.meta.applied.index, attempt: outgoingAttempts),
+            applied: context.meta.applied, isClean: isClean && context.meta.hasWordIndex && !context.isMigrating,
+            isCancelled: isCancelled)
+        outgoing = pinned
+        return pinned
     }
 
     /// The path to which an incoming snapshot is written. It is on the same file system as the store.
@@ -271,7 +293,7 @@ public final class MemoryStore: @unchecked Sendable {
                 doing: "install a snapshot",
                 message: "the snapshot is at index \(index), but the store has already applied index \(applied.index)")
         }
-        let next = old.generation.number + 1
+        let next = max(old.generation.number, rewrite?.generation ?? 0) + 1
         let install = SnapshotInstall(directory: directory, options: options, step: installStep)
         try install.verify(snapshotPath, index: index, term: term)
         let fresh: Writer

@@ -38,8 +38,18 @@ final class PinnedState: @unchecked Sendable {
     private let files: any StoreFiles
     private let applied: AppliedState
     private let format: UInt16
+    private let isClean: Bool
+    private let isCancelled: @Sendable () -> Bool
 
-    init(generation: Generation, path: String, applied: AppliedState) throws(StoreError) {
+    /// - Parameters:
+    ///   - isClean: whether to copy rows (`CleanCopy`) instead of pages.
+    ///   - isCancelled: polled during a clean copy, which fails once it returns true.
+    init(
+        generation: Generation, path: String, applied: AppliedState, isClean: Bool,
+        isCancelled: @escaping @Sendable () -> Bool
+    ) throws(StoreError) {
+        self.isClean = isClean
+        self.isCancelled = isCancelled
         let database = try Database(
             path: generation.databasePath, files: generation.directory.files, mode: .readOnly, cacheBytes: 1 << 20,
             keeping: generation)
@@ -78,7 +88,7 @@ final class PinnedState: @unchecked Sendable {
             return .failure(StoreError(doing: "copy a snapshot", message: "this pinned state has already been copied"))
         }
         do throws(StoreError) {
-            try copyPages(from: source, marginBytes: marginBytes)
+            try copyContents(from: source, marginBytes: marginBytes)
             let damage = try findCorruption()
             try files.syncFile(path)
             if let damage {
@@ -100,9 +110,8 @@ final class PinnedState: @unchecked Sendable {
         }
     }
 
-    /// Copies the database with SQLite's backup API. It reads through the open transaction, so it does not see later
-    /// commits.
-    private func copyPages(from source: Database, marginBytes: () -> UInt64) throws(StoreError) {
+    /// Copies the database. It reads through the open transaction, so it does not see later commits.
+    private func copyContents(from source: Database, marginBytes: () -> UInt64) throws(StoreError) {
         defer { isReleased.store(true, ordering: .relaxed) }
         let pageBytes = try source.integer("PRAGMA page_size")
         func requireDiskSpace(pages: Int64) throws(StoreError) {
@@ -111,10 +120,22 @@ final class PinnedState: @unchecked Sendable {
                 doing: "copy a snapshot")
         }
         try files.remove(path)
-        try requireDiskSpace(pages: try source.integer("PRAGMA page_count"))
-        let target = try Database(path: path, files: files, mode: .readWrite, cacheBytes: 1 << 20)
+        let skippedPages = isClean ? try source.integer("PRAGMA freelist_count") : 0
+        try requireDiskSpace(pages: try source.integer("PRAGMA page_count") - skippedPages)
+        let target = try Database(path: path, files: files, mode: .readWrite, cacheBytes: isClean ? 32 << 20 : 1 << 20)
         try target.execute("PRAGMA journal_mode = OFF")
         try target.execute("PRAGMA synchronous = OFF")
+        guard isClean else { return try copyPages(from: source, to: target, requireDiskSpace) }
+        try CleanCopy(source: source, target: target).run { () throws(StoreError) in
+            guard !isCancelled() else { throw StoreError(doing: "copy a snapshot", message: "it was cancelled") }
+            try requireDiskSpace(pages: 0)
+        }
+    }
+
+    /// Copies every page with SQLite's backup API.
+    private func copyPages(
+        from source: Database, to target: Database, _ requireDiskSpace: (_ pages: Int64) throws(StoreError) -> Void
+    ) throws(StoreError) {
         guard let backup = sqlite3_backup_init(target.handle, "main", source.handle, "main") else {
             throw Database.error(target.handle, doing: "copy a snapshot to \(path)")
         }
@@ -123,7 +144,7 @@ final class PinnedState: @unchecked Sendable {
             while step == SQLITE_OK {
                 step = sqlite3_backup_step(backup, 256)
                 // Recheck the free space, because apply and other programs keep writing during the copy.
-                if step == SQLITE_OK { try requireDiskSpace(pages: Int64(sqlite3_backup_remaining(backup))) }
+                if step == SQLITE_OK { try requireDiskSpace(Int64(sqlite3_backup_remaining(backup))) }
             }
         } catch {
             sqlite3_backup_finish(backup)
@@ -180,6 +201,15 @@ struct SnapshotInstall {
     func run(
         snapshotPath: String, installed: InstalledPosition, generation number: UInt64
     ) throws(StoreError) -> Writer {
+        let writer = try open(snapshotPath: snapshotPath, installed: installed, generation: number)
+        try activate(writer.generation)
+        return writer
+    }
+
+    /// Moves a verified file into a new generation, which is not in effect until `activate`.
+    func open(
+        snapshotPath: String, installed: InstalledPosition, generation number: UInt64
+    ) throws(StoreError) -> Writer {
         try reached(.begin)
         try directory.makeGeneration(number)
         try reached(.generationMade)
@@ -196,9 +226,12 @@ struct SnapshotInstall {
         let generation = Generation(number: number, directory: directory)
         let writer = try Writer(generation: generation, options: options)
         try reached(.opened)
-        try directory.setCurrent(number)
-        try reached(.switched)
         return writer
+    }
+
+    func activate(_ generation: Generation) throws(StoreError) {
+        try directory.setCurrent(generation.number)
+        try reached(.switched)
     }
 
     /// Checks that the file is an intact database at the given index and term. The transfer has already verified its

@@ -72,6 +72,13 @@ final class Statement {
         try check(sqlite3_bind_null(handle, position))
     }
 
+    /// Binds each column of another statement's current row to the parameter at the same position.
+    func bind(rowOf other: Statement) throws(StoreError) {
+        for column in 0..<Int32(other.columnCount) {
+            try check(sqlite3_bind_value(handle, column + 1, sqlite3_column_value(other.handle, column)))
+        }
+    }
+
     // MARK: running
 
     /// Advances to the next result row.
@@ -95,6 +102,8 @@ final class Statement {
     func reset() { _ = sqlite3_reset(handle) }
 
     // MARK: columns (numbered from 0)
+
+    var columnCount: Int { Int(sqlite3_column_count(handle)) }
 
     func isNull(_ column: Int32) -> Bool { sqlite3_column_type(handle, column) == SQLITE_NULL }
 

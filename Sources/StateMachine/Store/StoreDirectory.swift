@@ -52,6 +52,12 @@ struct StoreDirectory: Sendable {
         path + "/" + StoreDirectory.outgoingPrefix + "\(index)-\(attempt)"
     }
 
+    /// Returns the log index in the name of an outgoing snapshot, or nil for any other name.
+    func outgoingIndex(of name: String) -> UInt64? {
+        guard name.hasPrefix(StoreDirectory.outgoingPrefix) else { return nil }
+        return UInt64(name.dropFirst(StoreDirectory.outgoingPrefix.count).prefix { $0 != "-" })
+    }
+
     /// Returns the number of the active generation, or nil if there is no `CURRENT` file.
     func current() throws(StoreError) -> UInt64? {
         guard try files.exists(currentPath) else { return nil }
@@ -136,6 +142,9 @@ final class Generation: @unchecked Sendable {
 
 extension StoreDirectory {
     fileprivate func removeGeneration(_ number: UInt64) throws(StoreError) {
-        try files.removeDirectory(generationPath(number))
+        // The first attempt fails if a vector index file that was being saved appears meanwhile.
+        do { try files.removeDirectory(generationPath(number)) } catch {
+            try files.removeDirectory(generationPath(number))
+        }
     }
 }

@@ -322,3 +322,36 @@ extension WriteAheadLog {
         return try reopen(disk, options: options).0
     }
 }
+
+/// The log writer removes whole segments for an erasure, and says what it is waiting for.
+@Suite struct LogScrubTests {
+    @Test func `a scrub waits for a checkpoint and for followers, and then leaves no earlier entry in any file`() throws
+    {
+        let disk = MemoryDisk()
+        let harness = try Harness(disk: disk, options: smallOptions())
+        func scrub(checkpoint: Int, fetched: UInt64?) -> LogScrub? {
+            let result = Mutex<LogScrub?>(nil)
+            harness.writer.submit([
+                .compact(LogIndex.zero...LogIndex.zero, checkpoint: position(checkpoint, 1)),
+                .scrub(through: LogIndex(3), fetched: fetched.map { LogIndex($0) }) { progress in
+                    result.withLock { $0 = progress }
+                },
+            ])
+            harness.settle()
+            return result.withLock { $0 }
+        }
+        func storedIndexes() -> [UInt64] {
+            LogInspector.inspect(disk: disk).segments.flatMap(\.records).flatMap { $0.entries ?? [] }.map(\.index)
+        }
+        harness.append(5)
+        #expect(scrub(checkpoint: 2, fetched: nil) == .needsCheckpoint)
+        #expect(scrub(checkpoint: 4, fetched: nil) == .needsCheckpoint)
+        harness.append(2)
+        #expect(scrub(checkpoint: 7, fetched: 4) == .needsFollowers)
+        #expect(storedIndexes() == Array(1...7))
+        #expect(scrub(checkpoint: 7, fetched: 5) == .done)
+        disk.powerLoss(.lost)
+        #expect(storedIndexes() == [6, 7])
+        #expect(try allEntries(reopen(disk).0).map(\.index.rawValue) == [6, 7])
+    }
+}

@@ -42,9 +42,11 @@ struct RouteDescription: Sendable {
     /// All descriptions, grouped by OpenAPI tag in display order.
     static let groups: KeyValuePairs<String, [RouteDescription]> = [
         "memories": MemoryDescriptions.memories, "recall": MemoryDescriptions.search,
-        "lifecycle": MemoryDescriptions.lifecycle, "graph": GraphDescriptions.all,
+        "lifecycle": MemoryDescriptions.lifecycle + ErasureDescriptions.all, "history": HistoryDescriptions.all,
+        "graph": GraphDescriptions.all,
         "namespaces": AgentDescriptions.namespaces, "approvals": AgentDescriptions.approvals,
-        "messages": AgentDescriptions.messages, "transfer": TransferDescriptions.all,
+        "messages": AgentDescriptions.messages, "watch": WatchDescriptions.all, "leases": LeaseDescriptions.all,
+        "transfer": TransferDescriptions.all,
         "keys": KeyDescriptions.all, "node": NodeDescriptions.all, "cluster": ClusterDescriptions.all,
     ]
 }

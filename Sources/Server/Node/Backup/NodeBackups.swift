@@ -8,8 +8,9 @@ import Version
 
 /// Creates the backups that this node serves, one at a time.
 ///
-/// A backup is a snapshot like the one a follower receives. It is written to the node's disk first, so SQLite's
-/// write-ahead log grows only during that local write, however slowly the client downloads.
+/// A backup is a snapshot like the one a follower receives, but always without the remains of deleted rows. It is
+/// written to the node's disk first, so SQLite's write-ahead log grows only during that local write, however slowly the
+/// client downloads.
 final class NodeBackups: BackupSource {
     /// Two read handles on the same state: one writes the snapshot, the other digests the live tables.
     private struct BackupHandles: Sendable {
@@ -113,7 +114,7 @@ final class NodeBackups: BackupSource {
         }
         return BackupHandles(
             applied: store.applied(), reader: reader,
-            copy: try store.prepareSnapshot())
+            copy: try store.prepareSnapshot(isClean: true))
     }
 
     /// Runs blocking disk work on a global dispatch queue, to keep it off the event loops.

@@ -1,0 +1,137 @@
+import ArgumentParser
+import Client
+import ClusterTools
+import JSON
+import Posix
+
+/// `mneme erase`: removes the text of memories from the files of all nodes.
+struct EraseSubcommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "erase",
+        abstract: "Remove a memory and its history from the files of all nodes.",
+        discussion: """
+            mneme erase 3f2a91c0
+            mneme erase 3f2a91c0 77b0e2d4 --yes --no-wait
+            mneme erase --status
+
+            The memory may be live, archived or deleted. Erasing needs admin in **, overrides policies and cannot be \
+            undone. Earlier backups and exports keep the text. The nodes continue if this command is interrupted.
+            """)
+
+    /// A member that has not responded to the leader for this long is reported as down.
+    private static let silenceMilliseconds: UInt64 = 3_000
+
+    @Argument(help: ArgumentHelp("Ids of the memories, or unique prefixes.", valueName: "id"))
+    var ids: [String] = []
+    @Flag(name: [.short, .long], help: "Do not ask for confirmation.")
+    var yes = false
+    @Option(name: .long, help: "Seconds to wait for all nodes to finish.")
+    var wait = 600
+    @Flag(name: .long, help: "Return once the erasure has started.")
+    var noWait = false
+    @Flag(name: .long, help: "Erase nothing; show the progress of recent erasures.")
+    var status = false
+    @OptionGroup var client: ClientArguments
+
+    private var isWaiting: Bool { !noWait && wait > 0 }
+
+    func validate() throws {
+        guard ids.isEmpty == status else {
+            throw ValidationError(status ? "--status takes no id" : "give the id of a memory to erase, or --status")
+        }
+        guard (0...86_400).contains(wait) else {
+            throw ValidationError("--wait must be 0 to 86400 seconds (got \(wait))")
+        }
+    }
+
+    func run() async throws {
+        let cluster = try await client.memoryClient()
+        if status { return await show(try await cluster.erasures(), cluster) }
+        if !yes, SystemText.isTerminal(0) { try await confirm(cluster) }
+        var reports: [ErasureReport] = []
+        for id in ids {
+            guard let report = try await cluster.erase(id: id, waitMilliseconds: 0) else {
+                Console.error("not found: \(id)")
+                continue
+            }
+            reports.append(report)
+        }
+        if isWaiting { reports = try await waitUntilComplete(reports, cluster) }
+        if !reports.isEmpty { await show(reports, cluster) }
+        if reports.count < ids.count || isWaiting && !reports.allSatisfy(\.isComplete) {
+            throw ExitCode(ExitStatus.failure)
+        }
+    }
+
+    private func confirm(_ cluster: MemoryClient) async throws {
+        for id in ids {
+            let memory = try await cluster.memory(id: id)?.memory
+            Console.error(memory.map { "\($0.id)  \($0.namespace)  \($0.title)" } ?? "\(id)  (not a live memory)")
+        }
+        Console.error(
+            "Erase \(ids.count == 1 ? "this memory" : "these memories") with all history? This cannot be undone. [y/N]")
+        guard let response = readLine()?.lowercased(), ["y", "yes"].contains(response) else {
+            throw ToolError("nothing was erased")
+        }
+    }
+
+    /// Polls the newest erasure, because a node that has finished it has finished the earlier ones too.
+    private func waitUntilComplete(_ reports: [ErasureReport], _ cluster: MemoryClient) async throws -> [ErasureReport]
+    {
+        guard var newest = reports.max(by: { $0.number < $1.number }) else { return [] }
+        let progress = ProgressLine()
+        defer { progress.finish() }
+        let start = ContinuousClock.now
+        var noted: [String] = []
+        while !newest.isComplete, ContinuousClock.now < start + .seconds(wait) {
+            progress.show(
+                "erasing: \(newest.nodes.count(where: \.isDone)) of \(newest.nodes.count) nodes have finished")
+            // Most erasures finish before there is anything worth explaining.
+            if ContinuousClock.now > start + .seconds(3) {
+                let reasons = await reasons(newest, cluster)
+                for reason in reasons where !noted.contains(reason) { progress.note(reason) }
+                noted = reasons
+            }
+            try await Task.sleep(for: .milliseconds(250))
+            newest = try await cluster.erasure(newest.number)
+        }
+        var current: [ErasureReport] = []
+        for report in reports { current.append(try await cluster.erasure(report.number)) }
+        return current
+    }
+
+    /// Returns one line for each member that has not finished.
+    private func reasons(_ report: ErasureReport, _ cluster: MemoryClient) async -> [String] {
+        // Without the leader's view, a member that is down is described by its own last report.
+        let members = try? await cluster.members(fromLeader: true)
+        return report.nodes.filter { !$0.isDone }.map { node in
+            guard let members, members.nodeID == members.leaderID, node.id != members.nodeID,
+                members.member(node.id)?.lastContactMilliseconds ?? .max >= Self.silenceMilliseconds
+            else { return node.detail }
+            return "node \(node.id) is down: start it, or remove it with `mneme cluster remove \(node.id)`"
+        }
+    }
+
+    private func show(_ reports: [ErasureReport], _ cluster: MemoryClient) async {
+        guard !client.json else {
+            let document: JSONValue = ["erasures": .array(reports.map(\.document))]
+            return print(document.text)
+        }
+        if reports.isEmpty { print("nothing has been erased") }
+        for report in reports {
+            print("\(report.isComplete ? "erased" : "erasing"): \(report.id) (erasure \(report.number), \(report.at))")
+        }
+        guard let newest = reports.max(by: { $0.number < $1.number }) else { return }
+        if !newest.isComplete {
+            if status || isWaiting { for reason in await reasons(newest, cluster) { print("  \(reason)") } }
+            if !status { print("The nodes continue on their own; `mneme erase --status` shows the progress.") }
+        }
+        for node in newest.nodes {
+            for path in node.setAside {
+                Console.error(
+                    "warning: \(path) on node \(node.id) may still contain the text. `mneme recover` set that "
+                        + "directory aside; delete it yourself")
+            }
+        }
+    }
+}

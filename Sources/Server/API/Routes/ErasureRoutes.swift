@@ -1,0 +1,57 @@
+import APICodec
+import HTTPServer
+import JSON
+import Operations
+
+/// The routes that erase a memory and report the progress of erasures.
+enum ErasureRoutes {
+    static let all = [
+        Route("POST", "/api/v2/memories/{id}/erase", .admin, erase, optionHeaders: .idempotency),
+        Route("GET", "/api/v2/erasures", .admin, list),
+        Route("GET", "/api/v2/erasures/{erasure}", .admin, get),
+    ]
+
+    static let waitMillisecondsDefault = 2_000
+    static let waitMillisecondsMax = 30_000
+
+    private static func erase(_ call: RouteCall) async throws -> APIResponse {
+        let wait = try call.strictFields(body: ["wait_ms"]).optionalUnsigned("wait_ms") ?? waitMillisecondsDefault
+        guard wait <= waitMillisecondsMax else {
+            throw APIFailure.badRequest("wait_ms must be at most \(waitMillisecondsMax), so nothing was erased")
+        }
+        let found = try await call.operations.erase(id: call.parameter, waitMilliseconds: wait, call.caller)
+        return found.response(found.value.isComplete ? 200 : 202, document(found.value))
+    }
+
+    private static func list(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields()
+        let found = try await call.operations.erasures(call.caller)
+        return found.response(200, ["erasures": .array(found.value.map(document))])
+    }
+
+    private static func get(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields()
+        guard let index = UInt64(call.parameter) else {
+            throw APIFailure.badRequest("an erasure is named by its number, the field `erasure` of the erase response")
+        }
+        let found = try await call.operations.erasure(index, call.caller)
+        return found.response(200, document(found.value))
+    }
+
+    private static func document(_ progress: ErasureProgress) -> JSONValue {
+        let nodes = progress.nodes.map { node -> JSONValue in
+            let detail = node.stage?.text ?? "has not started yet; if that lasts, it is down or behind"
+            return [
+                "id": .number(node.id),
+                "state": node.stage == nil ? "not started" : node.stage == .done ? "done" : "under way",
+                "detail": .string("node \(node.id) \(detail)"),
+                "set_aside": .strings(node.setAside),
+            ]
+        }
+        return [
+            "id": .string(progress.erasure.id), "erasure": .number(progress.erasure.index),
+            "at": .string(progress.erasure.at), "complete": .bool(progress.isComplete),
+            "waiting_for": .array(progress.waitingFor.map { .number($0) }), "nodes": .array(nodes),
+        ]
+    }
+}

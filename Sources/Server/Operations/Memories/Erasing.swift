@@ -1,0 +1,108 @@
+// Erasing a memory's text from all nodes, and following the progress of an erasure.
+
+/// An erasure, and how far each current member has come in removing the text from its files.
+public struct ErasureProgress: Sendable {
+    /// The progress of one member.
+    public struct Node: Sendable {
+        public var id: UInt64
+        /// Nil if the member has not started, because it is down or has yet to apply the erasure.
+        public var stage: ScrubStage?
+        /// The directories that `mneme recover` has set aside on the member. They may still contain the text.
+        public var setAside: [String]
+    }
+
+    public var erasure: Erasure
+    public var nodes: [Node]
+
+    /// The ids of the members that have not finished.
+    public var waitingFor: [UInt64] { nodes.filter { $0.stage != .done }.map(\.id) }
+    public var isComplete: Bool { !nodes.isEmpty && waitingFor.isEmpty }
+}
+
+extension MemoryOperations {
+    /// The number of erasures in a list.
+    public static let erasuresListedMax = 100
+
+    /// Erases a live, archived or deleted memory, or a pending action, whatever the policy. Repeating the call for an
+    /// erased id only reports the progress.
+    /// - Parameters:
+    ///   - id: An id, or a unique prefix of a UUID.
+    ///   - waitMilliseconds: How long to wait for all members to finish.
+    public func erase(
+        id: String, waitMilliseconds: Int, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<ErasureProgress> {
+        try check(Validation.id(id))
+        try await authorizeErasure(caller)
+        guard service.featureLevel() >= FeatureLevel.history else {
+            let reason = "erasing needs feature level \(FeatureLevel.history), which not all members have yet"
+            throw OperationError(.service(.unavailable(reason: reason + "; nothing was written")))
+        }
+        let command = EraseCommand(id: try await erasableID(id, caller))
+        let committed = try await submit(.erase(command), caller, needs: .admin, at: now(), mayMissQuorum: true)
+        guard case .counted(let index) = committed.outcome else { throw refusal(committed) }
+        let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: 2 * waitMilliseconds) / 2)
+        while true {
+            let found = try await progress(of: UInt64(index), caller.detached)
+            guard !found.value.isComplete, ContinuousClock.now < deadline else { return found }
+            do { try await Task.sleep(for: .milliseconds(50)) } catch { return found }
+        }
+    }
+
+    /// Returns the progress of the erasure with this number.
+    public func erasure(_ index: UInt64, _ caller: Caller) async throws(OperationError) -> Stamped<ErasureProgress> {
+        try await authorizeErasure(caller)
+        return try await progress(of: index, caller)
+    }
+
+    /// Returns the progress of the most recent erasures, newest first.
+    public func erasures(_ caller: Caller) async throws(OperationError) -> Stamped<[ErasureProgress]> {
+        try await authorizeErasure(caller)
+        return try await progress(through: .max, limit: Self.erasuresListedMax, caller)
+    }
+
+    private func authorizeErasure(_ caller: Caller) async throws(OperationError) {
+        try await authorizeAdmin(caller)
+        guard caller.asAgent == nil else {
+            throw .invalid("erasure ignores the visibility of memories, so it cannot be combined with as_agent")
+        }
+    }
+
+    /// Resolves a prefix. Only UUIDs can be abbreviated, so that `note-1` never erases `note-10`.
+    private func erasableID(_ id: String, _ caller: Caller) async throws(OperationError) -> String {
+        if IDGenerator.isFullID(id) { return id }
+        let found = try await read("lookup", caller) { (reader) throws(StoreError) in
+            try reader.knownIDs(withPrefix: id) + reader.erasedIDs(withPrefix: id)
+        }
+        if found.value.contains(id) { return id }
+        let matches = Set(found.value.filter(IDGenerator.isFullID)).sorted()
+        guard matches.count > 1 else { return matches.first ?? id }
+        let text = "ambiguous ID prefix '\(id)': \(matches.count) matches\n\(matches.joined(separator: "\n"))"
+        throw OperationError(.invalid(text), at: found.stamp)
+    }
+
+    private func progress(of index: UInt64, _ caller: Caller) async throws(OperationError) -> Stamped<ErasureProgress> {
+        let found = try await progress(through: index, limit: 1, caller)
+        guard let progress = found.value.first, progress.erasure.index == index else {
+            throw OperationError(
+                .notFound("there is no erasure \(index); `mneme erase --status` lists them"), at: found.stamp)
+        }
+        return found.with(progress)
+    }
+
+    private func progress(
+        through index: UInt64, limit: Int, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<[ErasureProgress]> {
+        let members = if let cluster { await cluster.membership().members } else { await service.status().members }
+        return try await read("erasures", caller) { (reader) throws(StoreError) in
+            let reports = try members.map { (member) throws(StoreError) in try reader.scrubReport(of: member.id) }
+            return try reader.erasures(through: index, limit: limit).map { erasure in
+                let nodes = zip(members, reports).map { member, report in
+                    let stage: ScrubStage? =
+                        report.finished >= erasure.index ? .done : report.stage == .done ? nil : report.stage
+                    return ErasureProgress.Node(id: member.id, stage: stage, setAside: report.setAside)
+                }
+                return ErasureProgress(erasure: erasure, nodes: nodes)
+            }
+        }
+    }
+}

@@ -1,0 +1,39 @@
+/// Reads erasures and the nodes' reports on them. Below feature level 9 there are none.
+extension StoreReader {
+    /// Returns the newest erasures at or before a log index, newest first.
+    public func erasures(through index: UInt64 = .max, limit: Int) throws(StoreError) -> [Erasure] {
+        guard database.hasLevel9Tables else { return [] }
+        return try database.rows(
+            "SELECT entry_index, id, at FROM erasures WHERE entry_index <= ?1 ORDER BY entry_index DESC LIMIT ?2",
+            [.integer(Int64(clamping: index)), .count(limit)]
+        ) { Erasure(index: UInt64($0.int64(0)), id: $0.text(1), at: $0.text(2)) }
+    }
+
+    /// Returns the erased ids that begin with `prefix`, in order.
+    public func erasedIDs(withPrefix prefix: String) throws(StoreError) -> [String] {
+        guard database.hasLevel9Tables else { return [] }
+        return try database.rows(
+            "SELECT DISTINCT id FROM erasures WHERE id >= ?1 ORDER BY id LIMIT \(Self.ambiguousIDsMax)", [.text(prefix)]
+        ) { $0.text(0) }.filter { $0.utf8.starts(with: prefix.utf8) }
+    }
+
+    /// Returns a node's latest report, or an empty one if it has made none.
+    public func scrubReport(of node: UInt64) throws(StoreError) -> ScrubReport {
+        guard database.hasLevel9Tables else { return ScrubReport() }
+        return try database.row(
+            "SELECT finished, stage, set_aside FROM scrubs WHERE node = ?1", [.integer(Int64(bitPattern: node))]
+        ) { row in
+            ScrubReport(
+                finished: UInt64(bitPattern: row.int64(0)),
+                stage: ScrubStage(rawValue: UInt8(clamping: row.int64(1))) ?? .failed,
+                setAside: TagsText.decode(row.text(2)))
+        } ?? ScrubReport()
+    }
+}
+
+extension Database {
+    /// Returns the log index of the latest erasure, or 0 if there has been none.
+    func lastErasure() throws(StoreError) -> UInt64 {
+        hasLevel9Tables ? UInt64(try integer("SELECT coalesce(max(entry_index), 0) FROM erasures")) : 0
+    }
+}
