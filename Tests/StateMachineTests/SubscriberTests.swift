@@ -29,7 +29,9 @@ import Testing
     }
 
     private static func events(_ test: TestStore, after number: Int64) throws -> [Change] {
-        try test.read { reader throws(StoreError) in try reader.webhookEvents(after: number, limit: 100).changes }
+        try test.read { reader throws(StoreError) in
+            try reader.changes(after: number, limit: 100, onlyAnnounced: true).changes
+        }
     }
 
     @Test func `a single store emits an event with the requester's name, even if another approved it`() throws {
@@ -99,9 +101,13 @@ import Testing
     @Test func `webhook events are read in pages, with no gap reported while nothing was trimmed`() throws {
         let test = try Self.store()
         for number in 0..<20 { try Self.storeAlone(test, "m\(number)", caller: "ada") }
-        let all = try test.read { reader throws(StoreError) in try reader.webhookEvents(after: 0, limit: 7) }
+        let all = try test.read { reader throws(StoreError) in
+            try reader.changes(after: 0, limit: 7, onlyAnnounced: true)
+        }
         #expect(all.changes.count == 7 && all.end == all.changes.last?.number && all.removedThrough == nil)
-        let rest = try test.read { reader throws(StoreError) in try reader.webhookEvents(after: all.end, limit: 99) }
+        let rest = try test.read { reader throws(StoreError) in
+            try reader.changes(after: all.end, limit: 99, onlyAnnounced: true)
+        }
         #expect(rest.changes.count == 13 && rest.end >= rest.changes.last?.number ?? .max)
     }
 }

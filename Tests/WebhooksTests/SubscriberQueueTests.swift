@@ -1,6 +1,6 @@
-import StateMachine
 import Testing
 
+@testable import StateMachine
 @testable import TestSupport
 @testable import Webhooks
 
@@ -11,7 +11,7 @@ import Testing
     private static func line(events: Int64, told: Int64? = nil) -> SubscriberQueue {
         var line = SubscriberQueue(.example("s"), cursor: told)
         let changes = (0..<events).map { Change(number: $0 + 1, kind: .stored, id: "m\($0 + 1)", other: "n") }
-        line.enqueue(WebhookEventPage(changes: changes, end: events, removedThrough: nil))
+        line.enqueue(ChangePage(changes: changes, end: events, last: events))
         return line
     }
 
@@ -83,7 +83,7 @@ import Testing
     func gap() {
         var line = SubscriberQueue(.example("s"), cursor: 5)
         let change = Change(number: 900, kind: .stored, id: "m", other: "n")
-        line.enqueue(WebhookEventPage(changes: [change], end: 950, removedThrough: 800))
+        line.enqueue(ChangePage(changes: [change], end: 950, last: 950, removedThrough: 800))
         #expect(line.pendingUpdate?.deadLetters.map(\.change) == [800] && line.position == 950)
         #expect(line.pendingUpdate?.cursor == 899)
     }
@@ -107,7 +107,7 @@ import Testing
         var count: Int64 = 0
         while count < 2 * SubscriberQueue.uncommittedMax {
             let change = Change(number: count + 1, kind: .stored, id: "m", other: "n")
-            line.enqueue(WebhookEventPage(changes: [change], end: count + 1, removedThrough: nil))
+            line.enqueue(ChangePage(changes: [change], end: count + 1, last: count + 1))
             guard let item = line.next(nowNanoseconds: 0) else { break }
             _ = line.recordAttempt(item, .delivered, nowNanoseconds: 0) { $0 }
             count += 1

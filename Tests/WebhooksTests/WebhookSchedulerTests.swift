@@ -1,6 +1,6 @@
-import StateMachine
 import Testing
 
+@testable import StateMachine
 @testable import TestSupport
 @testable import Webhooks
 
@@ -15,7 +15,7 @@ import Testing
         return queue
     }
 
-    private static func page(_ parts: [(id: String, count: Int)], after number: Int64 = 0) -> WebhookEventPage {
+    private static func page(_ parts: [(id: String, count: Int)], after number: Int64 = 0) -> ChangePage {
         var changes: [Change] = []
         for part in parts {
             for _ in 0..<part.count {
@@ -23,7 +23,7 @@ import Testing
                 changes.append(Change(number: next, kind: .stored, id: "m\(next)", other: part.id))
             }
         }
-        return WebhookEventPage(changes: changes, end: number + Int64(changes.count), removedThrough: nil)
+        return ChangePage(changes: changes, end: number + Int64(changes.count), last: number + Int64(changes.count))
     }
 
     @Test("each subscription gets one delivery at a time, in log order, despite another's backlog")

@@ -72,7 +72,7 @@ struct SubscriberQueue: Sendable {
     // MARK: Input
 
     /// - Parameter page: The page of the change stream that follows `position`.
-    mutating func enqueue(_ page: WebhookEventPage) {
+    mutating func enqueue(_ page: ChangePage) {
         if let removed = page.removedThrough {
             uncommitted.deadLetters.append(
                 DeadLetter(

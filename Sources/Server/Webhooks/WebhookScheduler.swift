@@ -59,7 +59,7 @@ struct WebhookScheduler: Sendable {
             queues[id]?.enqueue(redeliveries: changes)
         }
         for position in scanPositions {
-            let page = try reader.webhookEvents(after: position, limit: Self.scanMax)
+            let page = try reader.changes(after: position, limit: Self.scanMax, onlyAnnounced: true)
             fill(position, page)
         }
     }
@@ -84,7 +84,7 @@ struct WebhookScheduler: Sendable {
         return needs.sorted { ($0.value, $0.key) < ($1.value, $1.key) }.prefix(Self.scansMax).map(\.key)
     }
 
-    mutating func fill(_ position: Int64, _ page: WebhookEventPage) {
+    mutating func fill(_ position: Int64, _ page: ChangePage) {
         for (id, queue) in queues where queue.hasCapacity && queue.position == position { queues[id]?.enqueue(page) }
     }
 

@@ -60,8 +60,9 @@ struct SharedLimitTests {
             await node.rpc("subscriptions/listen", "'notifications':{}", by: team)
         }
         var streams: [APIResponse] = []
-        for _ in 0..<257 { streams.append(await listen(by: "red")) }
-        expectSame(streams.count { $0.stream != nil }, 256)
+        for _ in 0..<2_049 { streams.append(await listen(by: "red")) }
+        expectSame(streams.count { $0.stream != nil }, 2_048)
+        await node.expect(503, "GET /api/v2/watch", by: "red")
         expectSame(await listen(by: "blue").stream != nil, true)
         streams.removeAll()
         try await waitUntil("a slot is free") { await listen(by: "red").stream != nil }
@@ -94,7 +95,7 @@ struct SharedLimitTests {
             Change(number: 1, kind: .stored, id: "a", other: "red"),
             Change(number: 2, kind: .stored, id: "b", other: "blue"),
         ]
-        queue.fill(0, WebhookEventPage(changes: changes, end: 2, removedThrough: nil))
+        queue.fill(0, ChangePage(changes: changes, end: 2, last: 2))
         let due = queue.next(nowNanoseconds: 0).map(\.subscription.id)
         #expect(due.count == WebhookScheduler.runningMax && due.contains("blue"))
     }

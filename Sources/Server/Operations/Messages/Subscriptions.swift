@@ -110,8 +110,8 @@ extension MemoryOperations {
             for subscription in try reader.subscriptions(owner: nil)
             where !subscription.url.hasPrefix(Subscription.placeholderURLPrefix) {
                 let cursor = cursors[subscription.id] ?? 0
-                let waiting = try reader.webhookEvents(after: cursor, limit: Self.deliveriesMax).changes.count {
-                    change in
+                let page = try reader.changes(after: cursor, limit: Self.deliveriesMax, onlyAnnounced: true)
+                let waiting = page.changes.count { change in
                     subscription.wants(Subscription.storeEvent, namespace: change.other ?? "", agent: change.agentID)
                 }
                 found.append(
