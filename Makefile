@@ -13,9 +13,9 @@ MUTANT_ARGUMENTS ?= --trials 3
 # The cache directory from which `make packages` takes the models, or "none".
 PACKED_MODEL ?= .build/packed
 
-BUILD_PACKAGES := libsqlite3-dev liblz4-dev libssl-dev pkg-config
-TEST_PACKAGES := openssl curl python3 jq sqlite3 gcc
-LINT_PACKAGES := python3 flake8 mypy shellcheck cppcheck
+BUILD_PACKAGES := libsqlite3-dev liblz4-dev libssl-dev zlib1g-dev pkg-config
+TEST_PACKAGES := zip openssl curl python3 jq sqlite3 gcc
+LINT_PACKAGES := python3 flake8 mypy shellcheck cppcheck eslint node-typescript
 BENCH_PACKAGES := etcd-server etcd-client golang-go golang-etcd-server-dev
 # For network partitions in the kernel, which only root can create.
 NAMESPACE_PACKAGES := iproute2 nftables
@@ -25,9 +25,11 @@ PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev
 TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-base iproute2 python3-yaml
 
 # The non-Swift files that `make lint` checks. Add every new one; those of version 0.1.0 are exempt.
-CHECKED_PYTHON := scripts/cli-reference
-CHECKED_SHELL := Tests/Integration/CommandLine/mneme.sh
+CHECKED_PYTHON := scripts/cli-reference bench/mneme/watch
+CHECKED_SHELL := Tests/Integration/CommandLine/mine.sh Tests/Integration/CommandLine/leases.sh Tests/Integration/CommandLine/mneme.sh
 CHECKED_C := Sources/StateMachine/CPageChecksums/frame_sums.c
+# Each starts with `// @ts-check`, because `--checkJs` would also check the exempt files that they import.
+CHECKED_JAVASCRIPT := $(patsubst %,Sources/Server/Console/CConsolePage/page/%.js,comparison erasure history leases live)
 
 DEBUG := .build/debug/mneme
 RELEASE := .build/release/mneme
@@ -104,6 +106,8 @@ lint: ## run the linters, and check import rules, mutant patches and the bug cat
 	mypy --strict --cache-dir .build/mypy $(CHECKED_PYTHON)
 	shellcheck --shell bash $(CHECKED_SHELL)
 	cppcheck --quiet --error-exitcode=1 --enable=warning,portability $(CHECKED_C)
+	NODE_PATH=/usr/share/nodejs eslint --config scripts/eslintrc.json $(CHECKED_JAVASCRIPT)
+	tsc --allowJs --noEmit --strict --target es2022 --moduleResolution node --skipLibCheck $(CHECKED_JAVASCRIPT)
 
 test-models: debug ## download the three models (315 MB) that the model parity tests of `make test` need
 	@XDG_CACHE_HOME="$(CURDIR)/.build/test-models" $(DEBUG) model fetch $(TEST_MODELS)
@@ -172,7 +176,7 @@ harness: build ## build mneme-jepsen, the fault-injection harness
 	scripts/swift build -c release --product ClockShim
 	@if [ "$$(id -u)" = 0 ]; then scripts/packages debian $(NAMESPACE_PACKAGES); fi
 
-chaos: harness ## inject faults into real clusters for five minutes; ARGUMENTS=--tls, or --namespaces as root
+chaos: harness ## inject faults into real clusters for eight minutes; ARGUMENTS=--tls, or --namespaces as root
 	@.build/release/mneme-jepsen chaos $(ARGUMENTS)
 	@.build/release/mneme-jepsen cases --only D1,D2,D3,D4,D5,D6
 

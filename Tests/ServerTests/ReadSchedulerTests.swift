@@ -9,6 +9,7 @@ import Testing
 /// depends on measuring time.
 @Suite(.serialized, .timeLimit(.minutes(2))) struct ReadSchedulerTests {
     private final class FakeClient: WaitingClient {
+        let isEnding = false
         let number: UInt64
         let isGone = Atomic(false)
         let attempts = Atomic(0)

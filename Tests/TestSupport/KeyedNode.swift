@@ -83,7 +83,8 @@ struct KeyedNode {
     func rpc(_ method: String, _ parameters: String, by agent: String?) async -> APIResponse {
         let meta = method == "subscriptions/listen" ? ",'_meta':\(APIFixture.statelessMeta.text)" : ""
         return await with("mcp-protocol-version", "2025-11-25").call(
-            "POST /mcp", "{'jsonrpc':'2.0','id':1,'method':'\(method)','params':{\(parameters)\(meta)}}", by: agent)
+            "POST /mcp?profile=all", "{'jsonrpc':'2.0','id':1,'method':'\(method)','params':{\(parameters)\(meta)}}",
+            by: agent)
     }
 
     @discardableResult

@@ -77,6 +77,7 @@ struct Invocation: Sendable {
         var options = ClientOptions(agentID: agentID)
         // The database's node may be `ai-memory serve`, which requires this key from every caller.
         options.apiKey = settings.apiKey ?? options.apiKey
+        options.ifLease = arguments["if-lease"] ?? options.ifLease
         // Exporting a large store is a single request, and scripts written for v0.6.3 do not set a timeout.
         options.callTimeoutMilliseconds = Int64((integer("timeout") ?? 300).clamped(1...3_600)) * 1_000
         var database = database

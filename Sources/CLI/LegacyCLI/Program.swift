@@ -55,6 +55,7 @@ public enum Program {
         .option("certs", nil, .path, help: "Directory of certificates for those nodes [env: MNEME_CERTS]"),
         .option("api-key", help: "API key for those nodes [env: MNEME_API_KEY]"),
         .option("timeout", nil, .unsigned, help: "Timeout of one request to a node, in seconds"),
+        .option("if-lease", help: "Write only while this lease, NAME/TOKEN, is held [env: MNEME_LEASE]"),
     ]
     private static let common: [Parameter] = [
         .flag("json", help: "Print JSON"),
@@ -70,7 +71,7 @@ public enum Program {
         MemoryCommands.update, MemoryCommands.promote, MemoryCommands.link, MemoryCommands.resolve,
         LifecycleCommands.forget, LifecycleCommands.consolidate, LifecycleCommands.autoConsolidate,
         LifecycleCommands.collect, LifecycleCommands.archive, QueryCommands.stats, QueryCommands.namespaces,
-        TransferCommands.export, TransferCommands.mine, AgentCommands.agents, AgentCommands.pending,
+        TransferCommands.export, MineCommand.command, AgentCommands.agents, AgentCommands.pending,
         CuratorCommand.command, ShellCommand.command, BenchCommand.command,
     ]
     private static let legacyOnly: [Subcommand] = [

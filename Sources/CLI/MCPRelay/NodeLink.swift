@@ -50,7 +50,11 @@ actor NodeLink {
     init(_ destination: Destination, options: ClientOptions, capabilities: ServerCapabilities) {
         self.destination = destination
         self.options = options
-        target = MCPHandler.path + (capabilities.tier.map { "?tier=\($0.rawValue)" } ?? "")
+        var query = QueryString()
+        query.add("tier", capabilities.tier?.rawValue)
+        // The relay restricts its client to the profile, and needs the other tools itself.
+        query.add("profile", capabilities.profile.hasLeases ? ServerCapabilities.Profile.all.rawValue : nil)
+        target = MCPHandler.path + query.text
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         connections = destination.endpoints.map {
             KeptConnection(to: $0, security: nil, responseBytesMax: options.limits.responseBytesMax, on: loop)
@@ -79,8 +83,9 @@ actor NodeLink {
         request.headers = MCPHeaders.requiredHeaders(for: message).map { .init($0.name, $0.value) }
         if let agentID { request.headers.append(.init("X-Agent-Id", agentID)) }
         if let apiKey = options.apiKey { request.headers.append(.init("X-API-Key", apiKey)) }
+        if ServerCapabilities.writes(message) { request.addLeaseCondition(options.ifLease) }
         do {
-            let reply = try await sendInRounds(request)
+            let reply = try await sendInRounds(request, waiting: ServerCapabilities.waitingTime(of: message))
             hasFailed = false
             return reply
         } catch {
@@ -97,10 +102,11 @@ actor NodeLink {
         }
     }
 
-    private func sendInRounds(_ request: ClientRequest) async throws(Failure) -> [UInt8] {
+    /// - Parameter waiting: How long the node may make the request wait, in addition to the usual timeouts.
+    private func sendInRounds(_ request: ClientRequest, waiting: Duration) async throws(Failure) -> [UInt8] {
         let start = ContinuousClock.now
         let limit = Duration.milliseconds(options.callTimeoutMilliseconds)
-        let deadline = start + (hasFailed ? min(limit, Self.shortTimeout) : limit)
+        let deadline = start + waiting + (hasFailed ? min(limit, Self.shortTimeout) : limit)
         var attemptTimeout =
             connections.count == 1 ? limit : min(Self.firstAttemptTimeout, (deadline - start) / connections.count)
         var failures = [Int: Failure]()
@@ -114,7 +120,7 @@ actor NodeLink {
                 isReached = true
             }
             for _ in connections.indices where !Task.isCancelled && (failures.isEmpty || .now < deadline) {
-                do { return try await attempt(request, within: min(attemptTimeout, deadline - .now)) } catch {
+                do { return try await attempt(request, within: min(attemptTimeout + waiting, deadline - .now)) } catch {
                     failures[preferred] = error
                     isInDoubt = isInDoubt || error.mayHaveTakenEffect
                     isReached = false

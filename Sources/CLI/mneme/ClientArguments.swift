@@ -29,9 +29,16 @@ struct ClientArguments: ParsableArguments {
     @Option(name: .long, help: "API key for the nodes. (env MNEME_API_KEY)")
     var apiKey: String?
 
+    @Option(help: ArgumentHelp("Write only while this lease is held. (env MNEME_LEASE)", valueName: "name/token"))
+    var ifLease: String?
+
     mutating func validate() throws {
-        // Some commands create further clients, which read the key from the environment.
+        // Some commands create further clients, which read the key and the lease from the environment.
         if let apiKey { setenv(ClientOptions.keyVariable, apiKey, 1) }
+        if let ifLease {
+            guard !ifLease.isEmpty else { throw ValidationError("--if-lease is empty; give NAME/TOKEN") }
+            setenv(ClientOptions.leaseVariable, ifLease, 1)
+        }
         guard (1...3600).contains(timeout) else {
             throw ValidationError("--timeout must be 1 to 3600 seconds (got \(timeout))")
         }

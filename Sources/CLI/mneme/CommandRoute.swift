@@ -6,7 +6,9 @@ import ClusterTools
 /// This adds two things that ArgumentParser lacks: common options may precede any command name, as in
 /// `mneme --json model list`, and a mistyped command gets a suggestion.
 struct CommandRoute {
-    private static let commonOptions = ["--endpoints", "--agent-id", "--timeout", "--api-key", "--db", "--certs"]
+    private static let commonOptions = [
+        "--endpoints", "--agent-id", "--timeout", "--api-key", "--db", "--certs", "--if-lease",
+    ]
 
     private var command: any ParsableCommand.Type = Mneme.self
     private var path: [String] = []

@@ -20,10 +20,13 @@ struct MCPCommand: ParsableCommand {
             """,
         subcommands: [Serve.self, Install.self, Uninstall.self], defaultSubcommand: Serve.self)
 
+    static let profileHelp: ArgumentHelp =
+        "Tools to offer: core has 7 and full has 43; team and all add leases to them."
+
     struct Serve: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Run the MCP server on standard input and output.")
 
-        @Option(help: "Tools to offer: the 7 core tools, or all 43.") var profile = ServerCapabilities.Profile.full
+        @Option(help: MCPCommand.profileHelp) var profile = ServerCapabilities.Profile.full
         @Option(help: "keyword matches words only; smart and autonomous also use a language model through Ollama.")
         var tier: String?
         @Option(help: "An ai-memory v0.6.3 database to import once; the file is not changed. (env AI_MEMORY_DB)")
@@ -80,18 +83,19 @@ struct MCPCommand: ParsableCommand {
         }
     }
 
-    struct Install: ParsableCommand {
+    struct Install: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Add Mneme to an MCP client's configuration.")
 
         @OptionGroup var target: Target
-        @Option(help: "Tools to offer: the 7 core tools, or all 43.") var profile = ServerCapabilities.Profile.full
+        @Option(help: MCPCommand.profileHelp) var profile = ServerCapabilities.Profile.full
         @Option(help: "Nodes of a cluster to use instead of your personal node. (env MNEME_ENDPOINTS)") var endpoints:
             String?
         @Option(help: "Directory of certificates for those nodes. (env MNEME_CERTS)") var certs: String?
         @Option(help: "The agent's API key for those nodes, which is written to the file.") var apiKey: String?
         @Option(help: "Agent to act as.") var agentId: String?
+        @OptionGroup var models: ModelOffer
 
-        func run() throws {
+        func run() async throws {
             var entry = ServerEntry(executable: SystemText.ownExecutable(), ProcessInfo.processInfo.environment)
             if profile != .full { entry.arguments += ["--profile", profile.rawValue] }
             if ClientArguments.areNamed(endpoints) {
@@ -113,6 +117,8 @@ struct MCPCommand: ParsableCommand {
             }
             if let agentId { entry.environment["AI_MEMORY_AGENT_ID"] = try CallerIdentity.agentID(flag: agentId) }
             try target.set(entry)
+            if target.dryRun { return }
+            try await models.run(isForThisMachine: !ClientArguments.areNamed(endpoints), mayAsk: !target.yes)
         }
     }
 

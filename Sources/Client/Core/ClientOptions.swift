@@ -6,6 +6,8 @@ public struct ClientOptions: Hashable, Sendable {
     public static let keyVariable = "MNEME_API_KEY"
     /// The value of `MNEME_API_KEY`, or nil if it is unset.
     public static var environmentKey: String? { getenv(keyVariable).map { String(cString: $0) } }
+    /// The environment variable that holds the default of `ifLease`. `mneme lease run` sets it for its command.
+    public static let leaseVariable = "MNEME_LEASE"
 
     /// The agent that writes are attributed to, sent as `X-Agent-Id`. If nil, the header is omitted.
     public var agentID: String?
@@ -24,6 +26,9 @@ public struct ClientOptions: Hashable, Sendable {
     public var limits: HTTPConnection.Limits
     /// The trace context for calls that are made while `TraceHeaders.current` is nil.
     public var trace = TraceHeaders.ofEnvironment
+    /// A lease as `NAME/TOKEN`, sent as `If-Lease`. Writes then take effect only while it is held. It defaults to
+    /// `MNEME_LEASE`, and `HeldLease.guarding` overrides it.
+    public var ifLease = getenv(ClientOptions.leaseVariable).flatMap { $0.pointee == 0 ? nil : String(cString: $0) }
 
     /// Creates options. `apiKey` defaults to `MNEME_API_KEY`, and surrounding whitespace is removed from it.
     public init(

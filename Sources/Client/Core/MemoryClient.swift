@@ -19,7 +19,7 @@ public actor MemoryClient {
     let eventLoop: any EventLoop
     /// The open or pending connection to each endpoint, shared by all calls.
     private var slots: [EventLoopFuture<HTTPConnection>?]
-    private var preferred = 0
+    private(set) var preferred = 0
 
     /// Creates a client. Connections are opened on first use.
     /// - Parameters:
@@ -37,6 +37,11 @@ public actor MemoryClient {
     }
 
     deinit {
+        for slot in slots { slot?.whenSuccess { $0.close() } }
+    }
+
+    /// Closes the connections, which ends the attempts that are still in flight.
+    func disconnect() {
         for slot in slots { slot?.whenSuccess { $0.close() } }
     }
 
@@ -138,6 +143,7 @@ public actor MemoryClient {
         if let agentID = options.agentID { request.headers.append(ClientRequest.Header("X-Agent-Id", agentID)) }
         if let apiKey = options.apiKey { request.headers.append(ClientRequest.Header("X-API-Key", apiKey)) }
         if let trace = TraceHeaders.current ?? options.trace { request.headers += trace.headers }
+        request.addLeaseCondition(HeldLease.current ?? options.ifLease)
         return try request.prepared(for: endpoint)
     }
 

@@ -80,6 +80,18 @@ enum IdempotencyHeader {
     }
 }
 
+enum LeaseHeader {
+    /// Parses `If-Lease`, whose name may be percent-encoded.
+    /// - Throws: A 400 failure if the value is invalid, or if the route could not check it.
+    static func read(_ request: APIRequest, for route: Route) throws -> LeaseCondition? {
+        guard let value = try request.headers.single("If-Lease") else { return nil }
+        guard route.honorsLease else {
+            throw APIFailure.badRequest("\(route.label) cannot be guarded by a lease; send it without If-Lease")
+        }
+        return try LeaseCondition(parsing: PercentEncoding.decoded(Array(value.utf8)[...]) ?? value, from: "If-Lease")
+    }
+}
+
 enum ConsistencyHeader {
     /// The largest staleness bound, one day. A caller that tolerates more can omit the bound.
     static let stalenessMillisecondsMax: UInt64 = 86_400_000

@@ -133,6 +133,7 @@ public struct MemoryAPI: Sendable {
         case .idempotency: caller.idempotency = try IdempotencyHeader.read(request)
         case .ignored: break
         }
+        caller.lease = try LeaseHeader.read(request, for: route)
         return caller
     }
 }

@@ -20,7 +20,13 @@ extension APIResponse {
             self = (error as? APIFailure ?? .storage).response
             return
         }
-        self = Self.failure(error.reason).response
+        switch (error.reason, error.cause) {
+        case (.conflict(let text), .refused(.leaseHeld, let holder)?):
+            self = APIResponse(409, ["error": .string(text), "holder": .string(holder)])
+        case (.conflict(let text), .refused(.leaseEnded, let lease)?):
+            self = APIResponse(409, ["error": .string(text), "lease": .string(lease)])
+        default: self = Self.failure(error.reason).response
+        }
         addStampHeaders(error.stamp)
     }
 
@@ -29,6 +35,7 @@ extension APIResponse {
     mutating func addStampHeaders(_ stamp: StateStamp?) {
         guard let stamp else { return }
         add("x-mneme-applied-index", String(stamp.appliedIndex))
+        if let position = stamp.position { add("x-mneme-position", position.description) }
         if stamp.isStale { add(APIFailure.ageHeader, stamp.ageMilliseconds.map { String($0) } ?? "unknown") }
     }
 
@@ -50,6 +57,7 @@ extension APIResponse {
             failure.response.add("retry-after", String(seconds))
             return failure
         case .notFound(let text): return .error(404, text)
+        case .gone(let text): return .error(410, text)
         case .conflict(let text): return .error(409, text)
         case .tooLarge(let text): return .error(413, text)
         case .unprocessable(let text): return .error(422, text)

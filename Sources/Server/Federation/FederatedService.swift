@@ -38,6 +38,9 @@ struct FederatedService<Base: MemoryService>: MemoryService {
     }
 
     func featureLevel() -> UInt16 { base.featureLevel() }
+    func clusterIdentity() -> UInt64 { base.clusterIdentity() }
+    func observeChanges(_ observer: @escaping @Sendable () -> Void) { base.observeChanges(observer) }
+    func lastLeaseChange() -> UInt64? { base.lastLeaseChange() }
     func keyRing() -> KeyRing { base.keyRing() }
     func recentDigests() -> [RecentDigests.Entry] { base.recentDigests() }
     func enqueueTouch(ids: [String], by recaller: RecallCaller) { base.enqueueTouch(ids: ids, by: recaller) }

@@ -50,6 +50,9 @@ extension Command {
         case .store, .storeBatch, .update, .delete, .governed, .decide, .link, .setStandard, .clearStandard,
             .registerAgent, .archive, .restore, .consolidate, .subscribe, .signedLink:
             true
+        case .lease, .ageLeases, .endLeases: false
+        case .revert: true
+        case .erase, .removeRequest, .reportScrub, .retention, .trimHistory: false
         case .touch, .setRegister, .unlink, .invalidate, .registerEntity, .purge, .collect, .forget, .importRows,
             .unsubscribe, .settleDeliveries, .setVectors, .push, .recordProgress, .requestTime, .reportTime, .mergeRows,
             .migrateRows, .fullImport, .signedImport, .key, .signer, .setPassages, .useModel, .modelStep:
@@ -66,7 +69,7 @@ extension Outcome {
             true
         case .unfinished(let count, _): count > 0
         case .archived(let ids, _): !ids.isEmpty
-        case .touched, .registerSet, .notFound, .versionConflict, .registerConflict, .titleTaken, .idTaken,
+        case .touched, .registerSet, .leased, .notFound, .versionConflict, .registerConflict, .titleTaken, .idTaken,
             .idempotencyMismatch, .none, .denied, .refused, .voted, .invalidated, .entity, .imported, .pushed,
             .merged:
             false

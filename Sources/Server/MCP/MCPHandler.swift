@@ -13,7 +13,6 @@ public final class MCPHandler: Sendable {
     private static let heartbeat = Duration.seconds(15)
 
     private let operations: MemoryOperations
-    private let listeners = ListenerSlots()
 
     public init(_ operations: MemoryOperations) { self.operations = operations }
 
@@ -97,7 +96,7 @@ public final class MCPHandler: Sendable {
             throw RPCError(.invalidRequest, error.shapeReason)
         }
         guard let profile = ServerCapabilities.Profile(rawValue: name ?? "full") else {
-            throw RPCError(.invalidRequest, "profile must be core or full")
+            throw RPCError(.invalidRequest, "profile must be core, full, team or all")
         }
         var capabilities = ServerCapabilities()
         capabilities.profile = profile
@@ -111,25 +110,26 @@ public final class MCPHandler: Sendable {
         _ request: RPCMessage, _ capabilities: ServerCapabilities, _ caller: Caller, _ client: ClientPresence?
     ) async throws -> APIResponse {
         let subscription = try ResourceSubscription(request)
-        let resources = ResourceReader(operations: operations, caller: caller)
         // Read the position in the store's change stream before acknowledging, so that no later change is missed.
-        let start = try await resources.updated([], after: nil).last
-        let slot = try listeners.take(for: caller.name ?? "")
-        let headers = [("content-type", "text/event-stream"), ("x-accel-buffering", "no")]
-        var response = APIResponse(
-            status: 200, headers: APIHeaders(headers), body: Self.event(subscription.acknowledgement))
+        let start = try await ResourceReader(operations: operations, caller: caller).updated([], after: nil).last
+        let resources = ResourceReader(operations: operations, caller: caller.afterBarrier)
+        let listener = try operations.listen(caller)
+        var response = APIResponse.eventStream(startingWith: Self.event(subscription.acknowledgement))
         response.stream = { body in
-            defer { withExtendedLifetime(slot) {} }
             var position = start
-            var lastBeat = ContinuousClock.now
-            while !subscription.uris.isEmpty, client?.isEnding != true, client?.hasLeft != true {
+            var nextBeat = ContinuousClock.now + Self.heartbeat
+            while !subscription.uris.isEmpty, client?.isEnding != true {
+                let news = try await listener.wait { [nextBeat] in client?.isEnding == true || nextBeat <= .now }
+                if news.hasChanges {
+                    let (updated, last) = try await resources.updated(subscription.uris, after: position)
+                    position = last
+                    for uri in updated { try await body.write(Self.event(subscription.updated(uri))) }
+                }
+                if nextBeat <= .now {
+                    nextBeat = .now + Self.heartbeat
+                    try await body.write(Array(":\n\n".utf8))
+                }
                 try await Task.sleep(for: ResourceSubscription.interval)
-                let (updated, last) = try await resources.updated(subscription.uris, after: position)
-                position = last
-                for uri in updated { try await body.write(Self.event(subscription.updated(uri))) }
-                guard lastBeat + Self.heartbeat < .now else { continue }
-                lastBeat = .now
-                try await body.write(Array(":\n\n".utf8))
             }
             try await body.write(Self.event(capabilities.reply(to: request, subscription.end)))
         }

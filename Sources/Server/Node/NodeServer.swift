@@ -89,12 +89,15 @@ public final class NodeServer: Sendable {
         let federation = runtime.makeFederation(service, node, logger: logger)
         let clockSync = runtime.makeClockSyncJob(service, node, logger: logger)
         let listeners = makeListeners(
-            runtime.makeAPI(service, node, federation, clockSync, logger: logger), options: httpOptions, tls: tls,
+            runtime.makeAPI(
+                service, node, federation, clockSync, connectionsMax: httpOptions.connectionsMax, logger: logger),
+            options: httpOptions, tls: tls,
             loops: runtime.clientLoops, raftAddress: raftAddress, ready: ready)
         var background = runtime.startBackground(service, node, federation, clockSync, logger: logger)
         if let personal = configuration.personal {
             let vectorCount: @Sendable () -> Int = { store.vectorCount() }
-            background.append(Task { await personal.monitor(listeners[0], ending, vectorCount: vectorCount) })
+            let leases = runtime.leaseTimer
+            background.append(Task { await personal.monitor(listeners[0], ending, leases, vectorCount: vectorCount) })
         }
         defer { for task in background { task.cancel() } }
         let end = try await serve(listeners, node, until: stopSignal ?? TerminationSignal.stream(), ending)
@@ -110,11 +113,18 @@ public final class NodeServer: Sendable {
         return end
     }
 
-    private func openModels() throws -> (NodeModels, RerankingService?) {
+    private func openModels() throws -> (NodeModels, NodeReranker) {
         let own = try openEmbedder(logger)
         let files = modelFiles(logger)
-        let hasEmbedder = own is TextEmbedder || !files.tags().isEmpty
-        let reranking = try configuration.reranker.open(hasEmbedder: hasEmbedder, logger: logger)
+        let hasOwn = own is TextEmbedder
+        let folders = ModelFolders(environment: ProcessInfo.processInfo.environment)
+        let reranking = try NodeReranker {
+            NodeReranker.Installed(
+                hasEmbedder: hasOwn || !files.tags().isEmpty,
+                rerankers: KnownModel.all.filter { $0.role == .reranker && folders.isComplete($0) })
+        } open: { [configuration, logger] in
+            try configuration.reranker.open(hasEmbedder: $0.hasEmbedder, logger: logger)
+        }
         return (NodeModels(own: own, files: files, logger: logger), reranking)
     }
 

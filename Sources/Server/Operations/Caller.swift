@@ -25,6 +25,8 @@ public struct Caller: Sendable {
     public var consistency = Consistency.linearizable
     /// The idempotency key. A write that is retried with the same key returns its original outcome.
     public var idempotency: Idempotency?
+    /// The lease that must be held for the writes of this request to take effect (`If-Lease`).
+    public var lease: LeaseCondition?
     /// The deadline for all waits of this request. The timeouts in `OperationOptions` apply as well.
     public var deadline: ContinuousClock.Instant?
     /// Collects the log indexes that the request writes and reads. Set only if the request is traced.

@@ -14,33 +14,38 @@ public final class MemoryOperations: Sendable {
     private let activeModel: @Sendable () -> EmbeddingService?
     /// The active embedding model. It can change at any time, so a query should read this property only once.
     var embedding: EmbeddingService? { activeModel() }
-    let reranking: RerankingService?
+    private let activeReranker: @Sendable () -> RerankingService?
+    var reranking: RerankingService? { activeReranker() }
     let options: OperationOptions
     public let peers: FederationInfo?
     let rateLimiter: KeyRateLimiter
     let authCounters: AuthCounters
+    let feed: ChangeFeed
 
     /// - Parameters:
     ///   - cluster: Nil if membership cannot be read or changed through this node.
     ///   - embedding: Nil for keyword-only recall.
     ///   - activeModel: Returns the current model. Use it instead of `embedding` if the model can change.
     ///   - reranking: Nil disables reranking.
+    ///   - activeReranker: Returns the current reranker. Use it instead of `reranking` if that can change.
     ///   - peers: Nil if this cluster has no federation peers.
     ///   - backups: Nil if this node does not serve backups.
     public init(
         service: any MemoryService, cluster: (any ClusterService)? = nil, embedding: EmbeddingService? = nil,
         activeModel: (@Sendable () -> EmbeddingService?)? = nil, reranking: RerankingService? = nil,
+        activeReranker: (@Sendable () -> RerankingService?)? = nil,
         options: OperationOptions = OperationOptions(), peers: FederationInfo? = nil, backups: (any BackupSource)? = nil
     ) {
         self.service = service
         self.cluster = cluster
         self.backups = backups
         self.activeModel = activeModel ?? { embedding }
-        self.reranking = reranking
+        self.activeReranker = activeReranker ?? { reranking }
         self.options = options
         self.peers = peers
         rateLimiter = KeyRateLimiter(clock: options.monotonicClock)
         authCounters = AuthCounters(clock: options.monotonicClock)
+        feed = ChangeFeed(service: service, watchersMax: options.watchersMax)
     }
 
     /// One reading of the cluster clock.
@@ -98,10 +103,14 @@ public final class MemoryOperations: Sendable {
         let viewingNamespace = caller.asAgent
         let namespaces = caller.readableNamespaces
         let agentID = caller.permit?.key.agentID
+        let cluster = watchedCluster
         try check(viewingNamespace.flatMap(Validation.namespace), of: "as_agent")
         let stamping: Read<Stamped<Value>> = { (reader) throws(StoreError) in
             var stamp = barrier ?? StateStamp(appliedIndex: 0)
             stamp.appliedIndex = reader.appliedIndex
+            stamp.position = cluster.map {
+                WatchPosition(cluster: $0, number: Change.lastNumber(atIndex: reader.appliedIndex))
+            }
             let confined = reader.viewed(from: viewingNamespace).restricted(to: namespaces, agentID: agentID)
             return Stamped(value: try body(confined), stamp: stamp)
         }
@@ -146,10 +155,12 @@ public final class MemoryOperations: Sendable {
         try caller.checkClaim()
         // The state machine checks the command's timestamp against the agreed cluster time.
         try await synchronizeClock()
+        if caller.lease != nil { try await endExpiredLeases() }
         var envelope = CommandEnvelope(
             timeNanoseconds: now.nanoseconds, idempotency: commandOptions.isDryRun ? nil : caller.idempotency,
             command: command,
             caller: caller.effectiveAgentID)
+        envelope.lease = caller.lease
         envelope.options = try await supportedOptions(commandOptions, caller)
         if needsCredential(command, caller) { envelope.credential = try await credential(of: caller) }
         let committed: Committed
@@ -161,6 +172,7 @@ public final class MemoryOperations: Sendable {
         }
         caller.tracedIndexes?.recordWrite(at: committed.index)
         if case .refused(.notAdmitted, _) = committed.outcome { throw authenticationFailure() }
+        if case .refused(.leaseEnded, _) = committed.outcome { throw refusal(committed) }
         switch committed.outcome {
         case .updated(let memory), .versionConflict(let memory):
             // Idempotent outcomes are stored per agent, so this one may belong to another key of the agent that has
@@ -208,6 +220,14 @@ public final class MemoryOperations: Sendable {
     func hasLevel(_ level: UInt16, _ caller: Caller) async throws(OperationError) -> Bool {
         if service.featureLevel() < level { try await barrier(.linearizable, caller) }
         return service.featureLevel() >= level
+    }
+
+    /// Throws unless the cluster has reached the feature level that `feature` needs.
+    func requireLevel(_ level: UInt16, for feature: String, _ caller: Caller) async throws(OperationError) {
+        await waitForFirstLevel(caller)
+        guard try await !hasLevel(level, caller) else { return }
+        let reason = "\(feature) needs feature level \(level), which not all members of the cluster have yet"
+        throw OperationError(.service(.unavailable(reason: reason)))
     }
 
     /// Submits a command whose outcome is a row count.

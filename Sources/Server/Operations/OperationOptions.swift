@@ -22,8 +22,18 @@ public struct OperationOptions: Sendable {
     public var auth: AuthOptions
     /// The monotonic clock used for rate limits.
     var monotonicClock: @Sendable () -> ContinuousClock.Instant = { .now }
+    /// Tells which leases have expired. The node must run it.
+    public var leaseTimer = LeaseTimer()
+    /// Returns once an embedding model that was installed a moment ago has loaded, and at once if there is none.
+    public var waitForNewModel: @Sendable () async -> Void = {}
+    /// Names the command that installs the node's missing embedding model, or returns nil.
+    public var modelHint: @Sendable () -> String? = { nil }
     /// The approximate number of bytes written by one command of a large removal.
     public var removalStepBytes: Int
+    /// The maximum number of watches and MCP listeners on this node.
+    public var watchersMax = 4_096
+    /// How often a watch reports its position. Proxies close streams that are silent for 30 s.
+    var watchProgressInterval = Duration.seconds(10)
 
     public init(
         clockNanoseconds: @escaping @Sendable () -> Int64 = OperationOptions.wallClockNanoseconds,

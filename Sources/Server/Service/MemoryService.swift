@@ -148,6 +148,13 @@ public protocol MemoryService: Sendable {
     func submit(_ envelope: CommandEnvelope, timeoutMilliseconds: Int) async throws(ServiceError) -> Committed
     /// Returns the highest feature level that every member supports. Commands up to this level can be submitted.
     func featureLevel() -> UInt16
+    /// Returns the random number that distinguishes this cluster from all others, including those restored from it. It
+    /// is zero until this node has applied it.
+    func clusterIdentity() -> UInt64
+    /// Calls `observer` whenever the change stream may have grown. It runs on the apply queue and must not block.
+    func observeChanges(_ observer: @escaping @Sendable () -> Void)
+    /// Returns a log index at or after the last change to any lease, or nil if only a read can tell.
+    func lastLeaseChange() -> UInt64?
     /// Returns this node's view of the API keys, which is at least as recent as any row read earlier.
     func keyRing() -> KeyRing
     /// Returns this node's state digest after each of the most recently applied entries.
@@ -189,6 +196,10 @@ extension MemoryService {
     /// Returns whether commands of feature level 2 can be submitted. A new cluster stays below that level until every
     /// member has been heard from once.
     public func hasBaseline() -> Bool { featureLevel() >= FeatureLevel.baseline }
+
+    public func lastLeaseChange() -> UInt64? { nil }
+    public func clusterIdentity() -> UInt64 { 0 }
+    public func observeChanges(_ observer: @escaping @Sendable () -> Void) {}
 
     /// Runs `body` on the pinned read if there is one, and as an ordinary read otherwise.
     public func read<Result: Sendable>(

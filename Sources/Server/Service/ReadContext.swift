@@ -6,6 +6,8 @@ public protocol WaitingClient: AnyObject, Sendable {
     var number: UInt64 { get }
     /// Whether the client has disconnected. Safe to read from any thread.
     var hasLeft: Bool { get }
+    /// Whether the node is stopping, and waits for the response to end. Safe to read from any thread.
+    var isEnding: Bool { get }
 }
 
 /// The information that `ReadScheduler` needs to schedule one read.
@@ -19,6 +21,9 @@ public struct ReadContext: Sendable {
     /// Whether the job encodes already loaded rows into a response. That frees their memory, so it runs before all but
     /// tiny reads.
     public var isEncoding = false
+    /// Whether the read may omit writes whose SQLite transaction is still open, instead of forcing their commit. It
+    /// still sees everything that any earlier read saw.
+    public var skipsOpenTransaction = false
 
     public init(client: (any WaitingClient)? = nil, name: String = "", deadline: ContinuousClock.Instant? = nil) {
         self.client = client

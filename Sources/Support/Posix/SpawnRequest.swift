@@ -12,6 +12,8 @@ struct SpawnRequest {
     /// These variables are added to the environment of this process.
     var environment: [String: String] = [:]
     var hasOwnSession = false
+    /// The signals that the child ignores if this process does.
+    var inheritedSignals: [Int32] = []
 
     /// - Parameter prepare: Adds the file actions that set up the child's descriptors.
     /// - Returns: The child's process ID, which is also its process group ID.
@@ -31,6 +33,7 @@ struct SpawnRequest {
         sigemptyset(&noSignals)
         var allSignals = sigset_t()
         sigfillset(&allSignals)
+        for number in inheritedSignals { sigdelset(&allSignals, number) }
         posix_spawnattr_setsigmask(&attributes, &noSignals)
         posix_spawnattr_setsigdefault(&attributes, &allSignals)
         posix_spawnattr_setpgroup(&attributes, 0)

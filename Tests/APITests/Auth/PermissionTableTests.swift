@@ -29,7 +29,7 @@ struct PermissionTableTests {
     }
 
     @Test func `the table lists every route and tool exactly once`() throws {
-        let all: [String] = Route.all.map(\.label) + Tool.all.map(\.name) + Array(Self.methods.keys) + ["POST /mcp"]
+        let all: [String] = Route.all.map(\.label) + Array(Tool.named.keys) + Array(Self.methods.keys) + ["POST /mcp"]
         expectSame(try Self.entries().map(\.name).sorted(), all.sorted())
     }
 
@@ -67,7 +67,7 @@ struct PermissionTableTests {
         let served = await Self.call(entry, node, by: "owner")
         let lacksPart =
             ["not available on this node", "embedder"].contains { served.text.contains($0) }
-            || (entry.name.hasSuffix("peers") && served.status == 404)
+            || (["peers", "{erasure}"].contains(where: entry.name.hasSuffix) && served.status == 404)
         let hasFailed = ["\"isError\"", "\"error\"", "\"errors\":[\""].contains { served.text.contains($0) }
         #expect(lacksPart || (served.status < 300 && !hasFailed), "\(served.status) \(served.text)")
     }
@@ -86,6 +86,10 @@ struct PermissionTableTests {
         }
         await node.expect(201, "POST /api/v2/signers", signer, by: "root")
         await node.expect(200, "PUT /cluster/v1/registers/\(hasVault ? "vault" : "else")", "1", by: "root")
+        let holder = KeyedNode.body("holder", "write:**").replacing("'holder'", with: "'owner'")
+        await node.expect(201, "POST \(KeyedNode.keys)", holder, by: "root")
+        await node.expect(
+            200, "POST /api/v2/leases/\(hasVault ? "vault" : "else")%2Fjob", "{'ttl_secs':9}", by: "holder")
         let rows = ["m1", "m2", "m3"].map { KeyedNode.row($0, in: "vault", ",'metadata':{'scope':'collective'}") }
         let links = [("m1", "m2"), ("m0", "m1"), ("m2", "m0")].map {
             "{'source_id':'\($0.0)','target_id':'\($0.1)','relation':'related_to','created_at':\(day)}"
@@ -98,7 +102,9 @@ struct PermissionTableTests {
             'subscriptions':[{'id':'hook','url':'http://localhost/_ns/x','events':'*','created_by':'owner',
             'namespace_filter':'vault','created_at':\(day)}],
             'pending':[{'id':'wish','action_type':'delete','memory_id':'m2','namespace':'vault','payload':{},
-            'requested_by':'x','requested_at':\(day),'status':'pending','approvals':[]}
+            'requested_by':'x','requested_at':\(day),'status':'pending','approvals':[]},
+            {'id':'refused','action_type':'delete','memory_id':'m2','namespace':'vault','payload':{},
+            'requested_by':'x','requested_at':\(day),'status':'rejected','approvals':[]}
             """
         let made = await node.expect(
             200, "POST import", "{'memories':[\(KeyedNode.row("m0", in: "vaul"))\(hasVault ? vault : "")]}", by: "root")
@@ -120,6 +126,8 @@ struct PermissionTableTests {
     private static let signer = "{'agent_id':'owner','public_key':'\(KeyedNode.hash("any"))'}"
     private static let link = "{'source_id':'m1','target_id':'m2','relation':'related_to'}"
     private static let memory = "{'title':'title m1','content':'new','namespace':'vault'}"
+    /// The token of the lease in `makeNode`, which is the time of its grant in microseconds.
+    private static let token = TestClock.start / 1_000 + 1_000_000
     private static let uris = "['memory://namespaces/vault','memory://standards/vault','memory://memories/m1']"
 
     private static let methods: [String: String] = [
@@ -132,7 +140,8 @@ struct PermissionTableTests {
     /// Request bodies, keyed by the last segment of the path.
     private static let bodies: [String: String] = [
         "memories": memory, "bulk": "[\(memory)]", "check_duplicate": memory, "m1": "{'content':'new'}", "links": link,
-        "invalidate": link, "query": link,
+        "erase": "{'wait_ms':0}", "revert": "{'version':VERSION}", "invalidate": link, "query": link,
+        "vault%2Ffree": "{'ttl_secs':9}", "renew": "{'token':\(token)}", "release": "{'token':\(token)}",
         "recall": "{'context':'lantern vault'}",
         "consolidate": "{'ids':['m1','m2'],'title':'s','summary':'s','namespace':'vault'}",
         "forget": "{'pattern':'m1'}", "archive": "{'ids':['m1']}",
@@ -151,14 +160,18 @@ struct PermissionTableTests {
         "source_id": "'m1'", "target_id": "'m2'", "ids": "['m1','m2']", "relation": "'related_to'",
         "namespace": "'vault'", "namespace_filter": "'vault'",
         "agent_id": "'owner'", "target_agent_id": "'owner'", "agent_type": "'system'", "url": "'http://127.0.0.1:1/'",
+        "name": "'vault/free'", "lease": "'vault/job/\(token)'",
         "pattern": "'m1'",
     ]
 
     private static func id(for name: String) -> String {
+        if name.contains("/leases/") { return name == "POST /api/v2/leases/{name}" ? "vault%2Ffree" : "vault%2Fjob" }
         let ids: KeyValuePairs<String, String> = [
-            "pending": "wish", "restore": "gone", "subscri": "hook", "webhooks": "hook", "{ns}": "vault",
+            "v2/pending": "refused", "pending": "wish", "restore": "gone", "subscri": "hook", "webhooks": "hook",
+            "{ns}": "vault",
             "registers": "vault",
-            "signers": "owner", "members": "2", "digests": "links", "keys": String(KeyedNode.hash("spare").prefix(16)),
+            "erasures": "1", "signers": "owner", "members": "2", "digests": "links",
+            "keys": String(KeyedNode.hash("spare").prefix(16)),
         ]
         return ids.first { name.contains($0.key) }?.value ?? "m1"
     }
@@ -187,13 +200,24 @@ struct PermissionTableTests {
         }
         let (line, last) = (segments.joined(separator: "/"), segments.last ?? "")
         let namespace = isAimed ? "namespace=vault" : ""
+        if line.contains("erasures") { return await node.call(line, by: agent) }
+        if line.hasPrefix("GET"), ["history", "retention"].contains(last) {
+            return await node.call(aimed(line), by: agent)
+        }
+        if last == "undo" { return await node.call("\(line)?agent_id=root&since=2020-01-01&\(namespace)", by: agent) }
+        if line.hasPrefix("GET /api/v2/leases") { return await node.call(line, by: agent) }
         if line.hasPrefix("GET") {
             let rest =
-                last == "audit" ? "" : "&q=lantern&context=lantern+vault&alias=lantern&source_id=m1&topic=title+m2"
+                last == "watch" || last == "audit"
+                ? "" : "&q=lantern&context=lantern+vault&alias=lantern&source_id=m1&topic=title+m2"
             return await node.call(aimed("\(line)?\(namespace)\(rest)"), by: agent)
         }
         guard line.hasPrefix("DELETE"), last != "links" else {
-            return await node.call(aimed(line), aimed(bodies[last] ?? "{}"), by: agent)
+            // Both stores import in the same entry, so `m0` has the version of `m1`.
+            let history = last == "revert" ? await node.call("GET /api/v2/memories/m0/history", by: "root").json : .null
+            let version = history["versions"]?.arrayValue?.last?["version"]?.text ?? ""
+            let body = (bodies[last] ?? "{}").replacing("VERSION", with: version)
+            return await node.call(aimed(line), aimed(body), by: agent)
         }
         let query = last == "peers" ? "address=x" : entry.name.contains("{") ? "" : namespace
         return await node.call(aimed("\(line)?\(query)"), by: agent)

@@ -20,6 +20,8 @@ public struct StoreWorkload: Sendable {
     var written: [(id: String, title: String, content: String)] = []
     /// A command that must be generated next, because it depends on the previous one.
     var followUp: Command?
+    /// The sequence number of the last attempt to acquire a lease.
+    var lastAcquisition: UInt64 = 0
     /// The embedding model whose vectors the simulated stores index in memory.
     public static let model = VectorModel(tag: "test-model", dimension: 16)
     /// The number of distinct IDs and titles.
@@ -46,6 +48,7 @@ public struct StoreWorkload: Sendable {
         if includesTables, random.next(below: 2) == 0 { envelope.vectors = vectors(for: envelope.command) }
         if includesTables, random.next(below: 2) == 0 { addOptions(to: &envelope) }
         if includesTables { envelope.credential = credential() }
+        if includesTables, random.next(below: 20) == 0 { envelope.lease = lastLease() }
         if random.next(below: 2) == 0 {
             envelope.idempotency = Idempotency(
                 key: "c\(client)-\(sequence)", requestDigest: [UInt8](repeating: UInt8(sequence & 0xFF), count: 32))
@@ -69,6 +72,7 @@ public struct StoreWorkload: Sendable {
 
     private mutating func command() -> Command {
         if includesTables, let command = followUp.take() { return command }
+        if includesTables, random.next(below: 20) == 0 { return leaseCommand() }
         if includesTables, random.next(below: 2) == 0 { return tableCommand() }
         return switch random.next(below: 20) {
         case 0..<8: .store(store())

@@ -29,7 +29,7 @@ enum NodeDescriptions {
 
     private static let model = Shape.object([
         "current": .text.orNull, "next": .text.orNull, "answering": .text.orNull, "next_vectors": vectors.orNull,
-        "nodes": .list(["id": .count, "files": .texts, "loaded": .texts]), "warnings": .texts,
+        "nodes": .list(["id": .count, "files": .texts, "loaded": .texts]), "warnings": .texts, "hint?": .text.orNull,
     ]).named("ModelStatus")
 
     private static let modelChange = Shape.object([
@@ -114,6 +114,7 @@ enum NodeDescriptions {
         RouteDescription(
             "POST /mcp", "callMCP",
             "Send one MCP message; a notification gets 202, and `subscriptions/listen` gets an event stream",
-            query: ["profile?": .choice(["core", "full"]), "tier?": .text], body: call, responses: [200: reply]),
+            query: ["profile?": .choice(["core", "full", "team", "all"]), "tier?": .text], body: call,
+            responses: [200: reply]),
     ]
 }

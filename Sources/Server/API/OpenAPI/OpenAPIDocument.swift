@@ -56,6 +56,9 @@ enum OpenAPIDocument {
         var responses = JSONObject([("default", reference("responses/Failure"))])
         for (status, shape) in description.responses {
             var headers: JSONValue = ["X-Mneme-Applied-Index": reference("headers/AppliedIndex")]
+            if route.optionHeaders == .consistency {
+                headers = headers.adding("X-Mneme-Position", reference("headers/Position"))
+            }
             if description.isVersioned, status != 202 { headers = headers.adding("ETag", reference("headers/ETag")) }
             responses[String(status)] = [
                 "content": content(shape, as: status < 300 ? description.mediaTypes.response : "application/json"),
@@ -76,6 +79,7 @@ enum OpenAPIDocument {
             case .idempotency: ["Idempotency-Key"]
             case .ignored: []
             }
+        if route.honorsLease { shared.append("If-Lease") }
         if !route.access.isDisjoint(with: [.read, .write, .approve, .notify]) { shared += ["X-Agent-Id", "as_agent"] }
         return inPath + description.query.members.map { parameter($0, in: "query") }
             + description.headers.members.map { parameter($0, in: "header") }
@@ -108,12 +112,13 @@ enum OpenAPIDocument {
 
     private static let statusDescriptions = [
         200: "OK", 201: "Created", 202: "Accepted, but not finished yet", 404: "Not found", 409: "Conflict",
-        503: "Service unavailable",
+        410: "Gone", 503: "Service unavailable",
     ]
 
     private static let commonHeaders: Shape = [
         "Idempotency-Key?": .text.described(
             "1 to 128 visible ASCII characters. A retry with the same key returns the original outcome."),
+        "If-Lease?": .text.described("`NAME/TOKEN`. The write gets 409 unless the lease is held under this token."),
         "X-Agent-Id?": .text.described("The calling agent. With a key, it must be the key's agent."),
         "X-Consistency?": Shape.choice(["linearizable", "lease", "stale"]).described("The default is linearizable."),
         "X-Max-Staleness-Ms?": .count.described("With `stale`: the response includes every write older than this."),
@@ -125,6 +130,10 @@ enum OpenAPIDocument {
         "AppliedIndex": [
             "description": "The log index of the write, or of the last entry that the read saw.",
             "schema": Shape.count.json,
+        ],
+        "Position": [
+            "description": "The position from which a watch returns the changes that this read did not see.",
+            "schema": Shape.text.json,
         ],
         "ETag": ["description": "The version, in quotes, for If-Match.", "schema": Shape.text.json],
     ]

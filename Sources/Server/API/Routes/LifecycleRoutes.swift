@@ -55,7 +55,7 @@ enum LifecycleRoutes {
             // A conflict means that collection is deferred because the cluster has not confirmed the time. Report it as
             // success, because clients of earlier releases call this route before they read, and would fail on an
             // error.
-            guard case .conflict(let reason) = error.reason else { throw error }
+            guard case .conflict(let reason) = error.reason, error.cause == nil else { throw error }
             return .json(
                 200, JSONValue.object(JSONObject([("deferred", .string(reason)), ("expired_deleted", 0)])).encoded())
         }

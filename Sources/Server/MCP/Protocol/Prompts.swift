@@ -21,7 +21,7 @@ enum Prompts {
         case "": throw RPCError(.invalidParameters, "missing or empty prompt name")
         case "recall-first":
             text = rules
-            if profile == .full { text += "\n- Call memory_capabilities once, to learn what this server can do." }
+            if !profile.isShort { text += "\n- Call memory_capabilities once, to learn what this server can do." }
             if let namespace = arguments["namespace"], !namespace.isNull {
                 guard namespace.stringValue != nil else {
                     throw RPCError(.invalidParameters, "namespace must be a string")

@@ -10,7 +10,16 @@ public struct ServerCapabilities: Sendable {
     public enum Profile: String, Sendable, CaseIterable {
         /// Seven tools with only their common arguments, to use little of a model's context.
         case core
+        /// The 43 tools of v0.6.3.
         case full
+        /// `core` with leases.
+        case team
+        /// `full` with leases.
+        case all
+
+        var isShort: Bool { self == .core || self == .team }
+        /// Whether the lease tools and the `lease` argument of writes are listed.
+        public var hasLeases: Bool { self == .team || self == .all }
     }
 
     /// The feature tiers of v0.6.3, which select the models in use. They are unrelated to the tier of a memory.
@@ -49,7 +58,7 @@ public struct ServerCapabilities: Sendable {
             return introduction(subscribes: true).adding("supportedVersions", [.string(ProtocolVersion.stateless)])
         case "ping", "notifications/initialized": return [:]
         case "tools/list":
-            let tools = Tool.all.filter { $0.isIn(profile) }.map { $0.json(profile) }
+            let tools = (Tool.all + LeaseTools.all).filter { $0.isIn(profile) }.map { $0.json(profile) }
             return ["tools": .array(tools), "toolsVersion": "2026-04-26"]
         case "prompts/list": return Prompts.list
         case "prompts/get": return try Prompts.prompt(request, profile)
@@ -92,12 +101,20 @@ public struct ServerCapabilities: Sendable {
         request.method == "tools/call" && Tool.named[request.parameters["name"]?.stringValue ?? ""]?.effect != .reads
     }
 
+    /// Returns how long the request may wait in line for a lease.
+    public static func waitingTime(of request: RPCMessage) -> Duration {
+        guard request.parameters["name"]?.stringValue == LeaseTools.acquire.name else { return .zero }
+        let seconds = request.parameters["arguments"]?["wait_secs"].flatMap(LeaseTools.seconds) ?? 0
+        return .seconds(min(max(0, seconds), LeaseTools.waitSecondsMax))
+    }
+
     func tool(of request: RPCMessage) throws(RPCError) -> Tool {
         guard let name = request.parameters["name"]?.stringValue, !name.isEmpty else {
             throw RPCError(.invalidParameters, "missing or empty tool name")
         }
         if let tool = Tool.named[name], tool.isIn(profile) { return tool }
-        let hint = Tool.named[name] == nil ? "" : " (it is available only with the tool profile `full`)"
+        let wider = Tool.named[name].map { $0.isIn(.full) ? "`full`" : "`team` or `all`" }
+        let hint = wider.map { " (it is available only with the tool profile \($0))" } ?? ""
         // v0.6.3 clients expect a different error code than the specification defines.
         throw RPCError(
             request.isStateless ? .invalidParameters : .unknownMethod, "unknown tool: \(name.prefix(128))\(hint)")

@@ -57,6 +57,7 @@ struct Property: Sendable {
     static let viewingNamespace = text("as_agent", "Only memories visible to this namespace.").advanced
     static let version = integer("expected_version", "From memory_get; fails if changed since.")
     static let dryRun = flag("dry_run", "Only count.")
+    static let lease = text("lease", "From memory_lease_acquire; fails if that lease has ended.")
     static let idempotencyKey = text("idempotency_key", "A retry with the same key takes effect once.").advanced
 
     var required: Property { changed { $0.isRequired = true } }

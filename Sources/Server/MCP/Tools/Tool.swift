@@ -3,7 +3,7 @@ import Operations
 
 /// One MCP tool: its name, description, input schema and handler.
 ///
-/// To add a tool, define it in the matching `*Tools` enum and list it in `Tool.all`. Permissions are checked by the
+/// To add a tool, define it in the matching `*Tools` enum and include it in `Tool.named`. Permissions are checked by the
 /// operations that the handler calls.
 struct Tool: Sendable {
     /// A tool's effect on the store. Clients use it to decide whether to ask the user for confirmation.
@@ -24,20 +24,23 @@ struct Tool: Sendable {
     let effect: Effect
     let summary: String
     let properties: [Property]
+    /// Whether the `lease` argument guards the tool's writes.
+    let isGuardable: Bool
     let handler: @Sendable (ToolCall) async throws -> JSONValue
 
     init(
-        _ name: String, _ effect: Effect, _ summary: String, _ properties: [Property] = [],
+        _ name: String, _ effect: Effect, _ summary: String, _ properties: [Property] = [], isGuardable: Bool = true,
         handler: @escaping @Sendable (ToolCall) async throws -> JSONValue
     ) {
         self.name = "memory_" + name
         self.effect = effect
         self.summary = summary
         self.properties = properties + (effect == .reads ? [] : [.idempotencyKey])
+        self.isGuardable = isGuardable && effect != .reads
         self.handler = handler
     }
 
-    /// All tools, in the order in which v0.6.3 lists them.
+    /// The tools of v0.6.3, in the order in which it lists them.
     static let all: [Tool] = [
         MemoryTools.store, SearchTools.recall, SearchTools.search, SearchTools.list, NamespaceTools.taxonomy,
         SearchTools.checkDuplicate, GraphTools.registerEntity, GraphTools.entity, GraphTools.timeline,
@@ -50,7 +53,7 @@ struct Tool: Sendable {
         NamespaceTools.reject, AgentTools.register, AgentTools.agents, AgentTools.notify, AgentTools.inbox,
         AgentTools.subscribe, AgentTools.unsubscribe, AgentTools.subscriptions,
     ]
-    static let named = Dictionary(uniqueKeysWithValues: all.map { ($0.name, $0) })
+    static let named = Dictionary(uniqueKeysWithValues: (all + LeaseTools.all).map { ($0.name, $0) })
     private static let core: [Tool] = [
         MemoryTools.store, SearchTools.recall, SearchTools.search, SearchTools.list, MemoryTools.get,
         MemoryTools.update, MemoryTools.delete,
@@ -61,11 +64,13 @@ struct Tool: Sendable {
     private static let filters = ["as_agent", "namespace_filter", "agent_filter"]
 
     func isIn(_ profile: ServerCapabilities.Profile) -> Bool {
-        profile == .full || Self.core.contains { $0.name == name }
+        if LeaseTools.all.contains(where: { $0.name == name }) { return profile.hasLeases }
+        return !profile.isShort || Self.core.contains { $0.name == name }
     }
 
     func json(_ profile: ServerCapabilities.Profile) -> JSONValue {
-        let shown = properties.filter { profile == .full || !$0.isAdvanced }
+        let offered = properties + (isGuardable && profile.hasLeases ? [.lease] : [])
+        let shown = offered.filter { !profile.isShort || !$0.isAdvanced }
         let required = shown.filter(\.isRequired).map(\.name)
         let schema: JSONValue = [
             "properties": .object(JSONObject(shown.map { ($0.name, $0.schema) })), "type": "object",
@@ -108,6 +113,7 @@ struct Tool: Sendable {
     /// Validates and runs the call, and returns its result as text.
     func run(_ original: ToolCall) async throws -> String {
         var call = original
+        if isGuardable || effect == .reads { try takeLease(from: &call) }
         if effect == .removesMatching {
             try rejectUnknownArguments(call.arguments)
         } else if effect != .reads, JSONValue.object(call.arguments).asksForDryRun {
@@ -121,6 +127,22 @@ struct Tool: Sendable {
         let result = try await handler(call)
         guard properties.contains(where: { $0.name == "format" }), let table = call.table else { return result.pretty }
         return table.text(of: result)
+    }
+
+    /// Moves the `lease` argument to the caller. Every profile accepts it, also under the name of the HTTP header,
+    /// because ignoring it would leave the write unguarded.
+    private func takeLease(from call: inout ToolCall) throws {
+        for key in [Property.lease.name, "if_lease"] {
+            guard let value = call.arguments[key] else { continue }
+            call.arguments[key] = nil
+            if value.isNull || value == "" { continue }
+            guard isGuardable else { throw CallFailure("\(name) only reads, so call it without \(key)") }
+            let lease = try LeaseCondition(parsing: WrittenText.trimmed(value.stringValue ?? value.text), from: key)
+            if let other = call.caller.lease, other != lease {
+                throw CallFailure("the call is already guarded by the lease \(other), and cannot name a second one")
+            }
+            call.caller.lease = lease
+        }
     }
 
     /// Returns the call's idempotency key. The digest covers only the tool name and arguments, because a retry has a

@@ -9,7 +9,7 @@ struct ToolCall: Sendable {
     /// memory.
     private static let listBytesMax = 2 << 20
 
-    let arguments: JSONObject
+    var arguments: JSONObject
     var caller: Caller
     let operations: MemoryOperations
     var featureTier: ServerCapabilities.FeatureTier?

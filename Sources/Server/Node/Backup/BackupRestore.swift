@@ -176,6 +176,7 @@ public struct BackupRestore: Sendable {
         // An incarnation is the random ID of a data directory. A sole member records its own here. With several
         // members, the first leader records them all, which is safe because its election needs every vote.
         if members.count == 1 { members[0].incarnation = incarnation }
+        try machine.endLeases()
         let applied = machine.appliedPosition()
         let level = try NodeRecovery.configuration(of: applied)?.configuration.featureLevel ?? 0
         let entry = Configuration(members: members, voters: members.map(\.id), featureLevel: level)

@@ -108,28 +108,29 @@ public struct DirectoryRestore {
             members: [BootstrapRecord.Member(id: Self.nodeID, address: address)])
         let forcedCluster = ForcedNewCluster(of: bootstrap, in: work, segmentBytes: segmentBytes)
         let incarnation = UInt64.random(in: 1 ... .max)
-        let (position, summary) = try prepareStore(forcedCluster, incarnation, in: work)
+        let (lastIndex, position, summary) = try prepareStore(forcedCluster, incarnation, in: work)
         try files.removeItem(atPath: "\(work)/log")
         let disk = try PosixDisk(path: "\(work)/log")
         try forcedCluster.createLog(disk: disk, after: position, incarnation: incarnation)
         try DataDirectory.write(bootstrap, disk: disk)
         return Outcome(
-            clusterName: clusterName, nodeID: Self.nodeID, lastIndex: position.index.previous.rawValue,
+            clusterName: clusterName, nodeID: Self.nodeID, lastIndex: lastIndex.rawValue,
             memories: summary.all, expired: summary.expired, peers: summary.peers)
     }
 
     private func prepareStore(
         _ forcedCluster: ForcedNewCluster, _ incarnation: UInt64, in work: String
-    ) throws -> (LogPosition, Summary) {
+    ) throws -> (lastOldIndex: LogIndex, start: LogPosition, Summary) {
         let store = try MemoryStore.open(directory: "\(work)/store", options: StoreOptions())
         defer { store.close() }
         let disk = try PosixDisk(path: "\(work)/log")
-        let position = try forcedCluster.applyOldLog(
-            disk: disk, machine: MemoryMachine(store: store), incarnation: incarnation)
+        let machine = MemoryMachine(store: store)
+        let position = try forcedCluster.applyOldLog(disk: disk, machine: machine, incarnation: incarnation)
         if let problem = try store.problems().first {
             throw Problem(description: "the database is damaged: \(problem). \(RestoreDiagnosis.advice)")
         }
-        return (position, try Self.summary(of: store))
+        try machine.endLeases()
+        return (position.index.previous, machine.appliedPosition().position, try Self.summary(of: store))
     }
 
     typealias Summary = (all: Int, expired: Int, peers: [String])

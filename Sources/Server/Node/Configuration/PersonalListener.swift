@@ -2,6 +2,7 @@ import Foundation
 import HTTPServer
 import Logging
 import NIOCore
+import Operations
 import Synchronization
 
 /// The Unix socket listener of a personal node, a single node that starts on demand for one user's agents and commands.
@@ -56,8 +57,11 @@ public final class PersonalListener: Sendable {
 
     /// Stops the node when it is idle, is asked to stop, or loses its socket. A client that connects at that moment is
     /// disconnected without a response and starts a new node.
-    /// - Parameter vectorCount: The node keeps running while this changes, so that the latest memories get embedded.
-    func monitor(_ http: HTTPServer, _ ending: StopSignal, vectorCount: @Sendable () -> Int) async {
+    /// - Parameters:
+    ///   - leases: The node keeps running while a lease is held, because a lease ages only on a running node.
+    ///   - vectorCount: The node keeps running while this changes, so that the latest memories get embedded.
+    func monitor(_ http: HTTPServer, _ ending: StopSignal, _ leases: LeaseTimer, vectorCount: @Sendable () -> Int) async
+    {
         let paths = [directory, directory + "/data", directory + "/data/log/lock"]
         let inodes = [Self.inode(".")] + paths.dropFirst().map(Self.inode)
         var lastCount = vectorCount()
@@ -77,7 +81,7 @@ public final class PersonalListener: Sendable {
             let isEmbedding = count != lastCount
             lastCount = count
             let isOver = state.withLock { state in
-                if isUsed || isEmbedding { state.lastUse = .now }
+                if isUsed || isEmbedding || leases.isTiming { state.lastUse = .now }
                 guard let socket = state.socket else { return false }
                 let isIdle = idleTime.map { state.lastUse + $0 < .now } ?? false
                 return state.isAskedToEnd || isIdle || Self.inode(socketName) != socket

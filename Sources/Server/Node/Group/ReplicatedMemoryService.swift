@@ -1,7 +1,9 @@
 import Raft
+import RaftAdapter
 import RaftTCP
 import Service
 import StateMachine
+import Synchronization
 
 /// The `MemoryService` of a running node. It is the only place where client commands become Raft proposals.
 ///
@@ -15,6 +17,7 @@ final class ReplicatedMemoryService: MemoryService {
     private let touches: TouchQueue
     let context: NodeContext
     private let stateAge = StateAge()
+    private let identity = Atomic<UInt64>(0)
 
     /// The delay before retrying a request that was refused because no leader was known.
     private static let retryNanoseconds: UInt64 = 20_000_000
@@ -39,7 +42,8 @@ final class ReplicatedMemoryService: MemoryService {
     ) async throws(ServiceError) -> Committed {
         try requireMembership()
         let deadline = deadline(timeoutMilliseconds)
-        let level = envelope.options == nil ? envelope.command.featureLevel : envelope.featureLevel
+        let level =
+            envelope.options == nil && envelope.lease == nil ? envelope.command.featureLevel : envelope.featureLevel
         try await waitForLevel(level, until: deadline)
         var envelope = envelope
         // The caller's name is unused below this feature level, and omitting it lets older members decode the entry.
@@ -114,10 +118,24 @@ final class ReplicatedMemoryService: MemoryService {
 
     func featureLevel() -> UInt16 { store.featureLevel() }
 
+    func observeChanges(_ observer: @escaping @Sendable () -> Void) { store.observePeers { _ in observer() } }
+
+    /// Uses the applied configuration, because the identity in an uncommitted one may still be replaced.
+    func clusterIdentity() -> UInt64 {
+        let known = identity.load(ordering: .relaxed)
+        guard known == 0 else { return known }
+        // Raft has already decoded this configuration, so decoding cannot fail.
+        let applied = try? NodeRecovery.configuration(of: MemoryMachine(store: store).appliedPosition())
+        guard let found = applied?.configuration.identity, found != 0 else { return 0 }
+        identity.store(found, ordering: .relaxed)
+        return found
+    }
+
     private func vectorReport(of model: String?) -> VectorReport? {
         store.hasVectors(of: model) ? store.vectorReport(of: model) : nil
     }
 
+    func lastLeaseChange() -> UInt64? { store.lastLeaseChange() }
     func keyRing() -> KeyRing { store.keyRing() }
     func recentDigests() -> [RecentDigests.Entry] { store.recentDigests() }
 
@@ -226,6 +244,7 @@ final class ReplicatedMemoryService: MemoryService {
         do {
             return try await readers.run(turn) { [store] interruption in
                 if let pinned { return try pinned.read(until: interruption, body) }
+                if turn.skipsOpenTransaction { return try store.readCommitted(until: interruption, body) }
                 return try store.read(until: interruption, body)
             }
         } catch let refusal as ServiceError {
@@ -363,26 +382,10 @@ final class ReplicatedMemoryService: MemoryService {
         let tls = await context.certificates.metricsText(context.transport)
         return ClusterMetrics.text(
             core: node.status, applied: store.applied(), gauges: node.gauges.current,
-            vectors: vectorReport(of: store.modelState().current), nodeID: context.nodeID)
+            vectors: vectorReport(of: store.modelState().current),
+            pendingVectors: store.vectorReport(of: store.modelState().current).pending, nodeID: context.nodeID)
             + ClusterMetrics.text(storage, problems: node.gauges.problems.current, nodeID: context.nodeID)
             + NodeOutput.metricsText(nodeID: context.nodeID) + tls
             + HealthMetrics.text(await status(), featureLevel: node.featureLevel, logSyncs: context.logSyncs.current)
     }
-}
-
-/// A node's identity, settings and shared components outside Raft. The values are fixed while the node runs.
-struct NodeContext: Sendable {
-    var nodeID: UInt64
-    var clusterName: String
-    var tickMilliseconds: UInt64
-    var commandBytesMax: Int
-    var startedNanoseconds: UInt64
-    var clock: ClusterClock
-    /// Signals that the node must stop, for example because the cluster removed it.
-    var stopSignal: StopSignal
-    var storage: NodeStorage
-    var certificates: CertificateReloader
-    var transport: TCPTransport
-    var leaders: LeaderMonitor
-    var logSyncs: SyncTimes
 }

@@ -1,0 +1,185 @@
+// Acquiring, renewing, releasing and listing leases.
+
+/// A lease that is held or awaited.
+public struct LeaseStatus: Sendable {
+    public var name: String
+    /// Nil between the end of the lease and its grant to the first in line.
+    public var holder: LeaseClaim?
+    /// The agents that wait, first in line first.
+    public var waiting: [String] = []
+}
+
+extension MemoryOperations {
+    public static let leaseSecondsMax = 86_400
+    private static let placePollInterval = Duration.milliseconds(50)
+    /// Several renewals of a place in line can fail before the place ends.
+    private static let placeRenewalInterval = Duration.milliseconds(LeaseClaim.placeMilliseconds) / 4
+    /// How long a place in line outlasts the connection of a client that can retry.
+    private static let reconnectionSeconds: UInt32 = 1
+
+    /// Acquires a lease, waiting in line for at most `waitSeconds`. A retry with the same idempotency key, on any node,
+    /// continues at the same place in line.
+    public func acquireLease(
+        _ name: String, ttlSeconds: Int, waitSeconds: Int, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Lease> {
+        let (name, ttlSeconds) = try (Self.leaseName(name), Self.leaseSeconds(ttlSeconds, "ttl_secs", atLeast: 1))
+        let deadline = try ContinuousClock.now + .seconds(Self.leaseSeconds(waitSeconds, "wait_secs", atLeast: 0))
+        let ticket = caller.idempotency.map { $0.fingerprint(of: caller.effectiveAgentID) } ?? freshID()
+        while true {
+            let waits = ContinuousClock.now < deadline
+            let committed = try await submit(
+                .acquire(ttlSeconds: ttlSeconds, ticket: ticket, waits: waits), name, caller)
+            if case .leased(let lease) = committed.outcome { return committed.with(lease) }
+            guard case .refused(.leaseAwaited, _) = committed.outcome else { throw refusal(committed) }
+            try await waitInLine(for: name, ticket: ticket, until: deadline, caller)
+        }
+    }
+
+    /// Restarts the time to live of a lease.
+    /// - Parameter ttlSeconds: Nil keeps the length of the time to live.
+    public func renewLease(
+        _ name: String, token: UInt64, ttlSeconds: Int?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Lease> {
+        var seconds: UInt32?
+        if let ttlSeconds { seconds = try Self.leaseSeconds(ttlSeconds, "ttl_secs", atLeast: 1) }
+        let committed = try await submit(.renew(token: token, ttlSeconds: seconds), Self.leaseName(name), caller)
+        guard case .leased(let lease) = committed.outcome else { throw refusal(committed) }
+        return committed.with(lease)
+    }
+
+    /// Ends a lease before its time to live has passed.
+    public func releaseLease(
+        _ name: String, token: UInt64, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Void> {
+        let committed = try await submit(.release(token: token), Self.leaseName(name), caller)
+        guard case .counted = committed.outcome else { throw refusal(committed) }
+        return committed.with(())
+    }
+
+    /// Returns one lease, or throws if nobody holds or awaits it.
+    public func lease(_ name: String, _ caller: Caller) async throws(OperationError) -> Stamped<LeaseStatus> {
+        let name = try Self.leaseName(name)
+        try caller.authorize(.read, in: name)
+        let found = try await leases(named: name, caller)
+        guard let status = found.value.first else {
+            throw OperationError(.notFound("nobody holds the lease '\(name)'"), at: found.stamp)
+        }
+        return found.with(status)
+    }
+
+    /// Returns the leases that the caller may see, ordered by name.
+    public func leases(_ caller: Caller) async throws(OperationError) -> Stamped<[LeaseStatus]> {
+        try await leases(named: nil, caller)
+    }
+
+    private func leases(named name: String?, _ caller: Caller) async throws(OperationError) -> Stamped<[LeaseStatus]> {
+        try await query("leases", caller) { (reader, _) throws(StoreError) in
+            var all: [LeaseStatus] = []
+            for claim in try reader.leaseClaims(to: name) {
+                if all.last?.name != claim.name { all.append(LeaseStatus(name: claim.name)) }
+                if claim.token == nil {
+                    all[all.count - 1].waiting.append(claim.displayedAgent)
+                } else {
+                    all[all.count - 1].holder = claim
+                }
+            }
+            return all
+        }
+    }
+
+    /// Ends the leases that this node knows to have expired, so that the next command finds them ended even if the
+    /// leader has not reported them yet.
+    func endExpiredLeases() async throws(OperationError) {
+        do throws(ServiceError) { try await options.leaseTimer.report(to: service) } catch {
+            // The caller's own write has not been proposed, so its outcome is not in doubt.
+            if case .outcomeUnknown = error {
+                throw OperationError(.service(.unavailable(reason: "no majority confirmed the expiry of a lease")))
+            }
+            throw failure(error, during: "expiry of leases")
+        }
+    }
+
+    private func submit(
+        _ action: LeaseCommand.Action, _ name: String, _ caller: Caller
+    ) async throws(OperationError) -> Committed {
+        try caller.authorize(.write)
+        try caller.authorize(.write, in: name)
+        // An invalid name is an error, and does not make the caller anonymous.
+        _ = try agentID(of: caller)
+        try await endExpiredLeases()
+        return try await submit(.lease(LeaseCommand(name: name, action)), caller, at: synchronizedNow())
+    }
+
+    /// Returns when the request should ask again: it is first in line, its place needs renewal, or its time is up.
+    private func waitInLine(
+        for name: String, ticket: String, until deadline: ContinuousClock.Instant, _ caller: Caller
+    ) async throws(OperationError) {
+        var (lastChange, version) = (UInt64?.none, UInt64?.none)
+        var renewal = deadline
+        while ContinuousClock.now < min(deadline, renewal) {
+            let change = service.lastLeaseChange()
+            if change == nil || change != lastChange {
+                lastChange = change
+                let found = try await read("place in line", caller.detached, isBrief: true) {
+                    (reader) throws(StoreError) in
+                    try reader.place(inLineFor: name, ticket: ticket)
+                }
+                // A client may wait on several nodes at once, which then share the work of renewing its place. One
+                // whose connection closes shortens the place.
+                guard let (place, isFirst) = found.value, !isFirst,
+                    place.ttlMilliseconds == LeaseClaim.placeMilliseconds
+                else { break }
+                if place.version != version { (version, renewal) = (place.version, .now + Self.placeRenewalInterval) }
+            }
+            do { try await Task.sleep(for: Self.placePollInterval) } catch { break }
+            if caller.client?.hasLeft == true || caller.client?.isEnding == true { break }
+        }
+        if caller.client?.isEnding == true {
+            let reason = "this node is stopping; a retry with the same Idempotency-Key keeps the place in line"
+            throw OperationError(.service(.unavailable(reason: reason)))
+        }
+        guard Task.isCancelled || caller.client?.hasLeft == true else { return }
+        let grace = caller.idempotency == nil ? 0 : Self.reconnectionSeconds
+        _ = try await submit(.leave(ticket: ticket, graceSeconds: grace), name, caller.detached)
+        throw OperationError(.service(.unavailable(reason: "the client stopped waiting for the lease")))
+    }
+
+    private static func leaseSeconds(
+        _ seconds: Int, _ field: String, atLeast least: Int
+    ) throws(OperationError) -> UInt32 {
+        guard (least...leaseSecondsMax).contains(seconds) else {
+            throw .invalid("\(field) must be \(least) to \(leaseSecondsMax) seconds (got \(seconds))")
+        }
+        return UInt32(seconds)
+    }
+
+    /// Validates a name and returns its stored form. A name has no `%`, so that it means the same with and without
+    /// percent-encoding.
+    fileprivate static func leaseName(_ name: String) throws(OperationError) -> String {
+        let problem = name.utf8.contains(UInt8(ascii: "%")) ? "it cannot contain '%'" : Validation.namespace(name)
+        if let problem {
+            let shown = Validation.shortened(name)
+            throw .invalid("invalid lease name '\(shown)', which must have the form of a namespace: \(problem)")
+        }
+        return ComposedText.of(WrittenText.trimmed(name))
+    }
+}
+
+extension LeaseCondition {
+    /// Parses `NAME/TOKEN`.
+    /// - Parameter source: The header or argument that the text came from, for the error message.
+    public init(parsing text: String, from source: String) throws(OperationError) {
+        guard let slash = text.utf8.lastIndex(of: UInt8(ascii: "/")),
+            let token = Self.token(String(decoding: text.utf8[slash...].dropFirst(), as: UTF8.self))
+        else {
+            throw .invalid(
+                "\(source) must be NAME/TOKEN, the name of a lease and the number that acquiring it returned "
+                    + "(got '\(Validation.shortened(text))'); nothing was done")
+        }
+        self.init(
+            name: try MemoryOperations.leaseName(String(decoding: text.utf8[..<slash], as: UTF8.self)), token: token)
+    }
+
+    /// Returns the token that a text of decimal digits stands for.
+    private static func token(_ text: String) -> UInt64? { text.allSatisfy(\.isNumber) ? UInt64(text) : nil }
+}
