@@ -24,6 +24,7 @@ let support: [Target] = [
         name: "CSQLite", path: "Sources/Support/CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"])]),
     .systemLibrary(
         name: "COpenSSL", path: "Sources/Support/COpenSSL", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
+    .systemLibrary(name: "CZlib", path: "Sources/Support/CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
     .target(name: "CChecksum", path: "Sources/Support/CChecksum"),
     .target(name: "Version", path: "Sources/Support/Version"),
     .target(name: "JSON", path: "Sources/Support/JSON"),
@@ -162,8 +163,8 @@ let commandLine: [Target] = [
     .target(
         name: "LegacyCLI",
         dependencies: [
-            "APICodec", "Client", "ClusterTools", "Import", "JSON", "MCP", "MCPRelay", "MnemeCrypto", "PersonalNode",
-            "Posix", "TextFormats",
+            "APICodec", "Client", "ClusterTools", "CZlib", "Import", "JSON", "MCP", "MCPRelay", "MnemeCrypto",
+            "PersonalNode", "Posix", "TextFormats",
         ], path: "Sources/CLI/LegacyCLI"),
     .target(
         name: "Doctor",
@@ -275,7 +276,7 @@ let tests: [Target] = [
         name: "EndToEndTests",
         dependencies: [
             "Client", "ClusterTools", "CSQLite", "Drills", "Harness", "Import", "JSON", "LegacyCLI", "LegacyPeer",
-            "mneme", "MnemeClient", "PersonalNode", "Posix", "ShimState", "TestCertificates",
+            "mneme", "MnemeClient", "PersonalNode", "Posix", "Raft", "ShimState", "TestCertificates",
         ]),
     .testTarget(
         name: "FederationTests",
@@ -302,7 +303,9 @@ let tests: [Target] = [
         dependencies: ["Client", "MnemeHTTPClient", "RaftCore", "TestSupport", nioCore, nioEmbedded, nioPosix]),
     .testTarget(
         name: "ModelHubTests",
-        dependencies: ["ClusterTools", "Embedding", "ModelHub", "Posix", "StateMachine", "TestSupport", "TextFormats"]),
+        dependencies: [
+            "ClusterTools", "Embedding", "ModelHub", "Posix", "RaftCore", "StateMachine", "TestSupport", "TextFormats",
+        ]),
     .testTarget(name: "OperationsTests", dependencies: ["Operations", "StateMachine"]),
     .testTarget(name: "PersonalNodeTests", dependencies: ["Client", "HTTPServer", "PersonalNode", "TestSupport"]),
     .testTarget(name: "RaftCoreTests", dependencies: ["InvariantCheckers", "RaftCore"], exclude: ["Dialogues"]),
@@ -315,8 +318,8 @@ let tests: [Target] = [
     .testTarget(
         name: "ServerTests",
         dependencies: [
-            "API", "Client", "ClusterTools", "Drills", "HTTPServer", "JSON", "Operations", "Posix", "Raft", "RaftTCP",
-            "Server", "Service", "StateMachine", "TestSupport", logging,
+            "API", "Client", "ClusterTools", "Drills", "Embedding", "HTTPServer", "JSON", "Operations", "Posix", "Raft",
+            "RaftTCP", "Server", "Service", "StateMachine", "TestSupport", logging,
         ]),
     .testTarget(
         name: "SimulatorTests", dependencies: ["ModelChecker", "Raft", "RaftCore", "SimulationCheckers", "Simulator"]),
@@ -334,8 +337,8 @@ let tests: [Target] = [
     .testTarget(
         name: "WebhooksTests",
         dependencies: [
-            "JSON", "Operations", "Server", "StateMachine", "TestCertificates", "TestSupport", "TLS", "Webhooks",
-            nioCore, nioHTTP, nioPosix,
+            "JSON", "MnemeHTTPClient", "Operations", "Server", "StateMachine", "TestCertificates", "TestSupport", "TLS",
+            "Webhooks", nioCore, nioHTTP, nioPosix,
         ]),
 ]
 

@@ -14,14 +14,20 @@ enum ImportFile {
         [0x1F, 0x8B], Array("PK\u{3}\u{4}".utf8), [0xFD, 0x37, 0x7A], [0x28, 0xB5, 0x2F, 0xFD], Array("BZh".utf8),
     ]
 
-    static func open(_ path: String) throws(ToolError) -> any ImportSource {
-        guard let file = FileHandle(forReadingAtPath: path) else {
+    /// - Parameter given: `-` reads standard input.
+    static func open(_ given: String) throws(ToolError) -> any ImportSource {
+        let path = given == "-" ? "standard input" : given
+        guard let file = given == "-" ? FileHandle.standardInput : FileHandle(forReadingAtPath: path) else {
             throw ToolError("cannot read \(path): \(String(cString: strerror(errno)))")
         }
         let bytes: [UInt8]
         do {
-            let head = try file.read(upToCount: 64) ?? Data()
+            let head = try file.read(upToCount: 512) ?? Data()
+            if head.dropFirst(257).starts(with: "ustar\0".utf8) { throw backupError(path, given) }
             if Array(head.prefix(databaseMagic.count)) == databaseMagic {
+                guard given != "-" else {
+                    throw ToolError("a database cannot be read from standard input: give the path of its file")
+                }
                 return try DatabaseImportSource(path: path, header: Array(head))
             }
             bytes = Array(head + (try file.readToEnd() ?? Data()))
@@ -31,7 +37,7 @@ enum ImportFile {
             throw ToolError("cannot read \(path): \(error)")
         }
         if compressionMagics.contains(where: { bytes.starts(with: $0) }) {
-            throw ToolError("\(path) is compressed: unpack it first")
+            throw ToolError("\(path) is compressed: unpack it first. For an export of conversations, use `mneme mine`")
         }
         let text = WrittenText.utf8(bytes)
         // An encrypted database looks like random bytes from the start, so it contains control characters.
@@ -48,6 +54,15 @@ enum ImportFile {
             )
         }
         return try JSONImportSource(text, path: path)
+    }
+
+    private static func backupError(_ name: String, _ path: String) -> ToolError {
+        ToolError(
+            """
+            \(name) is a backup, not an export. To get memories back from it, run `mneme restore --from \(path) \
+            --data-dir restored`, and start that copy with `mneme serve --data-dir restored --port 9177`. Then \
+            `mneme export --endpoints 127.0.0.1:9177 | mneme import -` adds its memories to this store
+            """)
     }
 
     /// Returns the number of the first line that is not UTF-8, counted from 1, or nil if all lines are valid.

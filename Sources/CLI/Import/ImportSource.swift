@@ -54,6 +54,9 @@ struct JSONImportSource: ImportSource {
         guard let memories = value["memories"]?.arrayValue ?? value.arrayValue else {
             throw ToolError("\(path) is not an export: it has no `memories` array")
         }
+        if memories.first?["mapping"] != nil || memories.first?["chat_messages"] != nil {
+            throw ToolError("\(path) holds conversations, not memories: import it with `mneme mine`")
+        }
         if let version = value["format_version"]?.integerValue, version > Self.formatVersionMax {
             throw ToolError("\(path) has format_version \(version): import it with the build that exported it")
         }

@@ -20,7 +20,7 @@ struct ImportSubcommand: AsyncParsableCommand {
             Repeating an import restores deleted memories and leaves the rest unchanged.
             """)
 
-    @Argument(help: "The database file or the JSON export.")
+    @Argument(help: "The database file or the JSON export, or - for an export on standard input.")
     var file: String
     @Option(
         name: .long,

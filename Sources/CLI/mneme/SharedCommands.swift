@@ -56,6 +56,7 @@ extension Parameter {
         let completion: CompletionKind? = kind == .path ? .file() : nil
         let short: [NameSpecification.Element] = letter.map { [.customShort($0)] } ?? []
         let names = NameSpecification(short + [.customLong(name)])
+        if isPositional, isRepeatable { return Argument<[String]>(help: text, completion: completion) }
         if isPositional { return Argument<String>(help: text, completion: completion) }
         if kind == .flag { return Flag<Bool>(wrappedValue: false, name: names, help: text) }
         if isRepeatable { return Option<[String]>(wrappedValue: [], name: names, help: text) }

@@ -28,10 +28,12 @@ test_mine() {
     holds '.would_import == 0 and .total_conversations == 3' mine claude.jsonl -f Claude --dry-run
     is $'Imported 2 memories from 3 conversations (skipped: 0, errors: 0)\nNamespace: claude-export, Tier: mid' \
         ai-memory mine claude.jsonl -f claude --min-messages 2
-    holds '.memories[0] | .content == "[user]: Why [1m?\n[assistant]: So.\n" and .source == "mine-claude" and .confidence == 0.8' \
+    holds '.memories[0] | .content == "[user]: Why ?\n[assistant]: So.\n" and .source == "mine-claude" and .confidence == 0.8' \
         list --until 2024-05-01
     echo '{' >> claude.jsonl
-    ends 1 'line 5' ai-memory mine claude.jsonl -f claude
+    ai-memory mine claude.jsonl -f claude 2> err && return 1
+    grep -q 'line 5' err
+    grep -q 'expire from .* --tier long' err
     ends 1 'invalid format' ai-memory mine claude.jsonl -f icq
     jq -n '[{create_time: 1700000000.5, mapping: ([["z", "user", 1], ["a", "assistant", 2], ["s", "system", 0]]
         | map({(.[0]): {message: {author: {role: .[1]}, content: {parts: [.[0]]}, create_time: .[2]}}}) | add)}]' > chatgpt.json
@@ -39,7 +41,7 @@ test_mine() {
     holds '.memories[0] | .title == "z" and .content == "[user]: z\n[assistant]: a\n"' list -n chatgpt-export
     mkdir -p 'my slack/general'
     echo '[{"user":"U1","text":"hi","ts":"1700000000.1"}]' > 'my slack/general/2023-11-14.json'
-    has '^  #general \(1 msgs, 9 bytes\)$' ai-memory mine 'my slack' -f slack --min-messages 1 --dry-run
+    has '^  #general 2023-11-14 \(1 msgs, 31 bytes\)$' ai-memory mine 'my slack' -f slack --min-messages 1 --dry-run
 }
 
 test_sync() {

@@ -6,7 +6,7 @@ import JSON
 import MCP
 import Posix
 
-/// The commands that move memories in and out: `export`, `import`, `mine` and `sync`.
+/// The commands that move memories in and out: `export`, `import` and `sync`.
 enum TransferCommands {
     static let export = Subcommand("export", "Print all memories and links as JSON") { call in
         let export = try await call.store().get("/api/v1/export")
@@ -57,79 +57,6 @@ enum TransferCommands {
         guard !call.wantsJSON else { return }
         if isTrusted { Console.error("warning: --trust-source: the authors in the file were preserved") }
         for line in report.errors + report.notes { Console.error("  \(line)") }
-    }
-
-    static let mine = Subcommand(
-        "mine", "Import conversations from Claude, ChatGPT or Slack",
-        [
-            .argument("path", .path, help: "The export: a file, or for Slack a directory"),
-            .option("format", "f", help: "Export format: claude, chatgpt or slack").required,
-            .option("namespace", "n", help: "Namespace; by default <format>-export"),
-            .option("tier", "t", or: "mid", help: "Tier of the new memories: short, mid or long"),
-            .option("min-messages", nil, .unsigned, or: "3", help: "Skip conversations with fewer messages"), .dryRun,
-        ]
-    ) { call in
-        guard let format = ChatFormat(rawValue: call.text("format").lowercased()) else {
-            throw ToolError("invalid format: \(call.text("format")) (use claude, chatgpt, slack)")
-        }
-        let (tier, namespace) = (try call.checkedTier(), call["namespace"] ?? "\(format)-export")
-        let all = try format.conversations(at: call.text("path"))
-        let long = all.filter { $0.messages.count >= call.count("min-messages") }
-        let kept = Conversation.withUniqueTitles(long.filter { !$0.messages.isEmpty })
-        let summary: JSONValue = [
-            "namespace": .string(namespace), "tier": .string(tier), "total_conversations": .count(all.count),
-        ]
-        if call.flag("dry-run") {
-            return preview(kept, of: format, summary.adding("filtered", .count(long.count)), call)
-        }
-        let store = try await call.collectedStore()
-        let now = Now.text
-        let memories = kept.map { conversation -> JSONValue in
-            [
-                "id": .string(UUID().uuidString.lowercased()), "tier": .string(tier), "namespace": .string(namespace),
-                "title": .string(conversation.title), "content": .string(conversation.content),
-                "tags": [.string(format.source)], "priority": 5, "confidence": 0.8, "source": .string(format.source),
-                "created_at": .string(conversation.createdAt ?? now), "updated_at": .string(now),
-                "expires_at": .nullable(NodeSettings(call.settings).expiry(for: tier)),
-                "metadata": ["agent_id": .string(store.agentID), "mined_from": .string(format.source)],
-            ]
-        }
-        let report = try await store.importRows(["memories": .array(memories)])
-        for line in report.errors { Console.error("warning: \(line)") }
-        let skipped = long.count - kept.count
-        let errors = kept.count - report.memories
-        call.report(
-            summary.adding("errors", .count(errors)).adding("imported", .count(report.memories)).adding(
-                "skipped", .count(skipped)),
-            lines: [
-                "Imported \(report.memories) memories from \(all.count) conversations "
-                    + "(skipped: \(skipped), errors: \(errors))",
-                "Namespace: \(namespace), Tier: \(tier)",
-            ])
-    }
-
-    private static func preview(_ kept: [Conversation], of format: ChatFormat, _ summary: JSONValue, _ call: Invocation)
-    {
-        let rows = kept.map { conversation -> JSONValue in
-            [
-                "content_length": .count(conversation.content.utf8.count),
-                "messages": .count(conversation.messages.count),
-                "source": .string(format.source), "title": .string(conversation.title),
-            ]
-        }
-        let whole = summary.adding("dry_run", true).adding("memories", .array(rows)).adding(
-            "would_import", .count(rows.count))
-        guard !call.wantsJSON else { return call.print(block: whole.pretty) }
-        let head = [
-            "Dry run — no memories will be stored", "",
-            "Total conversations found: \(summary.integer("total_conversations"))",
-            "After filter (>=\(call.count("min-messages")) messages): \(summary.integer("filtered"))",
-            "Namespace: \(summary.string("namespace"))", "Tier: \(summary.string("tier"))", "",
-        ]
-        let lines = rows.map {
-            "  \($0.string("title")) (\($0.integer("messages")) msgs, \($0.integer("content_length")) bytes)"
-        }
-        call.print(lines: head + lines)
     }
 
     static let sync = Subcommand(

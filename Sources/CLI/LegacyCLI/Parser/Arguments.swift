@@ -43,7 +43,7 @@ struct Arguments: Sendable {
         values[name]?.last ?? route.command.parameters.first { $0.name == name }?.fallback
     }
 
-    private var nextPositional: Parameter? { route.positionals.first { values[$0.name] == nil } }
+    private var nextPositional: Parameter? { route.positionals.first { values[$0.name] == nil || $0.isRepeatable } }
 
     private mutating func descend(to name: String) throws(CommandFailure) {
         guard let action = route.command.actions.first(where: { $0.name == name }) else {

@@ -1,0 +1,135 @@
+// What `mine` makes of every format: a conversation, and the parts in which it is stored.
+
+import JSON
+import MnemeCrypto
+import TextFormats
+
+/// The kinds of input. The raw values are those of `--format`.
+enum MineFormat: String, CaseIterable {
+    case chatgpt, claude, slack
+    case claudeCode = "claude-code"
+    case codex, markdown
+
+    var source: String { "mine-\(rawValue)" }
+    var defaultNamespace: String { self == .markdown ? "notes" : "\(rawValue)-export" }
+
+    var expectation: String {
+        switch self {
+        case .chatgpt: "a ChatGPT export (its ZIP, folder or conversations*.json)"
+        case .claude: "a Claude export (its ZIP, folder or conversations.json)"
+        case .slack: "a Slack export (its ZIP or folder, with CHANNEL/YYYY-MM-DD.json)"
+        case .claudeCode: "Claude Code transcripts (*.jsonl in ~/.claude/projects)"
+        case .codex: "Codex transcripts (*.jsonl in ~/.codex/sessions)"
+        case .markdown: "Markdown notes (*.md)"
+        }
+    }
+}
+
+/// Why a message is not stored. The raw values are keys of the JSON summary.
+enum Omission: String, CaseIterable, Error {
+    case tooShort = "too_short"
+    case otherBranch = "other_branch"
+    case tool, thinking, hidden
+    case noText = "no_text"
+    case repeated, outdated, failed
+}
+
+/// A chat, an agent's session, one day of a channel, or a note.
+struct Conversation {
+    struct Message {
+        /// The speaker. A note has none.
+        var label: String?
+        var text: String
+        var time: Instant?
+    }
+
+    /// The text of one memory.
+    struct Part {
+        var text = ""
+        /// The number of messages that begin in this part.
+        var messages = 0
+        var time: Instant?
+    }
+
+    /// The longest text whose every passage is found by meaning.
+    static let partBytesMax = 9_800
+    private static let titleBytesMax = 100
+
+    let format: MineFormat
+    /// Identifies the conversation in later exports. It is empty if the export has no ids.
+    var id = ""
+    var name = ""
+    var createdAt: Instant?
+    /// The time of the last change according to the export, which tells an older copy from a newer one.
+    var updatedAt: Instant?
+    /// Whether it has fewer messages than `--min-messages`.
+    var isShort = false
+    private(set) var messages: [Message] = []
+    private(set) var omitted: [Omission: Int] = [:]
+
+    init(_ format: MineFormat) { self.format = format }
+
+    /// Adds a message. One without text is counted as left out for the reason `otherwise`.
+    mutating func add(_ text: String, by label: String?, at time: Instant? = nil, otherwise: Omission = .noText) {
+        let text = PlainText.withoutControls(text)
+        guard !text.allSatisfy(\.isWhitespace) else { return omit(otherwise) }
+        messages.append(Message(label: label.map(Self.line), text: text, time: time))
+    }
+
+    mutating func omit(_ reason: Omission, count: Int = 1) { if count > 0 { omitted[reason, default: 0] += count } }
+
+    var title: String {
+        let names = [name, messages.first { $0.label == "user" }?.text ?? "", messages.first?.text ?? ""]
+        return names.lazy.map(Self.line).first { !$0.isEmpty } ?? "Conversation"
+    }
+
+    /// The messages in order, in parts of at most `partBytesMax` bytes. Only a message that is longer than a part is
+    /// divided. Parts are filled from the start, so a conversation that grows keeps all but its last part.
+    var parts: [Part] {
+        var parts: [Part] = []
+        for message in messages {
+            let room = Self.partBytesMax - (message.label.map { "[\($0), continued]: \n".utf8.count } ?? 0)
+            for (index, piece) in PlainText.pieces(of: message.text, bytesMax: room).enumerated() {
+                let text = message.label.map { "[\($0)\(index > 0 ? ", continued" : "")]: \(piece)\n" } ?? piece
+                if parts.last.map({ $0.text.utf8.count + text.utf8.count > Self.partBytesMax }) ?? true {
+                    parts.append(Part(time: parts.isEmpty ? createdAt ?? message.time : message.time ?? createdAt))
+                }
+                parts[parts.count - 1].text += text
+                if index == 0 { parts[parts.count - 1].messages += 1 }
+            }
+        }
+        return parts
+    }
+
+    /// Returns the start of a text as one short line.
+    private static func line(_ text: String) -> String {
+        let start = PlainText.withoutControls(String(text.drop(while: \.isWhitespace).prefix(1_000)))
+        return WrittenText.trimmed(
+            start.split(whereSeparator: \.isWhitespace).joined(separator: " ").cut(toBytes: titleBytesMax))
+    }
+}
+
+extension String {
+    /// A short hash, which tells whether a text has changed.
+    var fingerprint: String { hexadecimal(Array(SHA256Digest.of(Array(utf8)).prefix(12))) }
+}
+
+extension JSONValue {
+    /// Reads a time that is written out, or is a number of seconds, milliseconds or microseconds since 1970.
+    func time(_ key: String) -> Instant? {
+        guard var seconds = self[key]?.doubleValue ?? Double(string(key)) else {
+            return WrittenTime(string(key))?.instant
+        }
+        guard (1e8..<1e17).contains(seconds) else { return nil }
+        while seconds >= 1e11 { seconds /= 1_000 }
+        return Instant(seconds: Int64(seconds))
+    }
+
+    /// Returns the first of these fields that is a text and not empty, or else an empty text.
+    func firstString(_ keys: String...) -> String { keys.lazy.map(string).first { !$0.isEmpty } ?? "" }
+}
+
+extension [String] {
+    /// The texts that are not empty, one per line.
+    var joinedLines: String { filter { !$0.isEmpty }.joined(separator: "\n") }
+}

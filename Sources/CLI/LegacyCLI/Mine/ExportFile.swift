@@ -1,0 +1,139 @@
+// The files that `mine` reads, whether they are named directly, or are in a folder or a ZIP archive.
+
+import Foundation
+import Posix
+import TextFormats
+
+/// Bytes that are read one chunk at a time.
+struct ByteStream {
+    static let chunkBytes = 1 << 16
+    /// The limit for what is held in memory at once: a conversation's JSON, a note, or a file in UTF-16.
+    static let heldBytesMax = 256 << 20
+
+    /// Returns the next chunk, which is never empty, or nil at the end.
+    let next: () throws(ToolError) -> [UInt8]?
+
+    /// Reads the rest and appends it to `start`.
+    func remainder(after start: [UInt8] = [], of path: String) throws(ToolError) -> [UInt8] {
+        var bytes = start
+        while let chunk = try next() {
+            bytes += chunk
+            guard bytes.count <= Self.heldBytesMax else {
+                throw ToolError("\(path) is larger than \(Self.heldBytesMax >> 20) MiB: split it into several files")
+            }
+        }
+        return bytes
+    }
+}
+
+/// A regular file that is open for reading, until the last reference to it ends.
+final class OpenFile {
+    let descriptor: Int32
+
+    init(_ path: String) throws(ToolError) { descriptor = try Files.opened(path, O_RDONLY) }
+
+    /// Copies a stream into a temporary file without a name, because an archive cannot be read from start to end.
+    init(copying stream: ByteStream) throws(ToolError) {
+        let directory = try TemporaryDirectory(prefix: "mneme")
+        descriptor = try Files.opened(directory.path + "/input", O_RDWR | O_CREAT)
+        try directory.remove()
+        while let chunk = try stream.next() {
+            if let code = Descriptor.write(chunk, to: descriptor) {
+                throw ToolError("copy the input to \(Files.parent(directory.path))", errno: code)
+            }
+        }
+    }
+
+    deinit { close(descriptor) }
+
+    var size: Int {
+        var status = stat()
+        return fstat(descriptor, &status) == 0 ? Int(status.st_size) : 0
+    }
+
+    func stream(named path: String) -> ByteStream {
+        lseek(descriptor, 0, SEEK_SET)
+        return ByteStream { () throws(ToolError) in try Input.chunk(of: self.descriptor, named: path) }
+    }
+}
+
+/// One file of an export.
+struct ExportFile {
+    /// The path in messages. For a file in an archive, it continues the archive's path.
+    let path: String
+    /// The same path without links or relative steps. A pipe has none.
+    let location: String
+    /// When the file was last changed, if that is known.
+    var time: Instant?
+    /// Whether the user named this very file.
+    var isNamed = false
+    let open: () throws(ToolError) -> ByteStream
+
+    var name: String { Files.name(path) }
+    var stem: String { name.lastIndex(of: ".").map { String(name[..<$0]) } ?? name }
+    func hasExtension(_ extensions: String...) -> Bool { extensions.contains { name.lowercased().hasSuffix("." + $0) } }
+
+    /// Returns the files at a path that the user gave. `-` is standard input.
+    static func all(at path: String) throws(ToolError) -> [ExportFile] {
+        if Files.isDirectory(path) {
+            var visited = Set<String>()
+            return try all(inFolder: path.hasSuffix("/") ? String(path.dropLast()) : path, &visited)
+        }
+        let label = path == "-" ? "standard input" : path
+        let regular = path == "-" ? nil : onDisk(path)
+        let input = ByteStream { () throws(ToolError) in try Input.chunk(of: STDIN_FILENO, named: label) }
+        let file =
+            try regular == nil
+            ? OpenFile(copying: path == "-" ? input : OpenFile(path).stream(named: path)) : OpenFile(path)
+        let location = regular?.location ?? ""
+        let head = try file.stream(named: label).next() ?? []
+        if head.starts(with: [0x50, 0x4B, 3, 4]) || head.starts(with: [0x50, 0x4B, 5, 6]) {
+            return try all(inArchive: file, path: label, location: location)
+        }
+        if head.starts(with: [0x1F, 0x8B]) { throw ToolError("\(label) is compressed with gzip: unpack it first") }
+        // A regular file is opened again when it is read, so that thousands can be named.
+        var named = regular ?? ExportFile(path: label, location: location) { file.stream(named: label) }
+        named.isNamed = true
+        return [named]
+    }
+
+    /// Returns the regular file at a path, or nil if there is none.
+    static func onDisk(_ path: String) -> ExportFile? {
+        guard let status = Files.status(path), status.st_mode & S_IFMT == S_IFREG else { return nil }
+        let time = Instant(seconds: Int64(status.st_mtim.tv_sec))
+        return ExportFile(path: path, location: Files.real(path) ?? path, time: time) { () throws(ToolError) in
+            try OpenFile(path).stream(named: path)
+        }
+    }
+
+    /// Returns the files in this file, which is a ZIP archive.
+    func unpacked() throws(ToolError) -> [ExportFile] {
+        let file = try Files.exists(path) ? OpenFile(path) : OpenFile(copying: open())
+        return try Self.all(inArchive: file, path: path, location: location)
+    }
+
+    /// Whether a file or folder holds the data of a program, such as `.git`, `.obsidian` or macOS's `._` files.
+    private static func isHidden(_ name: some StringProtocol) -> Bool {
+        (name.hasPrefix(".") && name != ".") || name == "__MACOSX" || name == "node_modules"
+    }
+
+    /// - Parameter visited: the folders read so far, so that a cycle of links ends.
+    private static func all(inFolder folder: String, _ visited: inout Set<String>) throws(ToolError) -> [ExportFile] {
+        guard visited.insert(Files.real(folder + "/") ?? folder).inserted else { return [] }
+        let paths = try Files.names(in: folder + "/").filter { !isHidden($0) }.map { folder + "/" + $0 }
+        var files = paths.compactMap(onDisk)
+        for path in paths where Files.isDirectory(path) { files += try all(inFolder: path, &visited) }
+        return files
+    }
+
+    private static func all(inArchive file: OpenFile, path: String, location: String) throws(ToolError) -> [ExportFile]
+    {
+        let archive = ZipArchive(file, path: path)
+        let entries = try archive.entries().filter { !$0.name.split(separator: "/").contains { isHidden($0) } }
+        return entries.sorted { $0.name < $1.name }.map { entry in
+            ExportFile(path: path + "/" + entry.name, location: location + "/" + entry.name) { () throws(ToolError) in
+                try archive.open(entry)
+            }
+        }
+    }
+}

@@ -1,0 +1,93 @@
+import JSON
+import TextFormats
+
+/// What `mine` knows about a namespace: the titles in use, and the memories that earlier runs made. It holds no content.
+///
+/// A mined memory's metadata names its conversation and part, and has the fingerprint of the imported text. Content
+/// with another fingerprint was edited afterwards, and belongs to the user.
+final class MinedNamespace {
+    /// A memory that `mine` made.
+    struct Stored {
+        let id: String
+        let title: String
+        let tier: String
+        let expiresAt: String?
+        /// The conversation's id, or nil if a version without such ids made the memory.
+        let origin: String?
+        let part: Int
+        /// The fingerprint of the imported text.
+        let fingerprint: String
+        let opening: String
+        let isEdited: Bool
+        let updatedAt: Instant?
+
+        init(_ memory: JSONValue) {
+            let (metadata, current) = (memory["metadata"] ?? .null, memory.string("content").fingerprint)
+            (id, title, tier) = (memory.string("id"), memory.string("title"), memory.string("tier"))
+            expiresAt = memory["expires_at"]?.stringValue
+            origin = metadata["mined_id"]?.stringValue
+            part = metadata["mined_part"]?.integerValue ?? 1
+            fingerprint = metadata["mined_hash"]?.stringValue ?? current
+            opening = MinedNamespace.opening(of: memory.string("content"))
+            isEdited = fingerprint != current
+            updatedAt = metadata.time("mined_updated_at")
+        }
+    }
+
+    let name: String
+    /// The fingerprint of each conversation that this run has read, by its key.
+    var seen: [String: (fingerprint: String, updatedAt: Instant?)] = [:]
+    private var titles = Set<String>()
+    /// The last number that was appended to each title.
+    private var numbers: [String: Int] = [:]
+    private var conversations: [String: [Stored]] = [:]
+    /// The keys of notes whose file has moved and of memories without a conversation id, by their first fingerprint.
+    private var unclaimed: [String: [String]] = [:]
+
+    init(_ name: String) { self.name = name }
+
+    static func key(_ source: String, _ id: String) -> String { source + " " + id }
+
+    /// Returns the fingerprint of a text's first line.
+    static func opening(of text: String) -> String { String(text.unicodeScalars.prefix { $0 != "\n" }).fingerprint }
+
+    /// Whether the conversation stored under a key has another title and another opening. Exports that other tools
+    /// write often number their conversations from 1, so an equal id alone does not justify replacing a text.
+    func holdsAnother(than title: String, _ opening: String, at key: String) -> Bool {
+        let first = (conversations[key] ?? []).filter { $0.part == 1 && !$0.isEdited }
+        return !first.isEmpty && !first.contains { $0.title.hasPrefix(title) || $0.opening == opening }
+    }
+
+    func add(_ memory: JSONValue) {
+        titles.insert(memory.string("title"))
+        guard let source = memory["metadata"]?["mined_from"]?.stringValue else { return }
+        let stored = Stored(memory)
+        let key = Self.key(source, stored.origin ?? stored.id)
+        conversations[key, default: []].append(stored)
+        if stored.part == 1, stored.origin.map({ source == MineFormat.markdown.source && !Files.exists($0) }) ?? true {
+            unclaimed[Self.key(source, stored.fingerprint), default: []].append(key)
+        }
+    }
+
+    /// Removes and returns the memories of a conversation. One that is unknown takes over unclaimed memories that begin
+    /// with the same text.
+    func take(_ id: String, from source: String, beginning fingerprint: String) -> [Stored] {
+        if let stored = conversations.removeValue(forKey: Self.key(source, id)) { return stored }
+        while let key = unclaimed[Self.key(source, fingerprint)]?.popLast() {
+            if seen[key] == nil, let stored = conversations.removeValue(forKey: key) { return stored }
+        }
+        return []
+    }
+
+    func put(_ stored: [Stored], _ id: String, from source: String) { conversations[Self.key(source, id)] = stored }
+
+    /// Reserves a title, with a number if it is in use, because a namespace holds each title once.
+    func reserve(_ title: String) -> String {
+        var free = title
+        while !titles.insert(free).inserted {
+            numbers[title, default: 1] += 1
+            free = "\(title) (\(numbers[title, default: 1]))"
+        }
+        return free
+    }
+}

@@ -1,0 +1,243 @@
+import ClusterTools
+import Foundation
+import Import
+import JSON
+import Posix
+import TextFormats
+
+/// Makes the memories of each conversation match it: creates new parts, updates changed ones, and archives those that
+/// the conversation no longer has. It never changes the text of a memory that someone else wrote or edited.
+final class Miner {
+    static let shownErrorsMax = 100
+    /// The new memories in one request, which is then at most about 1 MiB.
+    private static let batchRowsMax = 100
+
+    var summary = MineSummary()
+    private let call: Invocation
+    private let tier: String
+    private let progress = ProgressLine()
+    private var connection: (store: StoreClient, importer: Importer)?
+    private var namespaces: [String: MinedNamespace] = [:]
+    /// The new memories that have not been sent yet.
+    private var batch: [(memory: JSONValue, messages: Int)] = []
+
+    init(_ call: Invocation, tier: String) {
+        self.call = call
+        self.tier = tier
+    }
+
+    func fail(_ message: String) {
+        summary.errors += 1
+        if summary.errors <= Self.shownErrorsMax { progress.note("error: " + message) }
+    }
+
+    /// Runs `body`, which adds conversations, and then sends the last memories.
+    func run(_ body: () async throws -> Void) async throws {
+        defer { progress.finish() }
+        try await body()
+        try await flush()
+    }
+
+    func add(_ conversation: Conversation) async throws {
+        summary.conversations += 1
+        progress.show("importing conversations")
+        for (reason, count) in conversation.omitted { summary.omit(reason, count) }
+        let namespace = try await namespace(call["namespace"] ?? conversation.format.defaultNamespace)
+        let (parts, source) = (conversation.parts, conversation.format.source)
+        guard let first = parts.first else {
+            return summary.skip(conversation, conversation.isShort ? .tooShort : .noText)
+        }
+        guard let id = try await identify(conversation, parts, in: namespace) else {
+            return summary.skip(conversation, .repeated)
+        }
+        var stored = namespace.take(id, from: source, beginning: first.text.fingerprint)
+        defer { namespace.put(stored, id, from: source) }
+        if conversation.isShort, stored.isEmpty { return summary.skip(conversation, .tooShort) }
+        if let time = conversation.updatedAt, stored.contains(where: { time < $0.updatedAt ?? time }) {
+            return summary.skip(conversation, .outdated)
+        }
+        stored = try await write(parts, of: conversation, id: id, over: stored, in: namespace)
+    }
+
+    /// Returns the id under which a conversation is stored, or nil if this run has already read the same text. Two
+    /// different texts with one id are both kept, unless their times say which is newer.
+    private func identify(
+        _ conversation: Conversation, _ parts: [Conversation.Part], in namespace: MinedNamespace
+    ) async throws -> String? {
+        let start = "\(conversation.createdAt?.seconds ?? 0) \(conversation.title) \(conversation.messages[0].text)"
+        let fingerprint = parts.map(\.text.fingerprint).joined().fingerprint
+        let opening = MinedNamespace.opening(of: parts[0].text)
+        var id = conversation.id.isEmpty ? start.fingerprint : conversation.id
+        while true {
+            let key = MinedNamespace.key(conversation.format.source, id)
+            if let earlier = namespace.seen[key] {
+                if earlier.fingerprint == fingerprint { return nil }
+                if let time = conversation.updatedAt, time != earlier.updatedAt ?? time {
+                    // The earlier copy must be stored before it can be updated.
+                    try await flush()
+                    break
+                }
+            } else if conversation.format == .markdown
+                || !namespace.holdsAnother(than: conversation.title, opening, at: key)
+            {
+                break
+            }
+            id += "#" + opening
+        }
+        namespace.seen[MinedNamespace.key(conversation.format.source, id)] = (fingerprint, conversation.updatedAt)
+        return id
+    }
+
+    /// - Returns: the conversation's memories afterwards.
+    private func write(
+        _ parts: [Conversation.Part], of conversation: Conversation, id: String, over stored: [MinedNamespace.Stored],
+        in namespace: MinedNamespace
+    ) async throws -> [MinedNamespace.Stored] {
+        let byPart = Dictionary(grouping: stored, by: \.part)
+        var title = byPart[1]?.first?.title
+        var current: [MinedNamespace.Stored] = []
+        for (number, part) in zip(1..., parts) {
+            let fingerprint = part.text.fingerprint
+            let metadata = JSONValue.present([
+                "mined_from": .string(conversation.format.source), "mined_id": .string(id),
+                "mined_part": .count(number), "mined_hash": .string(fingerprint),
+                "mined_updated_at": .optional(conversation.updatedAt.map { Timestamp.text($0) }),
+            ])
+            let candidates = byPart[number] ?? []
+            summary.messagesKept += part.messages
+            if let old = candidates.first(where: { $0.fingerprint == fingerprint })
+                ?? candidates.first(where: { !$0.isEdited }), let new = try await update(old, to: part, metadata)
+            {
+                current.append(new)
+                continue
+            }
+            let name = namespace.reserve(number == 1 ? conversation.title : "\(title ?? "") (part \(number))")
+            title = title ?? name
+            current.append(try await create(part, titled: name, metadata, in: namespace.name))
+        }
+        for memory in current { summary.noteExpiry(memory.expiresAt) }
+        let used = Set(current.map(\.id))
+        let rest = stored.filter { !used.contains($0.id) }
+        summary.edited += (current + rest).count(where: \.isEdited)
+        for memory in rest where !memory.isEdited { try await archive(memory) }
+        return current + rest.filter(\.isEdited)
+    }
+
+    // MARK: The store
+
+    private func connected() async throws -> (store: StoreClient, importer: Importer) {
+        if let connection { return connection }
+        let store = try await call.collectedStore()
+        // With `skip`, a memory that someone stores under the same title during the run is not replaced.
+        let opened = (store, Importer(store.endpoints, onConflict: "skip", options: store.options))
+        connection = opened
+        return opened
+    }
+
+    private func namespace(_ name: String) async throws -> MinedNamespace {
+        if let known = namespaces[name] { return known }
+        let namespace = MinedNamespace(name)
+        namespaces[name] = namespace
+        summary.namespaces.append(name)
+        guard !call.flag("dry-run") else { return namespace }
+        let store = try await connected().store
+        var cursor = ""
+        do {
+            repeat {
+                let query = [("namespace", name), ("limit", "500"), ("cursor", cursor)]
+                let page = try await store.get("/api/v1/memories", query)
+                page.rows("memories").forEach(namespace.add)
+                cursor = page.string("next")
+            } while !cursor.isEmpty
+        } catch let refused as ErrorResponse where refused.status == 403 {
+            progress.note("warning: this key cannot read \(name), so conversations imported earlier are not updated")
+        }
+        return namespace
+    }
+
+    private func create(
+        _ part: Conversation.Part, titled title: String, _ metadata: JSONValue, in namespace: String
+    ) async throws -> MinedNamespace.Stored {
+        let (now, source) = (Now.text, metadata.string("mined_from"))
+        let memory: JSONValue = [
+            "id": .string(UUID().uuidString.lowercased()), "tier": .string(tier), "namespace": .string(namespace),
+            "title": .string(title), "content": .string(part.text), "tags": [.string(source)], "priority": 5,
+            "confidence": 0.8, "source": .string(source), "updated_at": .string(now),
+            "created_at": .string(part.time.map { Timestamp.text($0) } ?? now),
+            "expires_at": .nullable(NodeSettings(call.settings).expiry(for: tier)),
+            "metadata": metadata.adding("agent_id", .optional(connection?.store.agentID)),
+        ]
+        if part.time == nil { summary.undated += 1 }
+        if call.flag("dry-run") {
+            summary.planned.append([
+                "content_length": .count(part.text.utf8.count), "messages": .count(part.messages),
+                "source": .string(source), "title": .string(title),
+            ])
+        } else {
+            batch.append((memory, part.messages))
+            if batch.count == Self.batchRowsMax { try await flush() }
+        }
+        return MinedNamespace.Stored(memory)
+    }
+
+    private func flush() async throws {
+        guard !batch.isEmpty else { return }
+        let (store, importer) = try await connected()
+        try await store.node?.ensureRunning(until: .now + StoreClient.startTimeout)
+        let report = try await importer.run(export: ["memories": .array(batch.map(\.memory))])
+        summary.created += report.memories
+        for (memory, messages) in batch where report.memories < batch.count {
+            let id = memory.string("id")
+            guard let reason = (report.errors + report.notes).first(where: { $0.contains(id) }) else { continue }
+            refused(memory.string("title"), reason.replacing(id + ": ", with: ""), messages: messages)
+        }
+        batch = []
+    }
+
+    /// Updates the text of a part, and raises its tier to that of this run.
+    /// - Returns: nil if the memory was edited or removed during this run.
+    private func update(
+        _ old: MinedNamespace.Stored, to part: Conversation.Part, _ metadata: JSONValue
+    ) async throws -> MinedNamespace.Stored? {
+        let isChanged = old.fingerprint != metadata.string("mined_hash")
+        let isRaised = MemoryInput.tiers.drop { $0 != old.tier }.dropFirst().contains(tier)
+        guard !call.flag("dry-run"), isChanged || isRaised || old.origin != metadata.string("mined_id") else {
+            summary.unchanged += 1
+            return old
+        }
+        let store = try await connected().store
+        guard let memory = try await store.find(old.id)?["memory"],
+            !isChanged || !MinedNamespace.Stored(memory).isEdited
+        else { return nil }
+        let merged = (metadata.objectValue?.members ?? []).reduce(memory["metadata"] ?? [:]) {
+            $0.adding($1.key, $1.value)
+        }
+        let fields = JSONValue.present([
+            "content": isChanged ? .string(part.text) : nil, "tier": isRaised ? .string(tier) : nil, "metadata": merged,
+        ])
+        do {
+            let updated = try await store.update(old.id, fields)
+            summary.updated += 1
+            return MinedNamespace.Stored(updated)
+        } catch  where error is ErrorResponse || error is ToolError {
+            refused(old.title, "\(error)", messages: isChanged ? part.messages : 0)
+            return old
+        }
+    }
+
+    private func archive(_ old: MinedNamespace.Stored) async throws {
+        guard !call.flag("dry-run") else { return }
+        do {
+            let body: JSONValue = ["ids": [.string(old.id)], "reason": "no longer in the imported conversation"]
+            summary.archived += try await connected().store.send("POST", "/api/v1/archive", body).integer("count")
+        } catch let error as ErrorResponse {
+            fail("cannot archive '\(old.title)', which its conversation no longer has: \(error)")
+        }
+    }
+
+    private func refused(_ title: String, _ reason: String, messages: Int) {
+        fail("cannot store '\(title)': \(reason)")
+        summary.messagesKept -= messages
+        summary.omit(.failed, messages)
+    }
+}
