@@ -17,6 +17,11 @@ struct DoctorChecksTests {
         return try #require(NodeReport.read(.object(document)).report)
     }
 
+    @Test func `a node without an embedding model gets a warning that names the command`() throws {
+        #expect(try complaints(node: ["model": ["hint": "run `mneme model fetch`"]]) == ["warning model"])
+        #expect(try complaints(node: ["model": ["hint": .null]]) == [])
+    }
+
     private func complaints(_ findings: [Finding]) -> [String] {
         #expect(findings.allSatisfy { ($0.level == .ok) == ($0.advice == nil) })
         return findings.filter { $0.level != .ok }.map { "\($0.level) \($0.check)" }
@@ -68,8 +73,8 @@ struct DoctorChecksTests {
     }
 
     @Test func `an HTTP date is parsed, and other text is rejected`() {
-        #expect(NodeProbe.seconds("Sun, 06 Nov 1994 08:49:37 GMT") == 784_111_777)
-        for text in ["", "Sun, 06 Non 1994 08:49:37 GMT", "1 2 3 4 5"] { #expect(NodeProbe.seconds(text) == nil) }
+        #expect(HTTPDate.seconds("Sun, 06 Nov 1994 08:49:37 GMT") == 784_111_777)
+        for text in ["", "Sun, 06 Non 1994 08:49:37 GMT", "1 2 3 4 5"] { #expect(HTTPDate.seconds(text) == nil) }
     }
 
     @Test func `text from a server cannot forge an output line`() {

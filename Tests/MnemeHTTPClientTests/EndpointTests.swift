@@ -21,7 +21,8 @@ struct EndpointTests {
             ("", "it is empty"), ("localhost", "the port is missing"), (":9077", "the host is missing"),
             ("localhost:", "the port must be a number"), ("localhost:0", "from 1 to 65535"),
             ("localhost:65536", "from 1 to 65535"), ("localhost:+80", "the port must be a number"),
-            ("localhost:9077/api", "must not contain a path"), ("https://localhost", "the port is missing"),
+            ("localhost:9077/api/v1/", "omit /api/v1"), ("https://a/b?c", "a query"),
+            ("http://a/b c", "percent-encoded"),
             ("ftp://localhost:1", "unknown scheme"), ("::1:9077", "needs brackets"),
             ("[::1]9077", "the port is missing"),
             ("[::1:9077", "the closing ']'"), ("me@host:1", "user name"), ("a b:1", "characters"),
@@ -43,6 +44,16 @@ struct EndpointTests {
         #expect(throws: EndpointError.self) { try Endpoint.list(parsing: "a:1,http://a:1") }
         #expect(throws: EndpointError.self) { try Endpoint.list(parsing: " , ") }
         #expect(throws: EndpointError.self) { try Endpoint.list(parsing: "") }
+    }
+
+    @Test(arguments: [
+        ("https://memory.test", "https://memory.test:443", "memory.test"), ("HTTP://[::1]/", "[::1]:80", "[::1]"),
+        ("http://a:8080/mneme/", "http://a:8080/mneme", "a:8080"), ("a:443/b:c/@d", "http://a:443/b:c/@d", "a:443"),
+    ])
+    func `a scheme brings its port, and a path is kept`(text: String, shown: String, hostHeader: String) throws {
+        let endpoint = try Endpoint(parsing: text)
+        #expect(endpoint.description == shown && endpoint.hostHeader == hostHeader)
+        #expect(try Endpoint(parsing: shown) == endpoint)
     }
 
     @Test func `an IPv6 endpoint prints with its brackets`() {

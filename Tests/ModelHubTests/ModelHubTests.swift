@@ -1,6 +1,7 @@
 import ClusterTools
 import Foundation
 import Posix
+import RaftCore
 import StateMachine
 import Synchronization
 import Testing
@@ -139,6 +140,7 @@ import TextFormats
         (.json(200, "<html>log in</html>"), "does not match the file's size", 1),
         (.json(404, ""), "404 for revision ffb93f3b; for the main branch", 2),
         (.json(503, ""), "returned status 503", 4),
+        (.json(429, "", headers: ["Retry-After: 86400"]), "asks to wait 86400 seconds", 1),
         (.rawThenClose(""), "closed", 4),
         (.json(302, "", headers: ["Location: /again"]), "more than 8 times", 9),
         (.json(302, "", headers: ["Location: gopher:nothing"]), "without a valid http or https", 1),
@@ -165,6 +167,84 @@ import TextFormats
             fixture.hub.options.idleTimeoutMilliseconds = 10
             let failure = await fixture.failure()
             #expect(failure.contains("no response within 10 ms"))
+        }
+    }
+
+    @Test(arguments: [
+        (["Retry-After: 15", #"RateLimit: "resolvers";r=0;t=14"#], 15),
+        ([#"RateLimit: "api";r=9;t=200, "resolvers"; r=0; t=42"#], 42),
+        (["Date: Sun, 06 Nov 1994 08:49:37 GMT", "Retry-After: Sun, 06 Nov 1994 08:50:37 GMT"], 60),
+        (["Retry-After: -5", "RateLimit: ;;,r=0;t=x"], 0),
+    ])
+    func `a fetch waits as long as it is told, and says so`(headers: [String], seconds: Int) async throws {
+        try await Self.run {
+            $0.connection == 1 ? .json(429, "", headers: headers) : Self.serve($0)
+        } body: { fixture in
+            let pauses = AsyncStream.makeStream(of: Duration.self)
+            fixture.hub.options.sleep = { pauses.continuation.yield($0) }
+            var announced = 0
+            try await fixture.hub.fetch(Self.model, into: fixture.folder) {
+                if case .waiting(let seconds, _) = $0 { announced = seconds }
+            }
+            pauses.continuation.finish()
+            #expect(await pauses.stream.reduce(.zero, +) == Duration.seconds(seconds))
+            #expect(announced == seconds && fixture.isComplete)
+        }
+    }
+
+    @Test func `the token goes to the hub and to no other server`() async throws {
+        let store = try ScriptedNode { Self.serve($0) }
+        defer { store.stop() }
+        try await Self.run { request in
+            guard request.headers["authorization"] == "Bearer hf_abc" else { return .json(401, "") }
+            return .json(302, "", headers: ["Location: " + (request.target == "/hop" ? store.endpoint.url : "/hop")])
+        } body: { fixture in
+            #expect(await fixture.failure().contains("set HF_TOKEN"))
+            fixture.hub = try ModelHub(environment: [
+                "HF_ENDPOINT": fixture.server.endpoint.url, "HF_TOKEN": "hf_abc\n",
+            ])
+            _ = try await fixture.fetch()
+            #expect(store.requests.map { $0.headers["authorization"] } == [nil, nil])
+        }
+    }
+
+    @Test func `files in the Hugging Face cache are taken if they have the pinned checksum`() async throws {
+        try await Self.run {
+            Self.serve($0)
+        } body: { fixture in
+            let repository = "hub/models--intfloat--e5-small-v2"
+            for folder in ["blobs", "snapshots/old"] {
+                try FileManager.default.createDirectory(
+                    atPath: "\(fixture.folder)/\(repository)/\(folder)", withIntermediateDirectories: true)
+            }
+            try fixture.put("\(repository)/blobs/1", Self.content)
+            try FileManager.default.createSymbolicLink(
+                atPath: "\(fixture.folder)/\(repository)/snapshots/old/model.safetensors",
+                withDestinationPath: "../../blobs/1")
+            try fixture.put("\(repository)/snapshots/old/vocab.txt", String(Self.content.reversed()))
+            fixture.hub = try ModelHub(environment: [
+                "HF_ENDPOINT": fixture.server.endpoint.url, "HF_HOME": fixture.folder,
+            ])
+            _ = try await fixture.fetch()
+            #expect(fixture.isComplete && fixture.server.requests.map { $0.target.hasSuffix("/vocab.txt") } == [true])
+
+            try fixture.put("tokenizer.json", #"{"model":{"type":"WordPiece","vocab":{"b":1,"[PAD]":0,"a":2}}}"#)
+            #expect(
+                HubCache.vocabulary(ofTokenizerAt: fixture.folder + "/tokenizer.json") == Data("[PAD]\nb\na\n".utf8))
+        }
+    }
+
+    @Test func `a location keeps its escapes, and only the rest is escaped`() throws {
+        let hub = try #require(HubAddress("http://[::1]:1/a"))
+        let pieces = [
+            ("%2F", "%2F"), ("%2f", "%2f"), ("\"", "%22"), ("|", "%7C"), ("%z", "%25z"), (" ", "%20"), ("[", "%5B"),
+            ("é", "%C3%A9"), ("+~=&", "+~=&"),
+        ]
+        var random = SplitMix64(seed: 1)
+        for _ in 0..<200 {
+            let chosen = (0..<4).map { _ in pieces[random.next(below: pieces.count)] }
+            let (written, sent) = (chosen.map(\.0).joined(), chosen.map(\.1).joined())
+            #expect(try hub.following("/x\(written)?\(written)#|").target == "/x\(sent)?\(sent)")
         }
     }
 

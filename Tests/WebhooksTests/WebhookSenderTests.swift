@@ -1,4 +1,5 @@
 import Dispatch
+import MnemeHTTPClient
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -56,12 +57,16 @@ import Testing
     }
 
     private static func withServer(
-        tls: TLSContext? = nil, _ body: (Int, @Sendable () -> [String]) async throws -> Void
+        tls: TLSContext? = nil, isProxy: Bool = false, _ body: (Int, @Sendable () -> [String]) async throws -> Void
     ) async throws {
         let seen = Mutex<[String]>([])
         let server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
+                    if isProxy {
+                        try channel.pipeline.syncOperations.addHandler(
+                            Tunnel { line in seen.withLock { $0.append(line) } })
+                    }
                     if let tls { try channel.pipeline.syncOperations.addHandler(TLSHandler(server: tls)) }
                     try channel.pipeline.syncOperations.configureHTTPServerPipeline()
                     try channel.pipeline.syncOperations.addHandler(Hook { line in seen.withLock { $0.append(line) } })
@@ -120,6 +125,42 @@ import Testing
             try await Self.withServer(tls: server) { port, _ in
                 let problem = await sender.send(Self.message, to: "https://localhost:\(port)/204").problem
                 #expect(problem == TLSError.unknownAuthority.description)
+            }
+        }
+    }
+
+    /// Accepts `CONNECT`, and passes everything after it to the handlers that play the subscriber.
+    private final class Tunnel: ChannelInboundHandler {
+        typealias InboundIn = ByteBuffer
+        private var record: ((String) -> Void)?
+
+        init(_ record: @escaping (String) -> Void) { self.record = record }
+
+        func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+            guard let record = record.take() else { return context.fireChannelRead(data) }
+            record(String(String(buffer: unwrapInboundIn(data)).prefix { !$0.isNewline }))
+            context.writeAndFlush(NIOAny(ByteBuffer(string: "HTTP/1.0 200 Established\r\n\r\n")), promise: nil)
+        }
+    }
+
+    @Test func `a proxy gets only a validated address, and TLS verifies the subscriber through it`() async throws {
+        let made = try await TestCertificates.made()
+        let client = try TLSContext.client(authorityFile: made.authority, certificateFile: nil, keyFile: nil)
+        for (pair, reason) in [(made.server, nil), (made.selfSigned, TLSError.selfSigned)] {
+            let server = try TLSContext.server(certificateFile: pair.certificate, keyFile: pair.key, allowlist: nil)
+            try await Self.withSender { _, pool in
+                try await Self.withServer(tls: server, isProxy: true) { port, seen in
+                    let proxy = try HTTPProxy("127.0.0.1:\(port)", variable: "HTTPS_PROXY")
+                    let sender = WebhookSender(
+                        loops: MultiThreadedEventLoopGroup.singleton, resolvers: pool, trusting: client,
+                        proxy: { _, _ in proxy })
+                    let refusal = await sender.send(Self.message, to: "https://hooks.test:\(port)/204").problem
+                    #expect(refusal == "'hooks.test' resolves to a loopback address" && seen().isEmpty)
+                    let problem = await sender.send(Self.message, to: "https://localhost:\(port)/204").problem
+                    #expect(problem == reason?.description)
+                    #expect(seen().first == "CONNECT 127.0.0.1:\(port) HTTP/1.1")
+                    #expect(seen().count == (reason == nil ? 2 : 1))
+                }
             }
         }
     }

@@ -9,6 +9,8 @@ public struct Examination: Sendable {
     public var directories: [String] = []
     /// The certificate directory of a node or client to check.
     public var certificates: String?
+    /// Whether a node that starts on this machine would find no embedding model.
+    public var lacksModel = false
 
     private let client: MemoryClient
     private let expectsNodes: Bool
@@ -44,6 +46,10 @@ public struct Examination: Sendable {
             diagnosis.add("\(name)\(probe.endpoint)", NodeChecks.findings(probe, isExpected: expectsNodes))
         }
         let reports = probes.compactMap(\.report)
+        if reports.isEmpty, lacksModel {
+            let text = "no embedding model is installed, so recall matches words only"
+            diagnosis.add("recall by meaning", [.warning(.model, text, "mneme model fetch")])
+        }
         if let first = reports.first {
             diagnosis.add("cluster \(first.clusterID)", MemberChecks.findings(reports, ownVersion: version))
         }

@@ -25,7 +25,7 @@ struct NodeProbe: Sendable {
             let report = try await client.status(of: index, timeoutMilliseconds: timeout)
             let before = time(nil)
             let health = try await client.sendOnce(ClientRequest(method: "GET", target: "/api/v1/health"), to: index)
-            let lead = health.response.header("date").flatMap(seconds).map { there in
+            let lead = health.response.header("date").flatMap(HTTPDate.seconds).map { there in
                 // The node generated its response at some time between the two local clock readings.
                 there - min(max(there, before), time(nil))
             }
@@ -33,23 +33,5 @@ struct NodeProbe: Sendable {
         } catch {
             return NodeProbe(endpoint: endpoint, status: .failure(error))
         }
-    }
-
-    /// Parses an HTTP date such as `Sun, 06 Nov 1994 08:49:37 GMT` (RFC 9110 §5.6.7) into Unix seconds.
-    static func seconds(_ date: String) -> Int? {
-        let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
-        let words = date.split { $0 == " " || $0 == ":" }
-        let numbers = words.compactMap { UInt16($0).map(Int32.init) }
-        guard words.count == 8, numbers.count == 5, let month = months.firstIndex(of: String(words[2])) else {
-            return nil
-        }
-        var parts = tm()
-        parts.tm_mday = numbers[0]
-        parts.tm_mon = Int32(month)
-        parts.tm_year = numbers[1] - 1_900
-        parts.tm_hour = numbers[2]
-        parts.tm_min = numbers[3]
-        parts.tm_sec = numbers[4]
-        return timegm(&parts)
     }
 }

@@ -17,9 +17,9 @@ struct DoctorCommand: AsyncParsableCommand {
             mneme doctor --data-dir /var/lib/mneme --port 9077
             mneme doctor --endpoints 10.0.0.1:9077,10.0.0.2:9077,10.0.0.3:9077
 
-            It checks file limits, clocks, disks, the log of a stopped node, ports, certificates, versions, members, and
-            ports that are open without keys. It changes nothing and starts no node. The exit code is 1 if it finds a
-            problem, and 0 if it finds none, or only warnings.
+            It checks file limits, clocks, disks, the log of a stopped node, ports, certificates, versions, members, the
+            embedding model, and ports that are open without keys. It changes nothing and starts no node. The exit code
+            is 1 if it finds a problem, and 0 if it finds none, or only warnings.
             """)
     private static let defaultDirectory = "./mneme-data"
 
@@ -50,6 +50,7 @@ struct DoctorCommand: AsyncParsableCommand {
             endpoints: areNamed ? try client.parsedEndpoints() : [local], options: client.options(agentID: nil))
         var examination = Examination(nodes, expectsNodes: areNamed, version: productVersion)
         examination.directories = dataDirectory.map { [$0] } ?? (areNamed ? [] : Self.defaultDirectories)
+        examination.lacksModel = !areNamed && ModelOffer.isModelMissing
         if case .directory(let path) = trust { examination.certificates = path }
 
         let progress = ProgressLine()

@@ -22,16 +22,51 @@ struct ModelCommand: AsyncParsableCommand {
     private static func folder(of model: KnownModel) throws(ToolError) -> String {
         let environment = ProcessInfo.processInfo.environment
         if model == .defaultEmbedder, let named = environment["MNEME_MODEL_DIR"], !named.isEmpty { return named }
-        guard let folder = ModelFolders(environment: environment).folder(of: model) else {
+        let folders = ModelFolders(environment: environment)
+        // The complete copy may be a system package's. Any other download goes to the user's own folder.
+        if let installed = folders.installed(model), folders.isComplete(model) { return installed }
+        guard let folder = folders.folder(of: model) else {
             throw ToolError("cannot choose a directory for models: set HOME or XDG_CACHE_HOME")
         }
         return folder
     }
 
+    /// Downloads a model and shows the progress.
+    /// - Parameter directory: Nil for the directory in which nodes look for the model.
+    static func fetch(_ model: KnownModel, into directory: String? = nil) async throws {
+        let folder = try directory ?? folder(of: model)
+        let line = ProgressLine()
+        defer { line.finish() }
+        let isNew = try await ModelHub(environment: ProcessInfo.processInfo.environment).fetch(model, into: folder) {
+            switch $0 {
+            case .progress(let file, let count):
+                line.show("\(model.name) \(file.name)", done: count, of: file.byteCount)
+            case .movedAside(let path): line.note("an existing file with different content was moved to \(path)")
+            case .copied(let file, let path): line.note("\(model.name): \(file.name) was taken from \(path)")
+            case .waiting(let seconds, let reason): line.note("\(reason); waiting \(seconds) seconds, as it asks")
+            }
+        }
+        line.finish()
+        print("\(model.name): \(isNew ? "downloaded to" : "already downloaded to") \(folder)")
+        guard isNew else { return }
+        if directory != nil {
+            print(
+                "  use it with: mneme serve \(model.role == .reranker ? "--rerank-model" : "--model") \(folder.shellWord)"
+            )
+        } else if model == .defaultEmbedder || model.role == .reranker {
+            print("  your nodes load it without a restart")
+        } else {
+            print("  use it with: mneme model use \(model.name), or mneme serve --model \(model.name)")
+        }
+    }
+
     struct Fetch: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Download models from huggingface.co or $HF_ENDPOINT.",
-            discussion: "Every file is verified by SHA-256. An interrupted download resumes where it stopped.")
+            discussion: """
+                Every file is verified by SHA-256. An interrupted download resumes where it stopped. Files in the \
+                Hugging Face cache ($HF_HOME) are copied from there. $HF_TOKEN and $HTTPS_PROXY are used if set.
+                """)
 
         @Argument(help: "Names from `mneme model list`. (default: the default embedding model and the reranker)")
         var names: [String] = []
@@ -51,35 +86,9 @@ struct ModelCommand: AsyncParsableCommand {
         }
 
         func run() async throws {
-            let hub = try ModelHub(environment: ProcessInfo.processInfo.environment)
-            let models = names.isEmpty ? [.defaultEmbedder, .defaultReranker] : names.compactMap(KnownModel.named)
-            for model in models {
-                let folder = try directory ?? ModelCommand.folder(of: model)
-                let line = ProgressLine()
-                defer { line.finish() }
-                let isNew = try await hub.fetch(model, into: folder) { event in
-                    switch event {
-                    case .progress(let file, let count):
-                        line.show("\(model.name) \(file.name)", done: count, of: file.byteCount)
-                    case .movedAside(let path):
-                        line.note("an existing file with different content was moved to \(path)")
-                    }
-                }
-                line.finish()
-                print("\(model.name): \(isNew ? "downloaded to" : "already downloaded to") \(folder)")
-                if isNew { print("  " + advice(model, folder)) }
+            for model in names.isEmpty ? KnownModel.defaults : names.compactMap(KnownModel.named) {
+                try await ModelCommand.fetch(model, into: directory)
             }
-        }
-
-        private func advice(_ model: KnownModel, _ folder: String) -> String {
-            if directory == nil, model == .defaultEmbedder || model.role == .reranker {
-                return "nodes use it from their next start"
-            }
-            if directory == nil {
-                return "use it with: mneme model use \(model.name), or mneme serve --model \(model.name)"
-            }
-            let flag = model.role == .reranker ? "--rerank-model" : "--model"
-            return "use it with: mneme serve \(flag) \(folder.shellWord)"
         }
     }
 

@@ -93,6 +93,7 @@ struct RecallCommand: AsyncParsableCommand {
             return
         }
         MemoryOutput.recalled(page.memories, context: context, mode: page.document["mode"]?.stringValue ?? "keyword")
+        if let hint = page.document["hint"]?.stringValue { Console.error("note: \(hint)") }
     }
 }
 

@@ -206,7 +206,9 @@ struct ServeCommand: AsyncParsableCommand {
 
     private func joinEndpoints(_ flags: ServeFlags, _ join: String) throws -> [Endpoint] {
         let trust = ClientTrust.ofEnvironment ?? flags.certificates.map(ClientTrust.directory)
-        return try Endpoint.list(parsing: join, trust: trust)
+        var members = try Endpoint.list(parsing: join, trust: trust)
+        for index in members.indices { members[index].allowsProxy = false }
+        return members
     }
 
     private func joinCheck(_ flags: ServeFlags, _ bootstrap: BootstrapRecord, logger: Logger) -> JoinCheck? {

@@ -46,7 +46,9 @@ public struct ClientRequest: Hashable, Sendable {
             throw .invalidRequest("the value of \(name) must be visible ASCII")
         }
         if body != nil { fields.append(("Content-Type", "application/json")) }
-        return HTTPRequest(method: method, target: target, host: endpoint.authority, headers: fields, body: body)
+        return HTTPRequest(
+            method: method, target: endpoint.pathPrefix + target, host: endpoint.hostHeader, headers: fields, body: body
+        )
     }
 }
 

@@ -23,7 +23,12 @@ public struct KnownModel: Hashable, Sendable {
         public func isAt(_ path: String) -> Bool {
             // An unreadable file does not match, whatever the reason.
             guard let file = try? MappedFile(path: path, byteCountMax: byteCount) else { return false }
-            return withExtendedLifetime(file) { SHA256Digest.hexadecimal(of: file.bytes) == sha256 }
+            return withExtendedLifetime(file) { matches(file.bytes) }
+        }
+
+        /// Whether `content` has the expected size and checksum.
+        public func matches(_ content: UnsafeRawBufferPointer) -> Bool {
+            content.count == byteCount && SHA256Digest.hexadecimal(of: content) == sha256
         }
 
         /// Maps a tokeniser's vocabulary file and verifies its checksum.
@@ -76,6 +81,9 @@ extension KnownModel {
     public static let all = [
         defaultEmbedder, miniLML12, e5Small, multilingual, multilingualBase, defaultReranker, multilingualReranker,
     ]
+
+    /// The models that `mneme model fetch` downloads if none is named.
+    public static let defaults = [defaultEmbedder, defaultReranker]
 
     public static let defaultEmbedder = KnownModel(
         owner: "sentence-transformers", name: "all-MiniLM-L6-v2", revision: "1110a243fdf4706b3f48f1d95db1a4f5529b4d41",

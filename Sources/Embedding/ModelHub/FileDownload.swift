@@ -8,6 +8,8 @@ import NIOPosix
 /// It never writes more than that size. The caller must verify the content.
 struct FileDownload {
     private static let redirectsMax = 8
+    /// The longest wait that a server may ask for. The hub's rate limits last five minutes.
+    private static let waitSecondsMax = 900
 
     var address: HubAddress
     let byteCount: Int
@@ -15,6 +17,7 @@ struct FileDownload {
     let file: FileHandle
     let options: ModelHub.Options
     let progress: (_ byteCount: Int) -> Void
+    let waiting: (_ seconds: Int, _ reason: String) -> Void
 
     /// Downloads the rest of the file, retrying transient failures.
     /// - Throws: `HubError` or a file system error. The bytes received so far stay in the file.
@@ -31,7 +34,12 @@ struct FileDownload {
                 failures = reached > furthest ? 1 : failures + 1
                 furthest = max(furthest, reached)
                 guard failures < options.attemptsMax else { throw error }
-                try await Task.sleep(for: options.pause * failures)
+                let seconds = error.waitSeconds ?? 0
+                guard seconds <= Self.waitSecondsMax else {
+                    throw HubError("\(error), and asks to wait \(seconds) seconds")
+                }
+                if seconds > 0 { waiting(seconds, error.description) }
+                try await options.sleep(max(.seconds(seconds), options.pause * failures))
             }
         }
     }
@@ -55,13 +63,18 @@ struct FileDownload {
     /// - Returns: The redirect target, or nil when the file is complete.
     private func download(_ source: HubAddress) async throws -> HubAddress? {
         let connection = try await HTTPConnection.connect(
-            to: source.endpoint, on: MultiThreadedEventLoopGroup.singleton.next(),
+            to: source.endpoint, via: options.proxies.proxy(for: source.endpoint, isTLS: source.endpoint.trust != nil),
+            on: MultiThreadedEventLoopGroup.singleton.next(),
             limits: HTTPConnection.Limits(connectTimeoutMilliseconds: 15_000)
         ).get()
         defer { connection.close() }
         let offset = try file.seekToEnd()
         var headers = [("User-Agent", "mneme"), ("Accept-Encoding", "identity")]
         if offset > 0 { headers.append(("Range", "bytes=\(offset)-")) }
+        // A redirect may name any host, so only the hub's own scheme, host and port get the token.
+        if let token = options.token, source.endpoint == address.endpoint {
+            headers.append(("Authorization", "Bearer " + token))
+        }
         let request = HTTPRequest(method: "GET", target: source.target, host: source.host, headers: headers)
         let stream = try await StreamedResponse(request, on: connection)
         var (response, isLast) = try await next(of: stream)
@@ -76,8 +89,7 @@ struct FileDownload {
         case 206 where response.header("content-range")?.hasPrefix("bytes \(offset)-") == true:
             break
         default:
-            let isTransient = response.status >= 500 || response.status == 408 || response.status == 429
-            throw HubError("\(source.host) returned status \(response.status)", isTransient: isTransient)
+            throw failure(response, from: source)
         }
         var written = Int(try file.seekToEnd())
         while true {
@@ -91,6 +103,31 @@ struct FileDownload {
         if written == byteCount { return nil }
         if response.status == 200, response.header("content-length") != nil { throw try wrongSize(from: source) }
         throw HubError("\(source.host) sent only \(written) of \(byteCount) bytes", isTransient: true)
+    }
+
+    private func failure(_ response: HTTPResponse, from source: HubAddress) -> HubError {
+        let status = response.status
+        var error = HubError(
+            "\(source.host) returned status \(status)", isTransient: status >= 500 || status == 408 || status == 429)
+        error.waitSeconds = Self.waitSeconds(response)
+        if status == 401 || status == 403, source.endpoint == address.endpoint {
+            error.description += options.token == nil ? "; if it needs a token, set HF_TOKEN" : "; check HF_TOKEN"
+        }
+        return error
+    }
+
+    /// The longest wait that `Retry-After` or an exhausted quota in `RateLimit` asks for. An entry of `RateLimit` looks
+    /// like `"resolvers";r=0;t=15`, where `r` is the remaining quota and `t` the seconds until it is reset.
+    private static func waitSeconds(_ response: HTTPResponse) -> Int? {
+        let now = response.header("date").flatMap(HTTPDate.seconds) ?? time(nil)
+        let retryAfter = response.header("retry-after").flatMap { Int($0) ?? HTTPDate.seconds($0).map { $0 - now } }
+        let resets = response.headers(named: "ratelimit").flatMap { $0.split(separator: ",") }.compactMap {
+            entry -> Int? in
+            let parameters = entry.filter { !$0.isWhitespace }.split(separator: ";")
+            guard parameters.contains("r=0") else { return nil }
+            return parameters.first { $0.hasPrefix("t=") }.flatMap { Int($0.dropFirst(2)) }
+        }
+        return (resets + [retryAfter].compactMap(\.self)).max()
     }
 
     /// Discards the partial file and returns an error. The response was some other content, such as a captive portal's

@@ -1,5 +1,6 @@
 import Embedding
 import Foundation
+import MnemeHTTPClient
 
 /// Downloads the files of a model from huggingface.co or a mirror into a folder.
 ///
@@ -13,6 +14,9 @@ public struct ModelHub: Sendable {
         /// The delay after the first failed attempt. It grows linearly with each further failure.
         var pause = Duration.seconds(1)
         var idleTimeoutMilliseconds: Int64 = 60_000
+        var sleep: @Sendable (Duration) async throws -> Void = { try await Task.sleep(for: $0) }
+        var token: String?
+        var proxies: ProxySettings
     }
 
     /// A notification from `fetch`.
@@ -20,6 +24,10 @@ public struct ModelHub: Sendable {
         case progress(KnownModel.File, byteCount: Int)
         /// An existing file with different content was moved to this path.
         case movedAside(path: String)
+        /// The file was taken from this path in the Hugging Face cache.
+        case copied(KnownModel.File, from: String)
+        /// The server asked for a pause before the next attempt.
+        case waiting(seconds: Int, reason: String)
     }
 
     /// Whether a folder contains a model, judged only by file names and sizes.
@@ -33,9 +41,11 @@ public struct ModelHub: Sendable {
 
     /// The hub's base URL, without a trailing slash.
     private let base: String
-    var options = Options()
+    private let cache: HubCache
+    var options: Options
 
-    /// Creates a client for huggingface.co, or for the mirror in `HF_ENDPOINT` if `environment` sets it.
+    /// Creates a client for huggingface.co, or for the mirror in `HF_ENDPOINT` if `environment` sets it. The
+    /// environment also gives `HF_TOKEN`, the Hugging Face cache and the proxies.
     public init(environment: [String: String]) throws(HubError) {
         let configured = (environment["HF_ENDPOINT"] ?? "").trimmingCharacters(in: .whitespacesAndNewlines)
         var base =
@@ -44,9 +54,14 @@ public struct ModelHub: Sendable {
         while base.hasSuffix("/") { base.removeLast() }
         guard let address = HubAddress(base), !address.target.contains("?") else {
             throw HubError(
-                "HF_ENDPOINT must be a URL such as https://huggingface.co, without a user name or query")
+                "HF_ENDPOINT must be a URL such as https://huggingface.co, without a user name or query; "
+                    + "put a token in HF_TOKEN"
+            )
         }
         self.base = base
+        let token = environment["HF_TOKEN", default: ""].trimmingCharacters(in: .whitespacesAndNewlines)
+        options = Options(token: token.isEmpty ? nil : token, proxies: ProxySettings(environment: environment))
+        cache = HubCache(environment: environment)
     }
 
     /// Returns the download URL of a file at the model's pinned revision.
@@ -109,9 +124,11 @@ public struct ModelHub: Sendable {
         let descriptor = open(partial, O_WRONLY | O_CREAT | O_CLOEXEC, 0o644)
         guard descriptor >= 0 else { throw Self.systemError("cannot write \(partial)") }
         let handle = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-        var download = FileDownload(address: address, byteCount: file.byteCount, file: handle, options: options) {
-            observe(.progress(file, byteCount: $0))
-        }
+        if let source = try cache.copy(file, to: handle) { observe(.copied(file, from: source)) }
+        var download = FileDownload(
+            address: address, byteCount: file.byteCount, file: handle, options: options,
+            progress: { observe(.progress(file, byteCount: $0)) },
+            waiting: { observe(.waiting(seconds: $0, reason: $1)) })
         do {
             try await complete(download, file, at: partial)
         } catch let error as HubError where error.isMissing {

@@ -6,7 +6,7 @@ import TLS
 /// Performs one delivery attempt: it resolves the host, connects, sends the request, reads the status and closes.
 ///
 /// One deadline covers all steps, and cancelling the task aborts them. The sender does not follow redirects and reads
-/// only the response head.
+/// only the response head. A proxy is given the validated address and not the name, which it might resolve differently.
 struct WebhookSender: Sendable {
     static let timeout = TimeAmount.seconds(10)
 
@@ -14,12 +14,18 @@ struct WebhookSender: Sendable {
     private let resolvers: ResolverPool
     private let timeout: TimeAmount
     private let trust: SystemTrust
+    private let proxy: ProxyChoice
+
+    /// Returns the proxy for a host, or nil for a direct connection.
+    typealias ProxyChoice = @Sendable (Endpoint, _ isTLS: Bool) throws -> HTTPProxy?
 
     /// - Parameter trusting: The TLS context that verifies `https` subscribers. If nil, the system's CAs are used.
     init(
         loops: any EventLoopGroup, resolvers: ResolverPool, timeout: TimeAmount = Self.timeout,
-        trusting: TLSContext? = nil
+        trusting: TLSContext? = nil,
+        proxy: @escaping ProxyChoice = { try ProxySettings.ofProcess.proxy(for: $0, isTLS: $1) }
     ) {
+        self.proxy = proxy
         trust = SystemTrust(trusting)
         self.loops = loops
         self.resolvers = resolvers
@@ -79,8 +85,16 @@ struct WebhookSender: Sendable {
         limits.readsBody = false
         // Connect to the validated IP address, so that the name is not resolved again.
         guard let number = address.ipAddress else { return attempt.result.fail(SocketAddressError.unsupported) }
+        let server = Endpoint(host: number, port: target.port)
+        let route: HTTPProxy?
+        do {
+            // `NO_PROXY` may list the name or the address.
+            route = try proxy(target.url.endpoint, target.isTLS) == nil ? nil : proxy(server, target.isTLS)
+        } catch {
+            return attempt.result.fail(error)
+        }
         HTTPConnection.connect(
-            to: Endpoint(host: number, port: target.port), on: attempt.loop, limits: limits,
+            to: server, via: route, on: attempt.loop, limits: limits,
             security: tls.map { ($0, target.host) }
         ).whenComplete { result in
             switch result {

@@ -13,7 +13,11 @@ struct ClientCodec {
     /// Nil if only the head is read, which `LenientHeadDecoder` does.
     private let decoder: HTTPResponseDecoder?
 
-    init(limits: HTTPConnection.Limits) {
+    /// Set on a plain connection to a proxy, which forwards each request to the server.
+    let forwarding: (proxy: HTTPProxy, server: Endpoint)?
+
+    init(limits: HTTPConnection.Limits, forwarding: (proxy: HTTPProxy, server: Endpoint)?) {
+        self.forwarding = forwarding
         var configuration = NIOHTTPDecoderLimitConfiguration()
         configuration.maxHeaderFieldSize = Self.headBytesMax
         configuration.maxHeaderListSize = Self.headBytesMax
@@ -40,6 +44,7 @@ struct ClientCodec {
     /// - Parameter context: The context of a handler that follows the codec in the pipeline.
     /// - Throws: `ExchangeError.invalidRequest`, in which case nothing was written.
     func write(_ request: HTTPRequest, context: ChannelHandlerContext) throws(ExchangeError) {
+        let request = forwarding.map { $0.proxy.forwarding(request, to: $0.server) } ?? request
         if let head = request.head {
             try Self.validate(head)
             context.write(NIOAny(HTTPClientRequestPart.head(head)), promise: nil)
@@ -67,8 +72,12 @@ struct ClientCodec {
         }
     }
 
-    /// Rejects a compressed transfer coding, which the decoder would pass on as the body.
-    static func checkTransferEncoding(of head: HTTPResponseHead) throws(ExchangeError) {
+    /// Rejects a proxy's demand for a password, and a compressed transfer coding, which the decoder would pass on as
+    /// the body.
+    func check(_ head: HTTPResponseHead) throws(ExchangeError) {
+        if let (proxy, server) = forwarding, head.status == .proxyAuthenticationRequired {
+            throw proxy.refusal(status: head.status.code, for: server)
+        }
         guard head.headers[canonicalForm: "transfer-encoding"].allSatisfy({ $0.lowercased() == "chunked" }) else {
             throw .malformed("unknown Transfer-Encoding")
         }

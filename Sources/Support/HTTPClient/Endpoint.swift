@@ -8,6 +8,10 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     public var port: Int
     /// The TLS settings, or nil for plain HTTP.
     public var trust: ClientTrust?
+    /// The path under which a reverse proxy serves the node, such as `/mneme`, without a trailing slash. Usually empty.
+    public var pathPrefix = ""
+    /// False for a connection between the nodes of one cluster, which ignores the proxy variables.
+    package var allowsProxy = true
 
     /// Creates a TCP endpoint, which uses TLS if `trust` is given. The arguments are not validated.
     public init(host: String, port: Int, trust: ClientTrust? = nil) {
@@ -25,17 +29,24 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
 
     /// The path of the Unix socket, or nil for a TCP endpoint.
     public var socketPath: String? { port == 0 && host.hasPrefix("/") ? host : nil }
-    public var description: String { socketPath.map { "unix:\($0)" } ?? (trust == nil ? authority : url) }
+    public var description: String {
+        socketPath.map { "unix:\($0)" } ?? (trust == nil && pathPrefix.isEmpty ? authority : url)
+    }
     /// The base URL, such as `http://127.0.0.1:9077`.
-    public var url: String { (trust == nil ? "http://" : "https://") + authority }
+    public var url: String { (trust == nil ? "http://" : "https://") + authority + pathPrefix }
 
-    /// The value of the `Host` header: `host:port`, or `localhost` for a Unix socket.
+    /// `host:port`, or `localhost` for a Unix socket.
     public var authority: String {
         socketPath != nil ? "localhost" : host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 
-    /// Parses `host:port`, `[v6]:port` or `unix:/path`. The first two may have an `http://` or `https://` prefix and a
-    /// trailing slash.
+    /// The value of the `Host` header. It omits the scheme's default port, as browsers do.
+    package var hostHeader: String {
+        port == (trust == nil ? 80 : 443) ? String(authority.dropLast(":\(port)".count)) : authority
+    }
+
+    /// Parses `host:port`, `[v6]:port` or `unix:/path`. The first two may be followed by a path, and may begin with
+    /// `http://` or `https://`, which makes the port optional.
     /// - Parameter trust: If given, the endpoint uses TLS unless the text starts with `http://`.
     /// - Throws: `EndpointError` with the text and the reason why it is invalid.
     public init(parsing text: String, trust: ClientTrust? = nil) throws(EndpointError) {
@@ -45,25 +56,34 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
         }
         var rest = Substring(text)
         var trust = trust
-        if rest.hasPrefix("https://") {
-            trust = trust ?? .system
+        var defaultPort: Substring?
+        if rest.lowercased().hasPrefix("https://") {
+            (trust, defaultPort) = (trust ?? .system, "443")
             rest = rest.dropFirst("https://".count)
-        } else if rest.hasPrefix("http://") {
-            trust = nil
+        } else if rest.lowercased().hasPrefix("http://") {
+            (trust, defaultPort) = (nil, "80")
             rest = rest.dropFirst("http://".count)
         } else if rest.contains("://") {
             throw EndpointError(
                 text: text, reason: "unknown scheme; use host:port, http://host:port or https://host:port")
         }
-        if rest.hasSuffix("/") { rest = rest.dropLast() }
+        while rest.hasSuffix("/") { rest = rest.dropLast() }
         guard !rest.isEmpty else { throw EndpointError(text: text, reason: "it is empty") }
-        guard !rest.contains("/") && !rest.contains("?") && !rest.contains("#") else {
-            throw EndpointError(text: text, reason: "it must not contain a path")
+        guard !rest.contains("?") && !rest.contains("#") else {
+            throw EndpointError(text: text, reason: "it must not contain a query or a fragment")
+        }
+        let path = rest.drop { $0 != "/" }
+        rest = rest[..<path.startIndex]
+        guard path.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) else {
+            throw EndpointError(text: text, reason: "the path contains characters that must be percent-encoded")
+        }
+        guard !path.hasSuffix("/api/v1") else {
+            throw EndpointError(text: text, reason: "omit /api/v1, which is added to each request")
         }
         guard !rest.contains("@") else {
             throw EndpointError(text: text, reason: "it must not contain a user name")
         }
-        let (host, portText) = try Endpoint.split(rest, of: text)
+        let (host, portText) = try Endpoint.split(rest, of: text, defaultPort: defaultPort)
         guard !host.isEmpty else { throw EndpointError(text: text, reason: "the host is missing") }
         guard host.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) else {
             throw EndpointError(text: text, reason: "the host contains invalid characters")
@@ -72,11 +92,15 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
             throw EndpointError(text: text, reason: "the port must be a number from 1 to 65535 (got '\(portText)')")
         }
         self.init(host: String(host), port: port, trust: trust)
+        pathPrefix = String(path)
     }
 
     private static func split(
-        _ rest: Substring, of text: String
+        _ rest: Substring, of text: String, defaultPort: Substring?
     ) throws(EndpointError) -> (host: Substring, port: Substring) {
+        if let defaultPort, rest.hasSuffix("]") || !rest.contains(":") {
+            return try split(rest + ":" + defaultPort, of: text, defaultPort: nil)
+        }
         if rest.hasPrefix("[") {
             guard let closing = rest.firstIndex(of: "]") else {
                 throw EndpointError(text: text, reason: "the closing ']' of the address is missing")

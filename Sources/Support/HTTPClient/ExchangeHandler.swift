@@ -26,9 +26,9 @@ final class ExchangeHandler: ChannelInboundHandler {
     private var failure: ExchangeError?
     private var isEncrypted = false
 
-    init(limits: HTTPConnection.Limits) {
+    init(limits: HTTPConnection.Limits, forwarding: (proxy: HTTPProxy, server: Endpoint)? = nil) {
         self.limits = limits
-        codec = ClientCodec(limits: limits)
+        codec = ClientCodec(limits: limits, forwarding: forwarding)
     }
 
     func handlerAdded(context: ChannelHandlerContext) { self.context = context }
@@ -84,7 +84,7 @@ final class ExchangeHandler: ChannelInboundHandler {
 
     private func receive(_ head: HTTPResponseHead, context: ChannelHandlerContext) throws(ExchangeError) {
         guard limits.readsBody else { return complete(with: HTTPResponse(head), keepsAlive: false, context: context) }
-        try ClientCodec.checkTransferEncoding(of: head)
+        try codec.check(head)
         let response = HTTPResponse(head)
         let hasBody = current?.request.head?.method != .HEAD && head.status.mayHaveResponseBody
         if hasBody, response.header("content-length").flatMap({ Int($0) }) ?? 0 > limits.responseBytesMax {

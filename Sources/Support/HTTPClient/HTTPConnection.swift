@@ -50,39 +50,75 @@ public final class HTTPConnection: Sendable {
         self.handler = NIOLoopBound(handler, eventLoop: channel.eventLoop)
     }
 
-    /// Opens a connection whose callbacks run on `eventLoop`.
+    /// Opens a connection whose callbacks run on `eventLoop`. It obeys `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`.
     /// - Parameter security: The TLS settings. If nil, the endpoint's `trust` decides whether TLS is used.
     /// - Returns: A future that fails with `ExchangeError.connectFailed` if the connection cannot be opened.
     public static func connect(
         to endpoint: Endpoint, on eventLoop: any EventLoop, limits: Limits = Limits(),
         security: Security? = nil
     ) -> EventLoopFuture<HTTPConnection> {
-        if security == nil, let trust = endpoint.trust {
-            do throws(ExchangeError) {
-                let security: Security = (try trust.security(), endpoint.host)
-                return connect(to: endpoint, on: eventLoop, limits: limits, security: security)
-            } catch {
-                return eventLoop.makeFailedFuture(error)
+        do {
+            let proxy = try ProxySettings.ofProcess.proxy(
+                for: endpoint, isTLS: security != nil || endpoint.trust != nil)
+            return connect(to: endpoint, via: proxy, on: eventLoop, limits: limits, security: security)
+        } catch {
+            return eventLoop.makeFailedFuture(error)
+        }
+    }
+
+    /// Opens a connection through `proxy`, or directly if that is nil.
+    package static func connect(
+        to endpoint: Endpoint, via proxy: HTTPProxy?, on eventLoop: any EventLoop, limits: Limits = Limits(),
+        security given: Security? = nil
+    ) -> EventLoopFuture<HTTPConnection> {
+        let security: Security?
+        let proxySecurity: Security?
+        do {
+            security = try given ?? ownSecurity(of: endpoint)
+            proxySecurity = try proxy.flatMap { try ownSecurity(of: $0.endpoint) }
+        } catch {
+            return eventLoop.makeFailedFuture(error)
+        }
+        let timeout = TimeAmount.milliseconds(limits.connectTimeoutMilliseconds)
+        let tunnel = security == nil ? nil : proxy
+        @Sendable func addHandlers(to channel: any Channel) throws {
+            try encrypt(channel, with: security)
+            let handler = ExchangeHandler(
+                limits: limits, forwarding: tunnel == nil ? proxy.map { ($0, endpoint) } : nil)
+            try handler.codec.install(in: channel.pipeline.syncOperations)
+            try channel.pipeline.syncOperations.addHandler(handler)
+        }
+        let bootstrap = ClientBootstrap(group: eventLoop).connectTimeout(timeout).channelInitializer { channel in
+            channel.eventLoop.makeCompletedFuture {
+                try encrypt(channel, with: proxySecurity)
+                if tunnel == nil { try addHandlers(to: channel) }
             }
         }
-        let bootstrap = ClientBootstrap(group: eventLoop)
-            .connectTimeout(.milliseconds(limits.connectTimeoutMilliseconds))
-            .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    if let (tls, host) = security {
-                        try channel.pipeline.syncOperations.addHandler(tls.clientHandler(host: host))
-                    }
-                    let handler = ExchangeHandler(limits: limits)
-                    try handler.codec.install(in: channel.pipeline.syncOperations)
-                    try channel.pipeline.syncOperations.addHandler(handler)
-                }
+        return dial(proxy?.endpoint ?? endpoint, with: bootstrap).hop(to: eventLoop).flatMap { channel in
+            let ready =
+                tunnel?.openTunnel(to: endpoint, on: channel, within: timeout).flatMapThrowing {
+                    try addHandlers(to: channel)
+                } ?? eventLoop.makeSucceededVoidFuture()
+            ready.whenFailure { _ in channel.close(promise: nil) }
+            return ready.flatMapThrowing {
+                let handler = try channel.pipeline.syncOperations.handler(type: ExchangeHandler.self)
+                return HTTPConnection(endpoint: endpoint, channel: channel, handler: handler)
             }
-        return dial(endpoint, with: bootstrap).hop(to: eventLoop).flatMapThrowing { channel in
-            let handler = try channel.pipeline.syncOperations.handler(type: ExchangeHandler.self)
-            return HTTPConnection(endpoint: endpoint, channel: channel, handler: handler)
-        }.flatMapErrorThrowing { error in
-            throw ExchangeError.connectFailed(ConnectFailure.text(for: error))
+        }.flatMapErrorThrowing { (error) throws -> HTTPConnection in
+            let reason = ConnectFailure.text(for: error)
+            throw error as? ExchangeError
+                ?? .connectFailed(
+                    proxy.map { "\($0): \(reason); list the host in NO_PROXY to connect directly" } ?? reason)
         }
+    }
+
+    private static func ownSecurity(of endpoint: Endpoint) throws -> Security? {
+        try endpoint.trust.map { (try $0.security(), endpoint.host) }
+    }
+
+    private static func encrypt(_ channel: any Channel, with security: Security?) throws {
+        guard let (tls, host) = security else { return }
+        try channel.pipeline.syncOperations.addHandler(tls.clientHandler(host: host))
     }
 
     /// Connects the socket. NIO sets `TCP_NODELAY` automatically, except on a Unix socket.

@@ -4,7 +4,7 @@ import NIOHTTP1
 /// One HTTP/1.1 request, ready to be sent any number of times.
 package struct HTTPRequest: Sendable {
     /// nil if `body` holds a whole request that is already encoded.
-    let head: HTTPRequestHead?
+    private(set) var head: HTTPRequestHead?
     let body: ByteBuffer
 
     /// Adds the `Host` and `Content-Length` headers.
@@ -29,6 +29,26 @@ package struct HTTPRequest: Sendable {
         var bytes = ByteBuffer(startLine: "\(head.method.rawValue) \(head.uri) HTTP/1.1", headers: head.headers)
         bytes.writeImmutableBuffer(body)
         return bytes
+    }
+
+    /// The same request with text in front of its target, and with more headers.
+    func prefixingTarget(with prefix: String, adding headers: [(String, String)]) -> HTTPRequest {
+        guard let head else {
+            let bytes = body.readableBytesView
+            guard let space = bytes.firstIndex(of: UInt8(ascii: " ")),
+                let lineEnd = bytes[space...].firstIndex(of: UInt8(ascii: "\n"))
+            else { return self }
+            var result = ByteBuffer(bytes: bytes[...space])
+            result.writeString(prefix)
+            result.writeBytes(bytes[space...lineEnd].dropFirst())
+            for (name, value) in headers { result.writeString("\(name): \(value)\r\n") }
+            result.writeBytes(bytes[lineEnd...].dropFirst())
+            return HTTPRequest(encoded: result)
+        }
+        var request = self
+        request.head?.uri = prefix + head.uri
+        request.head?.headers.add(contentsOf: headers)
+        return request
     }
 }
 

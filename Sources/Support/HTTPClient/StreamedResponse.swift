@@ -20,9 +20,9 @@ package struct StreamedResponse: Sendable {
         eventLoop = channel.eventLoop
         handler = try await channel.eventLoop.submit {
             guard channel.isActive else { throw ExchangeError.closed(afterSending: false) }
-            let handler = StreamHandler()
             let pipeline = channel.pipeline.syncOperations
             let owner = try pipeline.handler(type: ExchangeHandler.self)
+            let handler = StreamHandler(owner.codec)
             try pipeline.addHandler(handler, position: .before(owner))
             try owner.codec.write(request, context: pipeline.context(handler: handler))
             return NIOLoopBound(handler, eventLoop: channel.eventLoop)
@@ -43,12 +43,15 @@ private final class StreamHandler: ChannelDuplexHandler {
 
     private static let heldBytesMax = 1 << 20
 
+    private let codec: ClientCodec
     /// The data that has arrived but has not been consumed yet.
     private var held = Chunk()
     private var failure: ExchangeError?
     private var waiter: (promise: EventLoopPromise<Chunk>, timer: Scheduled<Void>)?
     /// Set while a socket read is deferred because the buffer is full.
     private var deferredRead: ChannelHandlerContext?
+
+    init(_ codec: ClientCodec) { self.codec = codec }
 
     private var heldBytes: Int { held.response?.body.readableBytes ?? 0 }
 
@@ -68,7 +71,7 @@ private final class StreamHandler: ChannelDuplexHandler {
         guard failure == nil, !held.isLast else { return }
         switch unwrapInboundIn(data) {
         case .head(let head):
-            do { try ClientCodec.checkTransferEncoding(of: head) } catch {
+            do { try codec.check(head) } catch {
                 failure = error
                 return
             }

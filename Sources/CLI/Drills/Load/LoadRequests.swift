@@ -69,7 +69,8 @@ struct LoadRequests {
     private func request(_ line: String, _ headers: String, _ body: [UInt8]) -> ByteBuffer {
         var buffer = ByteBuffer()
         buffer.reserveCapacity(192 + headers.utf8.count + body.count)
-        buffer.writeString("\(line) HTTP/1.1\r\nHost: \(endpoint.authority)\r\n")
+        let line = endpoint.pathPrefix.isEmpty ? line : line.replacing(" ", with: " " + endpoint.pathPrefix)
+        buffer.writeString("\(line) HTTP/1.1\r\nHost: \(endpoint.hostHeader)\r\n")
         buffer.writeString(Self.keyHeader)
         buffer.writeString(headers)
         buffer.writeString("\r\n")

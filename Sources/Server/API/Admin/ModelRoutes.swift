@@ -30,6 +30,7 @@ enum ModelRoutes {
         }
         return [
             "answering": .nullable(call.operations.vectorModel?.tag), "current": .nullable(status.models.current),
+            "hint": .nullable(call.operations.modelHint),
             "next": .nullable(status.models.next), "next_vectors": status.nextVectors.map(NodeRoutes.document) ?? .null,
             "nodes": .array(nodes), "warnings": .strings(status.modelWarnings),
         ]

@@ -79,6 +79,7 @@ enum MemoryDescriptions {
         "memories": .list(.scoredMemory), "count": .count,
         "mode": .text.described("`hybrid` or `keyword`, followed by `+rerank` if reranked."),
         "tokens_used": .count, "budget_tokens?": .count, "reranked?": .count,
+        "hint?": .text.described("If nothing was found and the node lacks an embedding model: how to install one."),
     ]).named("Recalled")
 
     private static let duplicate: Shape = [

@@ -87,6 +87,7 @@ enum SearchRoutes {
             "count": .count(hits.count), "mode": found.value.mode,
             "tokens_used": .count(found.value.tokensUsed),
         ]
+        fields = fields.adding("hint", call.operations.hint(for: recallQuery, found.value).map(JSONValue.string))
         if explains == true { fields = fields.adding("reranked", found.value.rerankedCount.map { .count($0) }) }
         let rows = ListMember.loaded(weightBytes: hits.reduce(0) { $0 + $1.memory.estimatedBytes }) { writer in
             for hit in hits {

@@ -18,7 +18,7 @@ enum TOONTable: String {
     }
 
     func text(of result: JSONValue) -> String {
-        let summary = ["count", "mode", "tokens_used", "budget_tokens", "truncated"].compactMap { key in
+        let summary = ["count", "mode", "tokens_used", "budget_tokens", "truncated", "hint"].compactMap { key in
             result[key].map { "\(key):\(Self.cell($0))" }
         }
         var text = summary.isEmpty ? "" : summary.joined(separator: "|") + "\n"

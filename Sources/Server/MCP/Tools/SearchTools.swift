@@ -44,6 +44,7 @@ enum SearchTools {
         return ranked(rows, mode: found.mode, standards)
             .adding("reranked", call.flag("explain") ? found.rerankedCount.map { .count($0) } : nil)
             .adding("tokens_used", .count(found.tokensUsed))
+            .adding("hint", call.operations.hint(for: query, found).map(JSONValue.string))
             .adding("budget_tokens", query.budgetTokens.map { .count($0) })
     }
 

@@ -4,9 +4,12 @@ import StateMachine
 
 /// The node's counters and gauges in Prometheus text format 0.0.4.
 enum ClusterMetrics {
-    /// - Parameter vectors: Nil on a node that has no vector index.
+    /// - Parameters:
+    ///   - vectors: Nil on a node that has no vector index.
+    ///   - pendingVectors: The number of memories that wait for a vector.
     static func text(
-        core: CoreStatus, applied: AppliedState, gauges: NodeGauges.Values, vectors: VectorReport?, nodeID: UInt64
+        core: CoreStatus, applied: AppliedState, gauges: NodeGauges.Values, vectors: VectorReport?, pendingVectors: Int,
+        nodeID: UInt64
     ) -> String {
         var lines: [String] = []
         func metric(_ name: String, _ kind: String, _ help: String, _ value: UInt64) {
@@ -38,6 +41,9 @@ enum ClusterMetrics {
                 storage.wantedBytes)
         }
         metric("raft_term", "gauge", "Current term.", core.term.rawValue)
+        metric(
+            "vectors_pending", "gauge", "Memories that wait for a vector; all of them without a model.",
+            UInt64(pendingVectors))
         if let vectors {
             metric("vectors", "gauge", "Memories with a vector of this node's model.", UInt64(vectors.vectors))
             metric("vectors_bytes", "gauge", "Memory used by the vectors and their graph index.", UInt64(vectors.bytes))

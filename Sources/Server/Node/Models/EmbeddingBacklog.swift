@@ -94,7 +94,7 @@ struct EmbeddingBacklog: Sendable {
             let report = store.vectorReport(of: tag)
             if store.takeRowsWithoutVectorOverflow(of: tag) {
                 progress.longRows.removeValue(forKey: tag)
-            } else if report.rows - report.vectors - report.refused <= Self.missingVectorsMax {
+            } else if report.pending <= Self.missingVectorsMax {
                 completeTags.append(tag)
             }
             if hasPassages, try await scanLongRows(tag, &progress) { isBusy = true }

@@ -13,7 +13,7 @@ extension TextEmbedder: TextEmbedding {
 ///
 /// If the operator named a model and it cannot be loaded, the node refuses to start.
 public enum ModelChoice: Hashable, Sendable {
-    /// The model named by the environment, otherwise the default model if installed. None if `$MNEME_EMBEDDINGS` is
+    /// The model named by the environment, otherwise the default model once it is installed. None if `$MNEME_EMBEDDINGS` is
     /// `off`.
     case automatic
     /// The model is in this directory. If it is missing, the node does not start.
@@ -82,7 +82,10 @@ public enum ModelChoice: Hashable, Sendable {
                 }
                 return try Self.open(model, in: folders, logger)
             },
-            previousDefaultTags: choice == .automatic ? KnownModel.releasedDefaultTags : [])
+            previousDefaultTags: choice == .automatic ? KnownModel.releasedDefaultTags : [],
+            defaultTag: {
+                choice == .automatic && folders.isComplete(.defaultEmbedder) ? KnownModel.defaultEmbedder.tag : nil
+            })
     }
 
     private static func open(_ model: KnownModel, in folders: ModelFolders, _ logger: Logger) throws -> TextEmbedder {

@@ -12,6 +12,8 @@ struct ModelFiles: Sendable {
     /// Default models of earlier releases. If the store has vectors of one of these and none of the node's own model,
     /// the node uses that earlier model instead.
     var previousDefaultTags: [String] = []
+    /// Returns the tag of the default model once its files are installed, if the node's settings leave the choice open.
+    var defaultTag: @Sendable () -> String? = { nil }
     /// Whether embeddings are turned off on this node.
     var isOff = false
 }
@@ -23,6 +25,8 @@ struct ModelFiles: Sendable {
 final class NodeModels: Sendable {
     /// Loading reads and hashes the whole file, so a model that failed to load is retried only after this delay.
     private static let retryPause = Duration.seconds(10)
+    /// How long queries wait for a newly installed model to load before they fall back to keyword search.
+    private static let loadingTimeMax = Duration.seconds(5)
 
     private struct State {
         /// The tag of the model that the node's own settings select.
@@ -30,6 +34,8 @@ final class NodeModels: Sendable {
         /// That model, until it is released. It is never released if `files` could not open it again.
         var own: (any TextEmbedding)?
         var loaded: [EmbeddingService] = []
+        /// Until when queries wait for the model that was installed while the node ran.
+        var loadingDeadline: ContinuousClock.Instant?
         /// For each model that failed to load: the time of the last attempt and its error.
         var failures: [String: (at: ContinuousClock.Instant, text: String)] = [:]
     }
@@ -64,13 +70,41 @@ final class NodeModels: Sendable {
     /// Loads any required models that are not loaded yet. This can take seconds, and must not be called concurrently.
     /// - Returns: The required models that are now loaded.
     func load(for status: ModelState) -> [EmbeddingService] {
-        wantedTags(status).compactMap { tag in
+        adoptDefaultModel()
+        return wantedTags(status).compactMap { tag in
             if let loaded = service(tag) { return loaded }
             guard let embedder = open(tag) else { return nil }
             let service = EmbeddingService(embedder)
             state.withLock { $0.loaded.append(service) }
             return service
         }
+    }
+
+    /// Selects the default model if the node started without a model and has its files now.
+    private func adoptDefaultModel() {
+        guard state.withLock({ $0.ownTag == nil }), let tag = files.defaultTag() else { return }
+        state.withLock { ($0.ownTag, $0.loadingDeadline) = (tag, .now + Self.loadingTimeMax) }
+    }
+
+    /// Waits for a newly installed model to load, so that the first recall after `mneme model fetch` already uses it.
+    func waitForNewModel(in store: MemoryStore) async {
+        adoptDefaultModel()
+        guard let deadline = state.withLock({ $0.loadingDeadline }) else { return }
+        while ContinuousClock.now < deadline, activeModel(in: store) == nil {
+            do { try await Task.sleep(for: .milliseconds(10)) } catch { return }
+        }
+    }
+
+    /// Names the command that gives the node its embedding model. Nil if it has one, or if embeddings are off.
+    func hint(for status: ModelState, isPersonal: Bool) -> String? {
+        guard !isOff else { return nil }
+        var command = "mneme model fetch"
+        if let tag = activeTag(status) {
+            guard state.withLock({ $0.failures[tag] != nil }), let model = KnownModel.tagged(tag) else { return nil }
+            if model != .defaultEmbedder { command += " " + model.name }
+        }
+        return "recall matches words only, because the node has no embedding model; to recall by meaning, run "
+            + "`\(command)`" + (isPersonal ? "" : " on its machine, as its user")
     }
 
     private func open(_ tag: String) -> (any TextEmbedding)? {
@@ -86,7 +120,7 @@ final class NodeModels: Sendable {
             // Missing files are checked again without delay, so that a finished download is noticed promptly.
             state.withLock { $0.failures[tag] = (isThere ? .now : .now - Self.retryPause, "\(error)") }
             if failure?.text != "\(error)" {
-                logger.warning("this node cannot use the cluster's embedding model \(tag): \(error)")
+                logger.warning("this node cannot use the embedding model \(tag): \(error)")
             }
             return nil
         }

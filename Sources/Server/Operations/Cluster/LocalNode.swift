@@ -5,6 +5,14 @@ extension MemoryOperations {
     /// The active embedding model, or nil if this node computes no embeddings.
     public var vectorModel: VectorModel? { embedding?.model }
 
+    /// Names the command that installs the missing embedding model. Nil if the node has one, or is not meant to.
+    public var modelHint: String? { options.modelHint() }
+
+    /// The hint for a recall that found nothing, if the missing embedding model may be the reason.
+    public func hint(for query: RecallQuery, _ found: RecallResponse) -> String? {
+        found.hits.isEmpty && query.ranking == .default ? modelHint : nil
+    }
+
     /// The repository of the active embedding model, or its tag if it is not a known model. Nil without a model.
     public var embedderName: String? {
         vectorModel.map { KnownModel.named(String($0.tag.prefix { $0 != "@" }))?.repository ?? $0.tag }

@@ -19,6 +19,7 @@ extension MemoryOperations {
     func withModel<Value>(
         _ body: (EmbeddingService?) async throws(OperationError) -> Value
     ) async throws(OperationError) -> Value {
+        if embedding == nil { await options.waitForNewModel() }
         let first = embedding
         do {
             let result = try await body(first)
