@@ -31,6 +31,8 @@ struct EraseSubcommand: AsyncParsableCommand {
     var noWait = false
     @Flag(name: .long, help: "Erase nothing; show the progress of recent erasures.")
     var status = false
+    @Option(name: .long, help: ClientArguments.agentHelp)
+    var agentId: String?
     @OptionGroup var client: ClientArguments
 
     private var isWaiting: Bool { !noWait && wait > 0 }
@@ -45,7 +47,7 @@ struct EraseSubcommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let cluster = try await client.memoryClient()
+        let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
         if status { return await show(try await cluster.erasures(), cluster) }
         if !yes, SystemText.isTerminal(0) { try await confirm(cluster) }
         var reports: [ErasureReport] = []

@@ -98,7 +98,7 @@ enum MemoryCommands {
         if call.wantsJSON { call.print(found.text) } else { MemoryOutput.memory(memory, links: found.rows("links")) }
     }
 
-    static let delete = Subcommand("delete", "Permanently delete a memory", [.id]) { call in
+    static let delete = Subcommand("delete", "Delete a memory without archiving it", [.id]) { call in
         let store = try await call.store()
         let memory = try await store.memory(call.text("id"))
         let id = memory.string("id")

@@ -31,7 +31,7 @@ struct ShellCommand {
           get <id>            show a memory
           stats               count memories
           namespaces          list namespaces
-          delete <id>         permanently delete a memory
+          delete <id>         delete a memory without archiving it
           quit                leave
         """
 

@@ -89,7 +89,7 @@ enum MemoryTools {
         }
     }
 
-    static let delete = Tool("delete", .replaces, "Permanently erase a memory.", [.id, .version.advanced]) { call in
+    static let delete = Tool("delete", .replaces, "Delete one memory.", [.id, .version.advanced]) { call in
         let result = try await call.operations.delete(
             id: call.requiredName("id"), expectedVersion: call.expectedVersion(), call.claimant)
         guard case .waitsForApproval(let id, let memoryID) = result.value else { return ["deleted": true] }
