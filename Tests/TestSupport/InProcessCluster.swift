@@ -139,6 +139,8 @@ final class LaggingNode: MemoryService {
     }
 
     func featureLevel() -> UInt16 { ahead.featureLevel() }
+    func clusterIdentity() -> UInt64 { ahead.clusterIdentity() }
+    func observeChanges(_ observer: @escaping @Sendable () -> Void) { ahead.observeChanges(observer) }
     func keyRing() -> KeyRing { (hasCaughtUp.load(ordering: .acquiring) ? ahead : before).keyRing() }
     func recentDigests() -> [RecentDigests.Entry] { ahead.recentDigests() }
     func enqueueTouch(ids: [String], by recaller: RecallCaller) {}

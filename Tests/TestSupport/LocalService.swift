@@ -55,6 +55,8 @@ final class LocalService: MemoryService {
     }
 
     func featureLevel() -> UInt16 { store.featureLevel() }
+    func clusterIdentity() -> UInt64 { 1 }
+    func observeChanges(_ observer: @escaping @Sendable () -> Void) { store.observePeers { _ in observer() } }
     func keyRing() -> KeyRing { store.keyRing() }
     func recentDigests() -> [RecentDigests.Entry] { store.recentDigests() }
 

@@ -99,6 +99,9 @@ public struct MemoryPage: Hashable, Sendable {
     public var memories: [MemoryRecord]
     /// The complete JSON response.
     public var document: JSONObject
+    /// The position from which `MemoryClient.watch` returns the changes that this read did not see. Nil if the cluster
+    /// cannot be watched yet.
+    public var position: String?
 }
 
 extension MemoryClient {
@@ -188,9 +191,15 @@ extension MemoryClient {
     /// Deletes a memory, or queues the deletion if a policy requires approval.
     /// - Parameter idempotencyKey: If nil, the client generates a key.
     public func delete(id: String, idempotencyKey: String? = nil) async throws(ClientError) -> DeleteResult {
+        try await delete(id: id, headers: [], idempotencyKey: idempotencyKey)
+    }
+
+    func delete(
+        id: String, headers: [ClientRequest.Header], idempotencyKey: String?
+    ) async throws(ClientError) -> DeleteResult {
         let result = try await send(
             ClientRequest(
-                method: "DELETE", target: "/api/v1/memories/" + QueryString.percentEncoded(id),
+                method: "DELETE", target: "/api/v1/memories/" + QueryString.percentEncoded(id), headers: headers,
                 idempotencyKey: idempotencyKey ?? IdempotencyKey.random()))
         if result.response.status == 404 { return .notFound }
         let document = try object(result)
@@ -223,7 +232,7 @@ extension MemoryClient {
         }
         let memories = rows.compactMap(MemoryRecord.init)
         guard memories.count == rows.count else { throw unexpectedResponse(result, "a row is not a memory") }
-        return MemoryPage(memories: memories, document: document)
+        return MemoryPage(memories: memories, document: document, position: result.response.header("X-Mneme-Position"))
     }
 
     /// Returns the JSON object of a successful response, and throws for any other response.

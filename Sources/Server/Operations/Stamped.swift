@@ -8,6 +8,8 @@ public struct StateStamp: Hashable, Sendable {
     public var isStale = false
     /// An upper bound on staleness, or nil if it is unknown.
     public var ageMilliseconds: UInt64?
+    /// For a read, the position from which a watch returns exactly the changes that the read did not see.
+    public var position: WatchPosition?
 }
 
 /// The result of an operation, together with the store state that it came from.

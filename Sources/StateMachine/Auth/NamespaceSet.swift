@@ -24,6 +24,12 @@ public struct NamespaceSet: Hashable, Sendable {
         }
     }
 
+    /// Returns a namespace and all below it, whether it is written `ops` or `ops/**`. It is nil for nil and for `**`.
+    init?(subtree pattern: String?) {
+        guard let pattern, pattern != Grant.everywhere else { return nil }
+        self.init(.read, by: [Grant(.read, in: Grant(.read, in: pattern).root + "/**")])
+    }
+
     public var isEmpty: Bool { names.isEmpty }
 
     /// Whether the namespace is in the set or below one of its subtree roots, compared byte by byte.

@@ -10,6 +10,13 @@ extension MemoryStore {
         return try read(with: try pool.borrow(), until: interruption, body)
     }
 
+    /// Like `read`, but leaves an open transaction uncommitted, and so may not see the latest acknowledged entries.
+    public func readCommitted<Result>(
+        until interruption: ReadInterruption? = nil, _ body: (StoreReader) throws(StoreError) -> Result
+    ) throws(StoreError) -> Result {
+        try read(with: try pool.borrow(), until: interruption, body)
+    }
+
     /// Runs `body` immediately if that requires neither a commit nor waiting for a connection, and returns nil
     /// otherwise. This lets lookups of a few microseconds run on an event loop, where a thread hop would cost more than
     /// the lookup.

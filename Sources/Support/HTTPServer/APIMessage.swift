@@ -85,6 +85,11 @@ public struct APIResponse: Sendable {
         response.headers.fields.append(.init(name: "content-type", value: "application/json"))
         return response
     }
+    /// Returns the start of a stream of server-sent events, which proxies are asked not to buffer.
+    public static func eventStream(startingWith body: [UInt8]) -> APIResponse {
+        let headers = [("content-type", "text/event-stream"), ("x-accel-buffering", "no")]
+        return APIResponse(status: 200, headers: APIHeaders(headers), body: body)
+    }
     /// Returns a response with a UTF-8 plain-text body.
     public static func text(_ status: Int, _ text: String) -> APIResponse {
         APIResponse(

@@ -28,7 +28,8 @@ def fetch(url, method="GET", body=None, headers=None):
     except urllib.error.HTTPError as error:
         answer = error
     with answer:
-        return answer.status, answer.headers, answer.read()
+        is_endless = method == "GET" and answer.headers.get_content_type() == "text/event-stream"
+        return answer.status, answer.headers, answer.read1() if is_endless else answer.read()
 
 
 def until(what, look, seconds=60):

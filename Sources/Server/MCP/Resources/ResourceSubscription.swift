@@ -5,7 +5,7 @@ public struct ResourceSubscription: Sendable {
     /// Mneme's own method, which `mneme mcp` calls to poll for resources that changed after a position in the store's
     /// change stream. Positions are the same on all nodes, so no notification is lost when it switches nodes.
     public static let method = "mneme/updated"
-    /// The polling interval. Changes to a resource within one interval produce a single notification.
+    /// The pause between two checks for changes. Changes to a resource within it produce a single notification.
     public static let interval = Duration.milliseconds(250)
     public static let urisMax = 256
 

@@ -19,7 +19,7 @@ public struct CallFailure: Error, Sendable, CustomStringConvertible {
         case nil, .cluster: self = error as? CallFailure ?? CallFailure("internal server error")
         case .notFound where (error as? OperationError)?.cause == .memoryNotFound: self = .memoryNotFound
         case .invalid(let text), .unprocessable(let text), .tooLarge(let text), .notFound(let text), .denied(let text),
-            .conflict(let text), .noEmbedder(let text), .failed(let text):
+            .conflict(let text), .gone(let text), .noEmbedder(let text), .failed(let text):
             self.init(text)
         case .notAdmitted: self.init(OperationError.unauthenticatedMessage)
         case .limited(let text, _): self.init(text)

@@ -148,13 +148,17 @@ extension MemoryOperations {
 
     /// Checks the caller against this node's latest keys, and throws if it would no longer be authenticated.
     func reauthenticate(_ caller: Caller) throws(OperationError) {
+        guard isAuthenticated(caller) else { throw authenticationFailure() }
+    }
+
+    func isAuthenticated(_ caller: Caller) -> Bool {
         switch caller.identity {
-        case .keyless: if service.keyRing().mode == .required { throw authenticationFailure() }
-        case .shared, .peer: break
+        case .keyless: return service.keyRing().mode != .required
+        case .shared, .peer: return true
         case .key(let permit):
-            guard let current = service.keyRing().permits[permit.id], current.key.isActive(at: now().nanoseconds),
-                current.key.createdNanoseconds == permit.key.createdNanoseconds
-            else { throw authenticationFailure() }
+            guard let current = service.keyRing().permits[permit.id]?.key else { return false }
+            return current.isActive(at: now().nanoseconds)
+                && current.createdNanoseconds == permit.key.createdNanoseconds
         }
     }
 

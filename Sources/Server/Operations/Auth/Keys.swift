@@ -182,12 +182,21 @@ extension MemoryOperations {
         if !grant.roles.isDisjoint(with: [.sync, .monitor]) {
             return "sync and monitor apply to all namespaces and can only be granted on ** (all namespaces)"
         }
-        if grant.root.contains("*"), grant.pattern != "*" {
-            return "use NAME for one namespace, NAME/** to include its descendants, or ** for all"
-        }
         if grant.roles == .notify, !MessageRow.isInbox(grant.pattern) {
             return "notify can only be granted on _messages/AGENT or _messages/**"
         }
-        return Validation.namespace(grant.root)
+        return Validation.namespacePattern(grant.pattern)
+    }
+}
+
+extension Validation {
+    /// Checks a namespace, `NAME/**` or `**`.
+    static func namespacePattern(_ pattern: String) -> String? {
+        if pattern == Grant.everywhere { return nil }
+        let root = Grant(.open, in: pattern).root
+        if root.contains("*"), pattern != "*" {
+            return "use NAME for one namespace, NAME/** to include its descendants, or ** for all"
+        }
+        return namespace(root)
     }
 }

@@ -15,9 +15,9 @@ public struct ChangeSummary: Sendable {
 
     fileprivate mutating func add(_ change: Change) {
         switch change.kind {
-        case .stored, .restored, .deleted, .archived, .expired:
+        case .stored, .restored, .deleted, .archived, .expired, .erased:
             memoryIDs.insert(change.id)
-            namespaces.formUnion([change.other, change.before?.namespace].compactMap { $0 })
+            namespaces.formUnion(change.namespaces)
             if change.kind != .stored, change.kind != .restored { hasRemovals = true }
         case .linked, .unlinked, .invalidated: memoryIDs.formUnion([change.id, change.other ?? change.id])
         case .standardSet, .standardCleared: standards.insert(change.id)

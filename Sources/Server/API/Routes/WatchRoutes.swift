@@ -1,0 +1,54 @@
+import APICodec
+import HTTPServer
+import JSON
+import Operations
+
+/// The route that streams changes as server-sent events.
+enum WatchRoutes {
+    static let all = [Route("GET", "/api/v2/watch", .read, watch, optionHeaders: .ignored)]
+
+    private static func watch(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields(query: ["namespace", "after"])
+        // A browser reconnects with its original URL, so the header has the later position.
+        let positions = [call.request.headers["last-event-id"], try call.query.text("after")]
+        let opened = try await call.operations.watch(
+            call.query.text("namespace").flatMap { $0.isEmpty ? nil : $0 },
+            after: positions.compactMap { $0 }.first { !$0.isEmpty }, call.caller)
+        var response = APIResponse.eventStream(startingWith: event(opened.position, nil))
+        let isStopping: @Sendable () -> Bool = { [client = call.request.client] in client?.isEnding == true }
+        response.stream = { body in
+            var watch = opened
+            do {
+                while !Task.isCancelled { try await body.write(watch.next(isStopping: isStopping, encode: event)) }
+            } catch let error as OperationError {
+                let failure = APIResponse(error)
+                let data = try JSONValue.parse(failure.body).adding("status", .count(failure.status))
+                try await body.write(Array("event: error\nretry: 1000\ndata: \(data.text)\n\n".utf8))
+            }
+        }
+        return response
+    }
+
+    @Sendable private static func event(_ position: WatchPosition, _ change: Change?) -> [UInt8] {
+        guard let change else { return Array(": progress\nid: \(position)\n\n".utf8) }
+        return Array("id: \(position)\ndata: ".utf8) + document(change).encoded() + [0x0a, 0x0a]
+    }
+
+    private static func document(_ change: Change) -> JSONValue {
+        var object = JSONObject()
+        object["agent_id"] = .nullable(change.agentID)
+        object["at"] = .string(Timestamp.text(nanoseconds: change.atNanoseconds))
+        object["id"] = .string(change.id)
+        object["kind"] = .string(change.kind.name)
+        object["namespace"] = .nullable(change.namespace)
+        object["title"] = .nullable(change.title)
+        object["version"] = .number(change.version)
+        object["previous_namespace"] = change.previousNamespace.map(JSONValue.string)
+        if [.linked, .unlinked, .invalidated].contains(change.kind) {
+            object["relation"] = .nullable(change.detail)
+            object["target_id"] = .nullable(change.other)
+        }
+        if change.kind == .decided { object["decision"] = .nullable(change.detail) }
+        return .object(object)
+    }
+}

@@ -1,0 +1,18 @@
+import RaftTCP
+
+/// A node's identity, settings and shared components outside Raft. The values are fixed while the node runs.
+struct NodeContext: Sendable {
+    var nodeID: UInt64
+    var clusterName: String
+    var tickMilliseconds: UInt64
+    var commandBytesMax: Int
+    var startedNanoseconds: UInt64
+    var clock: ClusterClock
+    /// Signals that the node must stop, for example because the cluster removed it.
+    var stopSignal: StopSignal
+    var storage: NodeStorage
+    var certificates: CertificateReloader
+    var transport: TCPTransport
+    var leaders: LeaderMonitor
+    var logSyncs: SyncTimes
+}

@@ -1,0 +1,36 @@
+/// A point in one cluster's change stream, valid on each of its nodes. Clients treat its text as opaque.
+public struct WatchPosition: Hashable, Sendable, CustomStringConvertible {
+    /// The cluster's identity. A restored cluster has a new one, because it reuses log indexes for other changes.
+    var cluster: UInt64
+    /// Every change up to this number is before the position.
+    var number: Int64
+
+    /// The text has a fixed length, so that a truncated position is not mistaken for an earlier one.
+    public var description: String {
+        withUnsafeBytes(of: (cluster.bigEndian, number.bigEndian)) { hexadecimal($0) }
+    }
+}
+
+extension WatchPosition {
+    init(parsing text: String) throws(OperationError) {
+        let halves = [UInt8](hexadecimal: text, count: 16).map { bytes in
+            [bytes[..<8], bytes[8...]].map { $0.reduce(UInt64(0)) { $0 << 8 | UInt64($1) } }
+        }
+        guard let halves, let number = Int64(exactly: halves[1]) else {
+            throw .invalid(
+                """
+                '\(Validation.shortened(text))' is not a position: use the id of a watch event, or the \
+                X-Mneme-Position header of a read
+                """)
+        }
+        self.init(cluster: halves[0], number: number)
+    }
+}
+
+extension MemoryOperations {
+    /// The cluster's identity, or nil while the cluster cannot be watched.
+    var watchedCluster: UInt64? {
+        let identity = service.clusterIdentity()
+        return identity != 0 && service.featureLevel() >= FeatureLevel.history ? identity : nil
+    }
+}
