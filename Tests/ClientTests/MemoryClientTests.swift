@@ -221,8 +221,12 @@ struct MemoryClientTests {
         let node = try ScriptedNode { _ in .json(202, #"{"pending_id":"p1","status":"pending"}"#) }
         defer { node.stop() }
         let (client, change) = (client([node.endpoint]), UpdateRequest(content: "new"))
-        let error = await #expect(throws: ClientError.self) { try await client.update(id: "held", change) }
-        #expect(error?.description.contains("waits for approval as request p1") == true)
+        do {
+            _ = try await client.update(id: "held", change)
+            Issue.record("not thrown")
+        } catch {
+            #expect(error.description.contains("waits for approval as request p1"))
+        }
         guard case .queued(let action) = try await client.requestUpdate(id: "held", change) else {
             Issue.record("not queued")
             return

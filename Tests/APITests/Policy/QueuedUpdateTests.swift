@@ -114,6 +114,19 @@ import Testing
         expectSame(try await replaced("?as_agent=elsewhere"), [.null, .null])
     }
 
+    @Test func `the approver's key needs no write permission, and the requester's must still have it`() async throws {
+        let node = try await KeyedNode.withRootKey()
+        await node.grant("ada", "write:notes")
+        await node.grant("boss", "approve:notes")
+        let path = "PUT memories/\(await node.store(in: "notes", by: "ada"))"
+        await node.expect(201, "POST namespaces", "{'namespace':'**','governance':{'write':'approve'}}", by: "root")
+        for status in [200, 403] {
+            let request = await node.expect(202, path, "{'content':'\(status)'}", by: "ada")["pending_id"]?.stringValue
+            if status == 403 { await node.expect(200, "DELETE \(KeyedNode.path("ada"))", by: "root") }
+            await node.expect(status, "POST pending/\(request ?? "")/approve", by: "boss")
+        }
+    }
+
     @Test func `below feature level 9 an update that needs approval is denied`() async throws {
         let old = try PolicyNode(isLocal: true, featureLevel: FeatureLevel.mergeAndAuthFixes)
         let id = try await old.store("rule", by: "ada")

@@ -103,6 +103,15 @@ import Testing
             let all = try await client.allMemories()
             #expect(peer.rows == all && all.count == 2)
 
+            // v0.6.3 cannot execute an update, so it gets only the result.
+            let made = try #require(all.values.first { $0.title == "asked" })
+            reply = try await client.callAPI("PUT", "/memories/\(made.id)", ["content": "edited"], agent: "bob")
+            let edit = try #require(reply.json["pending_id"]?.stringValue)
+            pushes = try await recordPushes(peer, 200) {
+                try await client.callAPI("POST", "/pending/\(edit)/approve", agent: "ada")
+            }.pushes
+            #expect(pushes.map(\.list) == ["memories"] && peer.memory(made.id)?.content == "edited")
+
             (pushes, reply) = try await recordPushes(peer, 202) {
                 try await client.callAPI(
                     "POST", "/memories", ["title": "refused", "content": "c", "namespace": "ops"], agent: "bob")
