@@ -65,9 +65,9 @@ public final class MnemeDatabase: Database {
     private let proxyPorts: [Int]
     let tls: ClusterTLS?
     private let connections: [NodeConnection]
-    /// The nodes that joined or replaced another node. They take their identity from their data directory, not from
-    /// flags.
-    private let joined = Mutex<Set<Int>>([])
+    /// How often each node has joined or replaced another node. Such a node takes its identity from its data directory,
+    /// not from flags.
+    private let joins = Mutex<[Int: Int]>([:])
     private let startedNodes = Mutex<Set<Int>>([])
 
     /// Reserves ports, creates TLS certificates if needed and starts the fault proxy. The nodes are started by
@@ -124,7 +124,7 @@ public final class MnemeDatabase: Database {
     func start(_ nodeIndex: Int, dyingAt failpoint: String?) async throws(HarnessError) {
         guard !nodes[nodeIndex].isRunning else { return }
         var arguments = commonArguments(nodeIndex)
-        if !joined.withLock({ $0.contains(nodeIndex) }) {
+        if joins.withLock({ $0[nodeIndex] == nil }) {
             guard nodeIndex < initialMemberCount else {
                 throw HarnessError("\(name(of: nodeIndex)) has not joined the cluster yet")
             }
@@ -137,7 +137,10 @@ public final class MnemeDatabase: Database {
     }
 
     /// Records that a stopped node has a new identity, which it will read from its data directory on the next start.
-    func markAsReplaced(_ nodeIndex: Int) { joined.withLock { _ = $0.insert(nodeIndex) } }
+    func markAsReplaced(_ nodeIndex: Int) { joins.withLock { $0[nodeIndex, default: 0] += 1 } }
+
+    /// Returns a name for the node's current membership, such as `n2.1`, which changes whenever the node is replaced.
+    func memberName(of nodeIndex: Int) -> String { "\(name(of: nodeIndex)).\(joins.withLock { $0[nodeIndex] ?? 0 })" }
 
     /// Starts a node that requests to join the cluster.
     /// - Parameter replaced: The id of the voter to remove once this node becomes a voter.
@@ -148,7 +151,7 @@ public final class MnemeDatabase: Database {
         var arguments = commonArguments(nodeIndex)
         arguments += ["--join", through.joined(separator: ","), "--advertise", peerAddress(of: nodeIndex)]
         if let replaced { arguments += ["--replaces", "\(replaced)"] }
-        joined.withLock { _ = $0.insert(nodeIndex) }
+        markAsReplaced(nodeIndex)
         try await launch(nodeIndex, arguments)
     }
 

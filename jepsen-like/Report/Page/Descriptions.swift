@@ -105,6 +105,10 @@ enum CheckerDescription {
         case "sessions": "Clients see their own writes and never read an older state, on any node."
         case "webhooks": "Webhook subscribers receive changes in order."
         case "webhooks-complete": "Webhook subscribers receive every change."
+        case "watch": "Watchers see each change once and in order, on whichever node they resume."
+        case "leases": "A lease has one holder, and no guarded write takes effect after a later token was granted."
+        case "versions": "A memory's history holds exactly its versions, and a revert brings back the named one."
+        case "erasure": "Erased text is in no response, and in no file once the erasure is complete."
         case "availability": "After a fault, operations succeed again within the time limit."
         default: nil
         }

@@ -6,9 +6,10 @@ import JSON
 /// process has two concurrent operations. A completion before its invocation is a violation. The checker examines the
 /// outcomes of operations, not their values.
 public enum StatisticsChecker {
-    /// The read-only functions. Receiving a watch event counts as a read.
+    /// The read-only functions. Receiving a webhook counts as a read.
     public static let readFunctions: Set<String> = [
-        "read", "get", "list", "look", "search", "recall", "final", WebhookChecker.eventFunction,
+        "read", "get", "list", "look", "search", "recall", "final", "follow", "history", "progress", "scan",
+        WebhookChecker.eventFunction,
     ]
 
     /// Checks the mix of operations and the timestamps of the calls, given in invocation order.
