@@ -20,7 +20,9 @@ struct BlackBoxMutant {
 
     var needsModel: Bool { workload == "meaning" }
 
-    static let all = elections + reads + disks + logs + snapshots + store + promises + rules + keys
+    static let all = [
+        elections, reads, disks, logs, snapshots, store, promises, rules, keys, watches, leases, histories, erasures,
+    ].flatMap(\.self)
 
     /// Flags that cause a checkpoint every second or two and retain few log entries before it.
     private static let smallLogs = ["--keep-entries", "50", "--checkpoint-bytes", "65536"]
@@ -98,6 +100,28 @@ struct BlackBoxMutant {
         BlackBoxMutant(label: "M105", workload: "rights", faults: []),
         BlackBoxMutant(label: "M106", workload: "signatures", faults: []),
         BlackBoxMutant(label: "M107", workload: "signatures", faults: []),
+    ]
+
+    private static let watches = [
+        BlackBoxMutant(label: "M120", workload: "watch", faults: []),
+        BlackBoxMutant(label: "M121", workload: "watch", faults: []),
+        BlackBoxMutant(label: "M122", workload: "watch", faults: []),
+        BlackBoxMutant(label: "M123", workload: "watch", faults: ["partition"]),
+    ]
+
+    private static let leases = [
+        BlackBoxMutant(label: "M124", workload: "leases", faults: []),
+        BlackBoxMutant(label: "M125", workload: "leases", faults: []),
+        BlackBoxMutant(label: "M126", workload: "leases", faults: []),
+        BlackBoxMutant(label: "M127", workload: "leases", faults: ["clock"]),
+    ]
+
+    private static let histories = (128...130).map { BlackBoxMutant(label: "M\($0)", workload: "history", faults: []) }
+
+    private static let erasures = [
+        BlackBoxMutant(label: "M131", workload: "erasure", faults: []),
+        BlackBoxMutant(label: "M132", workload: "erasure", faults: []),
+        BlackBoxMutant(label: "M133", workload: "erasure", faults: ["partition"]),
     ]
 
     private static let store = [

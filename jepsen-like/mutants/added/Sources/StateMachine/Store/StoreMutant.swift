@@ -143,6 +143,48 @@ public struct StoreMutant: Sendable, CustomStringConvertible {
         StoreMutant(
             number: 114, name: "recallMissesPassages", fault: "new passages are stored but not loaded into memory"),
         StoreMutant(number: 115, name: "forgetsModelChoice", fault: "the next model is kept in memory alone"),
+        StoreMutant(
+            number: 120, name: "resumesAfterEntry",
+            fault: "a watch that resumes within a log entry skips the rest of that entry"),
+        StoreMutant(
+            number: 121, name: "progressOvertakesChanges",
+            fault: "a watcher skips to the newest change although it has not read the earlier ones"),
+        StoreMutant(
+            number: 122, name: "listPositionLags",
+            fault: "the position of a list is one entry before the state that it shows"),
+        StoreMutant(
+            number: 123, name: "watchesWithoutBarrier",
+            fault: "a node that is behind takes a valid position for one from the future"),
+        StoreMutant(
+            number: 124, name: "guardIgnoresToken",
+            fault: "a guarded write needs only that somebody holds the lease"),
+        StoreMutant(
+            number: 125, name: "releaseIgnoresToken",
+            fault: "a release with an old token ends the lease of the next holder"),
+        StoreMutant(
+            number: 126, name: "renewalKeepsAge",
+            fault: "a renewal is acknowledged, but the time to live does not restart"),
+        StoreMutant(
+            number: 127, name: "tokensFollowClock",
+            fault: "a token is the time of its grant, even if an earlier token was greater"),
+        StoreMutant(
+            number: 128, name: "pagesSkipVersion",
+            fault: "each further page of a history omits its first version"),
+        StoreMutant(
+            number: 129, name: "revivesLastText",
+            fault: "a revert of a deleted memory brings back its last text, not the requested one"),
+        StoreMutant(
+            number: 130, name: "versionsNameAuthor",
+            fault: "every version names the first author instead of its writer"),
+        StoreMutant(
+            number: 131, name: "erasureKeepsOutcomes",
+            fault: "an erasure leaves the text in stored idempotency outcomes"),
+        StoreMutant(
+            number: 132, name: "erasureKeepsLog",
+            fault: "an erasure is complete while the log still has the text"),
+        StoreMutant(
+            number: 133, name: "erasureNeedsMajority",
+            fault: "an erasure is complete when a majority of the nodes has finished"),
     ]
 }
 
@@ -197,4 +239,18 @@ extension StoreMutant {
     static var recallKeepsDroppedVectors: Bool { chosen == 113 }
     static var recallMissesPassages: Bool { chosen == 114 }
     static var forgetsModelChoice: Bool { chosen == 115 }
+    public static var resumesAfterEntry: Bool { chosen == 120 }
+    public static var progressOvertakesChanges: Bool { chosen == 121 }
+    public static var listPositionLags: Bool { chosen == 122 }
+    public static var watchesWithoutBarrier: Bool { chosen == 123 }
+    static var guardIgnoresToken: Bool { chosen == 124 }
+    static var releaseIgnoresToken: Bool { chosen == 125 }
+    static var renewalKeepsAge: Bool { chosen == 126 }
+    static var tokensFollowClock: Bool { chosen == 127 }
+    static var pagesSkipVersion: Bool { chosen == 128 }
+    static var revivesLastText: Bool { chosen == 129 }
+    static var versionsNameAuthor: Bool { chosen == 130 }
+    static var erasureKeepsOutcomes: Bool { chosen == 131 }
+    public static var erasureKeepsLog: Bool { chosen == 132 }
+    public static var erasureNeedsMajority: Bool { chosen == 133 }
 }
