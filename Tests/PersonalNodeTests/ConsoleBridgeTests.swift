@@ -1,5 +1,6 @@
 import Client
 import HTTPServer
+import Synchronization
 import Testing
 
 @testable import PersonalNode
@@ -32,6 +33,33 @@ struct ConsoleBridgeTests {
             #expect(reply.text == #"PUT /a b=c "7" own {}"#)
             request.headers["origin"] = "http://other.example"
             #expect(await bridge.respond(to: request).status == 403)
+        }
+    }
+
+    @Test func `a response that does not end is forwarded as it arrives, until the browser leaves`() async throws {
+        let hasEnded = Atomic(false)
+        let watch: HTTPServer.Handler = { _ in
+            var response = APIResponse.eventStream(startingWith: Array("first".utf8))
+            response.stream = { body in
+                defer { hasEnded.store(true, ordering: .relaxed) }
+                while true {
+                    try await Task.sleep(for: .milliseconds(10))
+                    try await body.write(Array("more".utf8))
+                }
+            }
+            return response
+        }
+        try await withListener(handler: watch) { port, _ in
+            let bridge = ConsoleBridge(apiKey: nil) { Endpoint(host: "127.0.0.1", port: port) }
+            let reply = await bridge.respond(
+                to: APIRequest(method: "GET", path: "/a", headers: APIHeaders([("x-api-key", bridge.secret)])))
+            #expect(reply.text.hasPrefix("first") && reply.headers["content-type"] == "text/event-stream")
+            let leavingBrowser = BodyWriter { bytes in
+                #expect(bytes.starts(with: "more".utf8))
+                throw CancellationError()
+            }
+            await #expect(throws: CancellationError.self) { try await reply.stream?(leavingBrowser) }
+            try await waitUntil("the node sees the disconnect") { hasEnded.load(ordering: .relaxed) }
         }
     }
 }

@@ -11,7 +11,6 @@ import WebConsole
 /// a secret, includes it in the URL that it prints, and forwards no request without it.
 public struct ConsoleBridge: Sendable {
     private static let host = "127.0.0.1"
-    private static let responseBytesMax = 64 << 20
     private static let timeoutMilliseconds: Int64 = 30_000
     private static let requestFields = ["idempotency-key", "if-match", "x-agent-id", "x-consistency"]
     private static let responseFields = ["content-type", "etag", "retry-after"]
@@ -67,13 +66,35 @@ public struct ConsoleBridge: Sendable {
         let bytes = try ClientRequest(
             method: request.method, target: target, headers: headers, body: request.body.isEmpty ? nil : request.body
         ).prepared(for: endpoint)
-        let connection = KeptConnection(
-            to: endpoint, security: nil, responseBytesMax: Self.responseBytesMax,
-            on: MultiThreadedEventLoopGroup.singleton.next())
-        let response = try await connection.exchange(bytes, timeoutMilliseconds: Self.timeoutMilliseconds)
-        await connection.close()
-        let fields = Self.responseFields.compactMap { name in response.header(name).map { (name, $0) } }
-        return APIResponse(status: response.status, headers: APIHeaders(fields), body: response.bodyBytes)
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        let connection = try await HTTPConnection.connect(to: endpoint, on: loop).get()
+        let upstream = Upstream(connection)
+        defer { withExtendedLifetime(upstream) {} }
+        let chunks = try await StreamedResponse(bytes, on: connection)
+        let first = try await chunks.next(within: .milliseconds(Self.timeoutMilliseconds))
+        guard let head = first.response else {
+            throw ExchangeError.timedOut(afterMilliseconds: Self.timeoutMilliseconds)
+        }
+        let fields = Self.responseFields.compactMap { name in head.header(name).map { (name, $0) } }
+        var response = APIResponse(status: head.status, headers: APIHeaders(fields), body: head.bodyBytes)
+        if first.isLast { return response }
+        // The rest is passed on as it arrives, because the response to a watch never ends.
+        response.stream = { body in
+            defer { upstream.connection.close() }
+            var chunk = first
+            while !chunk.isLast, !Task.isCancelled {
+                chunk = try await chunks.next(within: .milliseconds(250))
+                try await body.write(chunk.response?.bodyBytes ?? [])
+            }
+        }
+        return response
+    }
+
+    /// Closes a connection to the node with its last reference, because a response may be dropped without being sent.
+    private final class Upstream: Sendable {
+        let connection: HTTPConnection
+        init(_ connection: HTTPConnection) { self.connection = connection }
+        deinit { connection.close() }
     }
 
     /// Compares in constant time, so that timing does not reveal how many bytes matched.

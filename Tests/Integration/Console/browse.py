@@ -22,8 +22,9 @@ from stage import PATIENCE_SECONDS, ROOT, Node, Program, chromium, cluster, new_
 
 PICTURES = pathlib.Path(os.environ.get("CONSOLE_PICTURES", ROOT / ".build/console-pictures"))
 PICTURES_OF_DOCS = {"console": "recall-light", "console-conflict": "conflict", "console-graph": "graph-light",
-                    "console-cluster": "cluster-dark"}
+                    "console-cluster": "cluster-dark", "console-history": "history-light"}
 MARKUP = '<img src=x onerror="document.title=1"><b>&amp;</b>'
+LOOKS = {"light": {}, "dark": {"color_scheme": "dark"}, "narrow": {"viewport": {"width": 360, "height": 740}}}
 browser = None
 
 
@@ -77,8 +78,7 @@ class Looking(Visit):
               or vectors["count"] == vectors["memories"])
 
     def test_every_section_is_accessible_in_light_dark_and_narrow(self):
-        looks = {"light": {}, "dark": {"color_scheme": "dark"}, "narrow": {"viewport": {"width": 360, "height": 740}}}
-        for look, options in looks.items():
+        for look, options in LOOKS.items():
             page = self.open(self.node.url, **options)
             page.get_by_role("searchbox").fill("when do we deploy to production")
             expect(page.locator(".score").first).to_be_visible()
@@ -148,7 +148,7 @@ class Looking(Visit):
         page.get_by_role("treeitem").first.focus()
         for key in ["ArrowDown", "ArrowLeft", "ArrowDown", "ArrowLeft", "ArrowDown", "Enter"]:
             page.keyboard.press(key)
-        expect(page.get_by_role("heading", name="acme/security")).to_be_visible()
+        expect(page.get_by_role("heading", name="acme/security", exact=True)).to_be_visible()
         expect(page.locator(".node", has_text="security")).to_contain_text("approval")
         expect(page.locator(".node", has_text="database")).to_be_hidden()
 
@@ -159,13 +159,18 @@ class Looking(Visit):
         expect(page.locator("body")).to_have_css("background-color", "rgb(246, 247, 249)")
 
 
-class Changing(Visit):
+class OwnNode(Visit):
     def setUp(self):
         self.node = self.enterContext(Node("--no-embeddings"))
 
     def memory(self, memory_id):
         return self.node.call("GET", f"memories/{memory_id}")["memory"]
 
+    def change(self, memory_id, content, agent="ada"):
+        self.node.call("PUT", f"memories/{memory_id}", {"content": content}, agent)
+
+
+class Changing(OwnNode):
     def test_typing_and_opening_are_no_use_of_a_memory(self):
         looked_at, used = self.node.store("Lantern", tier="short"), self.node.store("Ladder")
         before = self.memory(looked_at)
@@ -278,6 +283,9 @@ class Changing(Visit):
     def test_pages_show_each_memory_once_while_others_write(self):
         self.node.call("POST", "memories/bulk", [{"title": f"Note {number}", "content": "c"} for number in range(60)])
         page, titles = self.open(self.node.url), []
+        # A live update would move the end of the first page after its titles were noted.
+        page.route("**/api/v2/watch*", lambda route: route.abort())
+        page.reload()
         for number in (1, 2, 3):
             self.sees(f"Page {number}")
             titles += page.locator(".row .title").all_text_contents()
@@ -367,6 +375,8 @@ class Changing(Visit):
         expect(page.locator(".row .title")).to_have_text(["Public plan"])
         self.assertNotIn(reader["secret"], json.dumps(page.context.storage_state()))
         page.locator(".row").click()
+        self.sees("No earlier version")
+        expect(page.get_by_role("button", name="Erase")).to_have_count(0)
         self.press("Delete")
         self.press("Delete")
         self.sees("permission denied")
@@ -378,6 +388,197 @@ class Changing(Visit):
         self.sees("permission denied")
         self.node.call("DELETE", f"/cluster/v1/keys/{reader['id']}")
         expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
+
+
+class Sharing(OwnNode):
+    """History, erasure, approvals of updates and leases."""
+
+    def test_the_history_marks_changed_words_and_reverts(self):
+        memory_id = self.node.store("Deploy day", "We deploy on Tuesdays at 10:00 UTC.")
+        self.change(memory_id, "We deploy on Tuesdays at 14:00 UTC.", "grace")
+        self.change(memory_id, "We deploy on Fridays at 14:00 UTC.", "ai:planner")
+        for look, options in LOOKS.items():
+            page = self.open(self.node.url, f"memories?id={memory_id}", **options)
+            expect(page.locator(".history del")).to_have_text(["Tuesdays", "10"])
+            expect(page.locator(".history ins")).to_have_text(["Fridays", "14"])
+            page.locator(".history > li").last.scroll_into_view_if_needed()
+            self.examine(f"history-{look}")
+        page.locator(".history > li", has_text="grace").get_by_role("button").click()
+        self.examine("revert")
+        self.change(memory_id, MARKUP)
+        self.press("Revert")
+        self.sees("so it was not reverted")
+        self.press("Cancel")
+        expect(page.locator(".history > li").first).to_contain_text(MARKUP)
+        expect(page.locator("main img")).to_have_count(0)
+        page.locator(".history > li", has_text="grace").get_by_role("button").click()
+        self.press("Revert")
+        self.sees("The memory is reverted.")
+        self.assertEqual(self.memory(memory_id)["content"], "We deploy on Tuesdays at 14:00 UTC.")
+
+    def test_a_long_history_is_shown_in_parts(self):
+        memory_id = self.node.store("Counter", "0")
+        for number in range(1, 13):
+            self.change(memory_id, str(number))
+        page = self.open(self.node.url, f"memories?id={memory_id}")
+        for count in (5, 11):
+            expect(page.locator(".history > li")).to_have_count(count)
+            self.press("Show older versions")
+        expect(page.locator(".history ins")).to_have_text([str(number) for number in range(12, 0, -1)])
+        expect(page.locator(".history > li").nth(11)).to_be_focused()
+
+    def test_a_delete_is_undone(self):
+        memory_id = self.node.store("Lantern", "In the cellar")
+        page = self.open(self.node.url, f"memories?id={memory_id}")
+        self.press("Delete")
+        self.press("Delete")
+        self.sees("This memory was deleted by console")
+        page.reload()
+        self.sees("In the cellar")
+        self.examine("deleted")
+        self.press("Undo the delete")
+        self.press("Restore")
+        expect(page.locator(".row .title")).to_have_text(["Lantern"])
+        self.assertEqual(self.memory(memory_id)["content"], "In the cellar")
+
+    def test_an_erasure_is_confirmed_and_waits_for_a_stopped_node(self):
+        nodes = self.enterContext(cluster())
+        leader, slow, _ = sorted(nodes, key=lambda node: node.status()["role"] != "leader")
+        memory_id = leader.store("Password", "hunter2")
+        page, slow_id = self.open(leader.url, f"memories?id={memory_id}"), slow.status()["node_id"]
+        # A history is served once all nodes have reported their feature level, which the erasure needs too.
+        self.sees("No earlier version")
+        slow.process.send_signal(signal.SIGSTOP)
+        self.press("Erase")
+        self.press("Erase")
+        self.examine("erase")
+        self.assertEqual(leader.call("GET", "memories")["count"], 1)
+        page.get_by_label("I understand").check()
+        self.press("Erase")
+        self.sees(f"node {slow_id} has not started")
+        self.examine("erasing")
+        slow.process.send_signal(signal.SIGCONT)
+        self.sees("The erasure is complete")
+        self.press("Close")
+        expect(page.locator("main")).not_to_contain_text("Password")
+        page.go_back()
+        self.sees("No such memory")
+
+    def test_an_edit_under_a_subtree_policy_waits_and_shows_both_texts(self):
+        memory_id = self.node.store("Deploy day", "We deploy on Tuesdays.", namespace="team/ops")
+        page = self.open(self.node.url, "namespaces?name=team")
+        self.press("Set a subtree policy")
+        page.get_by_role("combobox", name="Write").select_option("approve")
+        self.press("Save")
+        self.sees("Change the subtree policy")
+        page.locator(".node", has_text="ops").click()
+        self.sees("Inherited from team/**")
+        expect(page.locator(".node", has_text="ops")).to_contain_text("approval")
+        self.examine("subtree")
+        page.goto(f"{self.node.url}/console/#/memories?id={memory_id}")
+        self.press("Edit")
+        page.get_by_label("Content").fill("We deploy on Fridays.")
+        self.press("Save")
+        self.sees("Your request waits under Approvals")
+        self.node.store("Deploy day", "We never deploy.", namespace="team/ops")
+        for look, options in LOOKS.items():
+            page = self.open(self.node.url, "approvals", **options)
+            update = page.locator("li.card", has_text="Update")
+            expect(update.locator(".content")).to_have_text(["We deploy on Tuesdays.", "We deploy on Fridays."])
+            expect(page.locator("li.card", has_text="never")).to_contain_text("We deploy on Tuesdays.")
+            self.examine(f"replaces-{look}")
+
+    def test_leases_are_listed_while_they_are_held(self):
+        page = self.open(self.node.url, "leases", **LOOKS["narrow"])
+        self.sees("No lease is held")
+        token = self.node.call("POST", "/api/v2/leases/deploy", {"ttl_secs": 300}, "ada")["token"]
+        expect(page.get_by_role("cell")).to_have_text(["deploy", "ada", str(token), "5 minutes", "0"])
+        self.examine("leases")
+        self.node.call("POST", "/api/v2/leases/deploy/release", {"token": token}, "ada")
+        self.sees("No lease is held")
+
+
+class Following(OwnNode):
+    """Live updates."""
+
+    def follow(self, section=""):
+        """Opens the page, and waits until it has the stream."""
+        page = self.open(self.node.url, "cluster")
+        with page.expect_response(lambda response: "/watch" in response.url and response.ok):
+            page.reload()
+        page.goto(f"{self.node.url}/console/#/{section}")
+        return page
+
+    def set_hidden(self, is_hidden):
+        self.page.evaluate("""(value) => {
+          Object.defineProperty(document, 'hidden', { value, configurable: true });
+          document.dispatchEvent(new Event('visibilitychange'));
+        }""", is_hidden)
+
+    def test_changes_appear_around_the_focused_row(self):
+        first = self.node.store("First")
+        page = self.follow()
+        page.locator(".row").focus()
+        page.evaluate("document.activeElement.addEventListener('blur', () => { window.hasBlurred = true; })")
+        second = self.node.store("Second")
+        expect(page.locator(".row .title")).to_have_text(["Second", "First"])
+        self.change(first, "News")
+        expect(page.locator(".row .excerpt")).to_have_text(["News", "Some text."])
+        self.node.call("DELETE", f"memories/{second}", agent="ada")
+        expect(page.locator(".row .title")).to_have_text(["First"])
+        expect(page.locator(".row")).to_be_focused()
+        self.assertIsNone(page.evaluate("window.hasBlurred"))
+
+    def test_an_open_editor_is_left_alone_and_the_next_one_has_the_new_text(self):
+        memory_id = self.node.store("Lantern", "Old")
+        self.node.call("POST", "namespaces", {"namespace": "vault", "governance": {"write": "approve"}}, "grace")
+        page = self.follow(f"memories?id={memory_id}")
+        self.press("Edit")
+        page.get_by_role("textbox", name="Content").focus()
+        self.change(memory_id, "New")
+        self.node.store("Request", namespace="vault")
+        expect(page.locator("#waiting")).to_have_text("1 waiting")
+        expect(page.get_by_role("textbox", name="Content")).to_be_focused()
+        expect(page.get_by_role("textbox", name="Content")).to_have_value("Old")
+        expect(page.locator(".memory > .content")).to_have_text("Old")
+        page.keyboard.press("Escape")
+        expect(page.locator(".memory > .content")).to_have_text("New")
+        page.keyboard.press("Enter")
+        expect(page.get_by_role("textbox", name="Content")).to_have_value("New")
+
+    def test_requests_appear_and_leave(self):
+        self.node.call("POST", "namespaces", {"namespace": "vault", "governance": {"write": "approve"}}, "grace")
+        page = self.follow("approvals")
+        self.sees("Nothing waits")
+        self.node.store("Request", namespace="vault")
+        expect(page.get_by_role("heading", name="Request")).to_be_visible()
+        self.node.call("POST", f"pending/{self.node.call('GET', 'pending')['pending'][0]['id']}/reject", agent="grace")
+        self.sees("Nothing waits")
+
+    def test_a_hidden_tab_has_no_stream_and_resumes_or_reloads_later(self):
+        page = self.follow()
+        self.node.store("First")
+        expect(page.locator(".row")).to_have_count(1)
+        for count, is_too_old in [(2, False), (3, True)]:
+            with page.expect_event("requestfailed", lambda request: "/watch" in request.url):
+                self.set_hidden(True)
+            self.node.store(f"Note {count}")
+            if is_too_old:
+                page.route("**/watch?after=*", lambda route: route.fulfill(status=410, json={"error": "too old"}))
+            with page.expect_request("**/watch?after=*"):
+                self.set_hidden(False)
+            expect(page.locator(".row")).to_have_count(count)
+
+    def test_an_interruption_is_shown_until_the_stream_is_back(self):
+        page = self.follow()
+        page.route("**/api/v2/watch*", lambda route: route.abort())
+        page.reload()
+        self.sees("Live updates are interrupted")
+        self.examine("interrupted")
+        self.node.store("Meanwhile")
+        page.unroute("**/api/v2/watch*")
+        expect(page.locator(".row .title")).to_have_text(["Meanwhile"])
+        expect(page.locator("#interrupted")).to_be_empty()
 
 
 class Operating(Visit):
@@ -438,16 +639,18 @@ class Operating(Visit):
                 try:
                     address = command.printed(r"(http://\S+#key=\w+)\n")
                     self.open(address.split("#")[0])
-                    self.sees("open the complete URL")
+                    self.sees("open the whole address")
                     page = self.open(address)
                     self.sees("No memories yet")
                     self.assertNotIn("key=", page.url)
+                    finish("store", "--endpoints", endpoint, "-T", "Ladder", "-c", "In the shed")
+                    expect(page.locator(".row .title")).to_have_text(["Ladder"])
                     finish("personal", "stop")
                     self.press("New memory")
                     page.get_by_label("Title").fill("Lantern")
                     page.get_by_label("Content").fill("In the cellar")
                     self.press("Store")
-                    expect(page.locator(".row .title")).to_have_text(["Lantern"])
+                    expect(page.locator(".row .title")).to_have_text(["Lantern", "Ladder"])
                     command.process.send_signal(signal.SIGINT)
                     self.assertEqual(command.process.wait(PATIENCE_SECONDS), 0)
                 finally:

@@ -26,6 +26,9 @@ static const struct {
     {"cluster.js", (const unsigned char[]){
 #embed "page/cluster.js"
     , 0}},
+    {"comparison.js", (const unsigned char[]){
+#embed "page/comparison.js"
+    , 0}},
     {"conflict.js", (const unsigned char[]){
 #embed "page/conflict.js"
     , 0}},
@@ -38,6 +41,9 @@ static const struct {
     {"editor.js", (const unsigned char[]){
 #embed "page/editor.js"
     , 0}},
+    {"erasure.js", (const unsigned char[]){
+#embed "page/erasure.js"
+    , 0}},
     {"finder.js", (const unsigned char[]){
 #embed "page/finder.js"
     , 0}},
@@ -46,6 +52,15 @@ static const struct {
     , 0}},
     {"graph.js", (const unsigned char[]){
 #embed "page/graph.js"
+    , 0}},
+    {"history.js", (const unsigned char[]){
+#embed "page/history.js"
+    , 0}},
+    {"leases.js", (const unsigned char[]){
+#embed "page/leases.js"
+    , 0}},
+    {"live.js", (const unsigned char[]){
+#embed "page/live.js"
     , 0}},
     {"main.js", (const unsigned char[]){
 #embed "page/main.js"

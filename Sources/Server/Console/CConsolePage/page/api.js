@@ -34,7 +34,7 @@ export class APIError extends Error {
 
 const patienceMilliseconds = 30_000;
 
-async function exchange(method, path, { query = {}, body, headers = {}, signal, secret = key.get() } = {}) {
+function send(method, path, { query = {}, body, headers = {}, signal, secret = key.get() }) {
   // The address is relative, so that it holds behind a proxy that adds a prefix.
   const url = new URL(`..${path}`, location.href);
   for (const [name, value] of Object.entries(query)) if (value !== undefined) url.searchParams.set(name, value);
@@ -42,13 +42,14 @@ async function exchange(method, path, { query = {}, body, headers = {}, signal, 
   if (secret) fields['X-API-Key'] = secret;
   if (caller.agent && !caller.grants) fields['X-Agent-Id'] = caller.agent;
   if (body) fields['Content-Type'] = 'application/json';
+  return fetch(url, { method, headers: fields, body: body && JSON.stringify(body), cache: 'no-store', signal });
+}
+
+async function exchange(method, path, { signal, secret = key.get(), ...options } = {}) {
   const limit = AbortSignal.timeout(patienceMilliseconds);
   let response, text;
   try {
-    response = await fetch(url, {
-      method, headers: fields, body: body && JSON.stringify(body), cache: 'no-store',
-      signal: signal ? AbortSignal.any([signal, limit]) : limit,
-    });
+    response = await send(method, path, { ...options, secret, signal: signal ? AbortSignal.any([signal, limit]) : limit });
     text = await response.text();
   } catch {
     throw new APIError(`The node at ${location.host} does not answer. Check that it runs, then try again.`, 0);
@@ -65,7 +66,26 @@ async function exchange(method, path, { query = {}, body, headers = {}, signal, 
 export const get = async (path, query, signal, headers) =>
   (await exchange('GET', path, { query, signal, headers })).body;
 
-export const memoryPath = (id) => `/api/v1/memories/${encodeURIComponent(id)}`;
+/** Yields the text of a response as it arrives. `EventSource` cannot do this, because it cannot send the key's header. */
+export async function* stream(path, query, signal, silenceMillisecondsMax) {
+  const end = new AbortController();
+  const abortAfterSilence = () => setTimeout(() => end.abort(), silenceMillisecondsMax);
+  let timer = abortAfterSilence();
+  try {
+    const response = await send('GET', path, { query, signal: AbortSignal.any([signal, end.signal]) });
+    if (!response.ok) throw new APIError(`The node answers ${response.status}.`, response.status);
+    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+    for (let part; !(part = await reader.read()).done; yield part.value) {
+      clearTimeout(timer);
+      timer = abortAfterSilence();
+    }
+  } finally {
+    clearTimeout(timer);
+    end.abort();
+  }
+}
+
+export const memoryPath = (id, api = 'v1') => `/api/${api}/memories/${encodeURIComponent(id)}`;
 
 /** A memory with its `links`, and the `version` that a write names to say which state it has seen. */
 export async function memory(id, signal) {
@@ -90,7 +110,8 @@ export const whoIs = async (secret) =>
 let unsettled = {};
 
 /** A write whose outcome stayed unknown keeps its idempotency key, so that trying it again takes effect once. */
-export async function write(method, path, { body, query, version } = {}) {
+export async function write(method, path, options = {}) {
+  const { body, query, version } = options;
   const request = JSON.stringify([method, path, body, query, version]);
   if (unsettled.request !== request) {
     unsettled = { request, key: crypto.getRandomValues(new Uint32Array(4)).join('-') };

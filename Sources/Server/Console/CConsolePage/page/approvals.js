@@ -1,11 +1,19 @@
 // The section of approvals: writes that a policy holds back, and those that were decided.
 import { get, memory as readMemory, optional, write } from './api.js';
+import { comparison } from './comparison.js';
 import { badge, button, empty, fill, h, heading, loader, memoryLink, pager, place, problem, segments, toast } from './dom.js';
 import { agent, ago, counted, name } from './format.js';
+import { keepCurrent } from './live.js';
 
 const pageRows = 20;
 const states = [['pending', 'Waiting'], ['approved', 'Approved'], ['rejected', 'Rejected']];
-const kinds = new Map([['store', ['Store', 'accent']], ['delete', ['Delete', 'bad']], ['promote', ['Promote', 'good']]]);
+const kinds = new Map([
+  ['store', ['Store', 'accent']], ['update', ['Update', 'accent']], ['delete', ['Delete', 'bad']],
+  ['promote', ['Promote', 'good']],
+]);
+
+/** Whether a change adds, alters or removes a request. */
+export const concernsRequests = (change) => ['queued', 'voted', 'decided', 'erased'].includes(change.kind);
 
 /** Resolves to what the node has done, in words. */
 async function decide(action, verb) {
@@ -17,21 +25,23 @@ async function decide(action, verb) {
 async function request(action, signal, decided) {
   const isWaiting = action.status === 'pending';
   // A request to delete or promote has little more than an id, and whoever decides should see the text.
-  const target = action.memory_id && await optional(readMemory(action.memory_id, signal));
-  const subject = action.action_type === 'store' ? action.payload : target ?? action.payload;
-  const title = name(subject.title) ?? action.memory_id;
+  const target = action.replaces ?? (action.memory_id && await optional(readMemory(action.memory_id, signal)));
+  const isWrite = action.action_type === 'store' || action.action_type === 'update';
+  const subject = isWrite ? action.payload : target ?? action.payload;
+  const title = name(subject.title) ?? target?.title ?? action.memory_id;
   const said = h('div');
   const choice = (text, verb, kind) => button([text, h('span.unseen', {}, ` ${title}`)],
     () => decide(action, verb).then(decided, (error) => fill(said, problem(error))), kind);
   const voters = action.approvals.map((vote) => vote.agent_id);
   const details = ['tier', 'priority', 'tags', 'expires_at', 'to_namespace', 'metadata']
     .filter((key) => action.payload[key] !== undefined).map((key) => `${key}: ${JSON.stringify(action.payload[key])}`);
-  return h('li.card', {},
+  return h('li.card', { 'data-id': action.id },
     h('p.meta', {}, badge(...kinds.get(action.action_type) ?? [action.action_type]),
       h('a', { href: place('namespaces', { name: action.namespace }) }, action.namespace),
       h('span', {}, 'asked by ', h('b', {}, agent(action.requested_by)), ' ', ago(action.requested_at))),
     h('h2', { dir: 'auto' }, target ? memoryLink(target.id, title) : title),
-    name(subject.content) && h('p.content', { dir: 'auto' }, subject.content),
+    isWrite && action.replaces ? comparison(action.replaces, action.payload, ['Stored now', 'Requested'])
+      : name(subject.content) && h('p.content', { dir: 'auto' }, subject.content),
     details.length > 0 && h('details', {}, h('summary', {}, 'Other fields'), h('pre', {}, details.join('\n'))),
     isWaiting && action.memory_id && !target && h('p.notice.warn', {}, 'This memory is gone, or hidden from your key.'),
     voters.length > 0 && h('p.note', {}, `${counted(voters.length, 'vote')}: ${voters.join(', ')}`), said,
@@ -43,7 +53,9 @@ async function request(action, signal, decided) {
 export function approvalsView(parameters, signal) {
   let status = new Map(states).has(parameters.status) ? parameters.status : 'pending';
   const list = h('div', { tabindex: -1 });
+  let shownCursors;
   const show = loader(list, signal, async (asking, cursors) => {
+    shownCursors = cursors;
     const page = await get('/api/v1/pending', { status, limit: pageRows, cursor: cursors.at(-1) }, asking);
     const turn = (next) => show(next).then(() => list.focus());
     const decided = (words) => {
@@ -64,6 +76,8 @@ export function approvalsView(parameters, signal) {
     show(['']);
   };
   show(['']);
+  // Any write may change the text that a request would replace.
+  keepCurrent(list, signal, () => true, () => show.content(shownCursors));
   return h('div.page.slim', {},
     heading('Approvals', 'Writes that a policy holds back until somebody decides.', segments('State', states, status, choose)),
     list);

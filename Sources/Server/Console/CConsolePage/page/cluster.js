@@ -1,6 +1,6 @@
 // The section of the cluster, as the node that has served the page sees it. It needs no leader, and refreshes itself.
 import { get } from './api.js';
-import { badge, bar, button, card, facts, fill, h, heading, repeat, table, tableRow } from './dom.js';
+import { badge, bar, button, card, facts, h, heading, repeat, table, tableRow, update } from './dom.js';
 import { bytes, counted, duration, moment, number } from './format.js';
 
 const pauseMilliseconds = 1000;
@@ -77,12 +77,6 @@ const election = (entry) => [
   number(entry.term), `Node ${entry.leader_id}`, moment(Date.parse(entry.at)),
   entry.leaderless_ms === null ? unknown() : `about ${duration(Math.max(100, Math.round(entry.leaderless_ms / 100) * 100))}`,
 ];
-
-/** Leaves alone what has not changed, so that a selection stays and a screen reader does not say it again. */
-function update(element, ...children) {
-  const next = fill(element.cloneNode(), children);
-  if (!next.isEqualNode(element)) fill(element, [...next.childNodes]);
-}
 
 export function clusterView(_, signal) {
   const [alerts, figures, room, hint] = [h('div.stack', { role: 'status' }), h('dl.tiles'), h('div'), h('p.note')];

@@ -3,7 +3,9 @@
 function dress(element, attributes, children) {
   for (const [name, value] of Object.entries(attributes ?? {})) {
     if (value === undefined || value === null || value === false) continue;
-    if (name.startsWith('on')) element.addEventListener(name.slice(2), value);
+    // As a property, a live update can move the handler to the control that has the focus.
+    if (name === 'onclick') element.onclick = value;
+    else if (name.startsWith('on')) element.addEventListener(name.slice(2), value);
     // The content policy forbids the attribute `style`, and allows its properties.
     else if (name === 'style') Object.assign(element.style, value);
     else element.setAttribute(name, value === true ? '' : value);
@@ -27,6 +29,12 @@ export function svg(name, attributes, ...children) {
 export function fill(element, ...children) {
   element.replaceChildren(...children.flat(Infinity).filter((child) => child || child === 0));
   return element;
+}
+
+/** Leaves alone what has not changed, so that a selection stays and a screen reader does not say it again. */
+export function update(element, ...children) {
+  const next = fill(element.cloneNode(), children);
+  if (!next.isEqualNode(element)) fill(element, [...next.childNodes]);
 }
 
 /** The address of a section; empty parameters are left out. */
@@ -134,12 +142,13 @@ export function formDialog({ title, content, action, submit, kind, isDangerous, 
 
 /**
  * Fills an element with what `make` resolves to, or with its error. Returns a function that starts this; a new start
- * aborts the one before, so that a slow answer never replaces a later one.
+ * aborts the one before, so that a slow answer never replaces a later one. Its method `content` only resolves to the
+ * content, or to null if a later start has aborted it.
  */
 export function loader(element, lifeSignal, make) {
   let controller;
   lifeSignal.addEventListener('abort', () => controller?.abort());
-  return async (...values) => {
+  const start = async (...values) => {
     controller?.abort();
     if (lifeSignal.aborted) return;
     const { signal } = (controller = new AbortController());
@@ -148,6 +157,12 @@ export function loader(element, lifeSignal, make) {
     if (signal.aborted) return;
     fill(element, content).removeAttribute('aria-busy');
   };
+  start.content = async (...values) => {
+    const { signal } = (controller = new AbortController());
+    const content = await make(signal, ...values);
+    return signal.aborted ? null : content;
+  };
+  return start;
 }
 
 /** Calls `step` now, and then after each pause while the page can be seen, until `signal` is aborted. */

@@ -6,7 +6,7 @@ import { agent, ago } from './format.js';
 
 const labels = { title: 'Title', content: 'Content', namespace: 'Namespace', tags: 'Tags', tier: 'Tier', priority: 'Priority' };
 const tiers = [['short', 'Short: hours'], ['mid', 'Mid: days'], ['long', 'Long: no end']];
-const waits = 'The policy of this namespace asks for approval. Your request waits under Approvals.';
+export const waitsForApproval = 'The policy of this namespace asks for approval. Your request waits under Approvals.';
 
 /** The fields as their controls would hold them, which changes line ends. So a field that nobody touches is not sent. */
 const texts = (memory) => ({
@@ -66,7 +66,7 @@ export function createMemory(namespace, done) {
   const submit = async () => {
     await refuseTakenTitle(read());
     const answer = await write('POST', '/api/v1/memories', { body: { ...body(read(), Object.keys(labels)), source: 'user' } });
-    toast(answer.isPending ? waits : 'The memory is stored.');
+    toast(answer.isPending ? waitsForApproval : 'The memory is stored.');
     if (!answer.isPending) done(answer.body.id);
   };
   formDialog({ title: 'New memory', content, action: 'Store', submit, mayClose, kind: '.wide' });
@@ -102,8 +102,9 @@ export function editMemory(memory, done) {
   const submit = async () => {
     const [typed, before] = [read(), texts(base)];
     const names = Object.keys(labels).filter((name) => typed[name] !== before[name]);
+    let answer;
     try {
-      if (names.length) await write('PUT', memoryPath(base.id), { body: body(typed, names, base.tags), version: base.version });
+      if (names.length) answer = await write('PUT', memoryPath(base.id), { body: body(typed, names, base.tags), version: base.version });
     } catch (error) {
       if (!error.body?.current) throw error;
       conflictDialog(base, typed, error.body.current, (chosen, saves) => {
@@ -114,7 +115,7 @@ export function editMemory(memory, done) {
       });
       return false;
     }
-    toast(names.length ? 'The memory is saved.' : 'Nothing was changed.');
+    toast(answer?.isPending ? waitsForApproval : answer ? 'The memory is saved.' : 'Nothing was changed.');
     return done(base.id);
   };
   const signed = memory.attested
@@ -129,9 +130,10 @@ export function deleteMemory(memory, done) {
       done(memory.id);
       throw new Error('This memory was changed since you opened it, so it was not deleted. Cancel, and look at it again.');
     });
-    toast(answer.isPending ? waits : 'The memory is deleted.');
-    done(answer.isPending ? memory.id : undefined);
+    toast(answer.isPending ? waitsForApproval : 'The memory is deleted.');
+    done(memory.id);
   };
-  const content = h('p', {}, h('b', { dir: 'auto' }, memory.title), ' and its links will be gone. This cannot be undone.');
+  const content = h('p', {}, h('b', { dir: 'auto' }, memory.title),
+    ' and its links will be deleted. You can restore the memory from its history, but not the links.');
   formDialog({ title: 'Delete this memory?', content, action: 'Delete', submit, isDangerous: true });
 }

@@ -1,7 +1,8 @@
 // Finds memories while somebody types, and lists all of them by pages while nothing is typed.
 import { get, recall } from './api.js';
-import { badge, empty, fill, h, loader, pager, segments, select } from './dom.js';
+import { badge, empty, fill, h, loader, pager, segments, select, update } from './dom.js';
 import { agent, ago, counted, shortened } from './format.js';
+import { keepCurrent } from './live.js';
 import { scoreLine } from './score.js';
 
 const pageRows = 25;
@@ -130,7 +131,7 @@ export function finder(parameters, signal, { href, onopen, onchange }) {
     event.preventDefault();
     onopen(memory);
   };
-  const refresh = loader(results, signal, async (asking, isTyping) => {
+  const refresh = loader(results, signal, async (asking, isTyping, isLive) => {
     if (!isTyping) searched = {};
     const isDraft = isTyping && nodeReranks && state.mode === 'recall';
     const answer = await ask({ ...state }, cursors.at(-1), searched, isDraft ? false : undefined, asking).catch((error) => {
@@ -143,9 +144,9 @@ export function finder(parameters, signal, { href, onopen, onchange }) {
     if (isDraft) setTimeout(() => !asking.aborted && document.activeElement === input && refresh(), pauseMilliseconds);
     const pattern = wordPattern(state.q);
     const rows = answer.memories.map((memory) => row(memory, pattern, href(memory, state), open(memory)));
-    fill(summary, answer.summary);
+    update(summary, answer.summary);
     results.dataset.query = state.q;
-    results.scrollTop = 0;
+    if (!isLive) results.scrollTop = 0;
     return [rows.length ? mark(h('ul', {}, rows)) : nothing(state, cursors.length === 1), pager(cursors, answer.next, turn)];
   });
   const { input, form } = controls(state, (changes) => {
@@ -155,6 +156,9 @@ export function finder(parameters, signal, { href, onopen, onchange }) {
     onchange?.();
   });
   refresh();
+  // Ranking is expensive, so results are reloaded only if one of them has changed.
+  const concerns = (change) => !state.q.trim() || Boolean(results.querySelector(`[data-id="${CSS.escape(change.id)}"]`));
+  keepCurrent(results, signal, concerns, () => refresh.content(false, true));
   const onkeydown = (event) => moveFocus(event, input, results);
   const choose = (id) => {
     chosenID = id;

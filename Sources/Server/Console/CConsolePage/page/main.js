@@ -3,23 +3,26 @@
 // A section is a function of its parameters and of a signal that is aborted when the visitor leaves it. It returns its
 // elements at once, and fills them as answers arrive.
 import { caller, events, get, key, theme } from './api.js';
-import { approvalsView } from './approvals.js';
+import { approvalsView, concernsRequests } from './approvals.js';
 import { clusterView } from './cluster.js';
-import { button, dialog, facts, fill, h, heading, problem, repeat } from './dom.js';
+import { button, dialog, facts, fill, h, heading, problem, repeat, update } from './dom.js';
 import { graphView } from './graph.js';
+import { leasesView } from './leases.js';
+import { afterChanges, follow } from './live.js';
 import { memoriesView } from './memories.js';
 import { namespacesView } from './namespaces.js';
 import { identityDialog, signIn, signInView } from './session.js';
 
 const sections = new Map([
   ['memories', memoriesView], ['graph', graphView], ['namespaces', namespacesView], ['approvals', approvalsView],
-  ['cluster', clusterView],
+  ['leases', leasesView], ['cluster', clusterView],
 ]);
 const themes = ['auto', 'light', 'dark'];
 const waitingShownMax = 20;
 const byID = (id) => document.getElementById(id);
 const main = byID('main');
 let visit = new AbortController();
+let session = new AbortController();
 let isSignedIn = false;
 
 function show(title, view) {
@@ -51,6 +54,9 @@ function route() {
 
 async function start() {
   isSignedIn = false;
+  session.abort();
+  showInterruption(false);
+  const { signal } = (session = new AbortController());
   byID('identity').hidden = byID('waiting').hidden = true;
   try {
     await signIn(key.get());
@@ -64,7 +70,12 @@ async function start() {
   isSignedIn = true;
   fill(byID('identity'), h('span.unseen', {}, 'Acting as '), caller.agent).hidden = false;
   countWaiting();
+  if (!signal.aborted) follow(signal, showInterruption);
   return route();
+}
+
+function showInterruption(isInterrupted) {
+  update(byID('interrupted'), isInterrupted && h('p.notice.warn', {}, 'Live updates are interrupted. Reconnecting…'));
 }
 
 async function countWaiting() {
@@ -109,4 +120,6 @@ byID('identity').addEventListener('click', () => identityDialog(start));
 byID('theme').addEventListener('click', () => useTheme(themes[(themes.indexOf(theme.get()) + 1) % themes.length]));
 useTheme(themes.includes(theme.get()) ? theme.get() : themes[0]);
 route();
+// Polling keeps the count current where the stream is refused, as in a cluster that is not fully upgraded.
 repeat(15_000, new AbortController().signal, countWaiting);
+afterChanges(new AbortController().signal, concernsRequests, countWaiting);

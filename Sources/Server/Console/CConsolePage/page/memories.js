@@ -2,10 +2,12 @@
 import { button, empty, h, heading, loader, place } from './dom.js';
 import { createMemory } from './editor.js';
 import { finder } from './finder.js';
+import { keepCurrent } from './live.js';
 import { memoryDetail } from './memory.js';
 
 export function memoriesView(parameters, signal) {
   let id = parameters.id;
+  let shownHit;
   const address = (state, shownID) =>
     place('memories', { ...state, mode: state.mode === 'search' && state.mode, id: shownID });
   const list = finder(parameters, signal, {
@@ -26,6 +28,8 @@ export function memoriesView(parameters, signal) {
   const showDetail = loader(detail, signal, async (asking, hit) => (id
     ? memoryDetail(id, hit, asking, changed)
     : empty('No memory is open', 'Choose one to see its text, its links and who wrote it.')));
+  // The address may have only a prefix of the id.
+  keepCurrent(detail, signal, (change) => Boolean(id) && change.id.startsWith(id), () => showDetail.content(shownHit));
   const pane = h('section.pane', {
     'aria-label': 'Open memory', tabindex: 0, onkeydown: (event) => event.key === 'Escape' && back(),
   }, h('h1.unseen.back', {}, 'Memory'), button('← Back to the list', () => back(), '.back.quiet'), detail);
@@ -37,6 +41,7 @@ export function memoriesView(parameters, signal) {
   function display(hit) {
     view.classList.toggle('is-open', Boolean(id));
     list.choose(id);
+    shownHit = hit;
     return showDetail(hit);
   }
 

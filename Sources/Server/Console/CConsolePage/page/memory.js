@@ -1,8 +1,10 @@
-// One memory: its text, who wrote it, why it was found, its links and its last changes.
+// One memory: its text, who wrote it, why it was found, its links, its history and its last changes.
 import { get, memory as readMemory, optional } from './api.js';
-import { badge, button, facts, fill, h, memoryLink, place, problem } from './dom.js';
+import { badge, button, empty, facts, fill, h, memoryLink, place, problem } from './dom.js';
 import { deleteMemory, editMemory } from './editor.js';
+import { eraseButton } from './erasure.js';
 import { agent, ago, counted, name, number, relation } from './format.js';
+import { readHistory, removedMemory, versionList } from './history.js';
 import { scoreSum } from './score.js';
 
 const linksAtOnce = 12;
@@ -78,15 +80,25 @@ function byline(memory) {
 
 /** `hit` is the memory as recall has answered it, if it has. `changed(id)` is told what to show after a write. */
 export async function memoryDetail(id, hit, signal, changed) {
-  const memory = await readMemory(id, signal);
+  // A memory is shown even if its history cannot be read, as in a cluster that is not fully upgraded.
+  const [memory, history] = await Promise.all([
+    optional(readMemory(id, signal)), optional(readHistory(id, signal)).catch((error) => ({ error })),
+  ]);
+  if (!memory && history?.error) throw history.error;
+  if (!memory) {
+    return history?.versions.length ? removedMemory(history, signal, changed)
+      : empty('No such memory', 'It was erased, its history has ended, or your key may not read it.');
+  }
   return h('article.memory', {},
     h('div.heading', {},
       h('a.crumb', { href: place('namespaces', { name: memory.namespace }) }, memory.namespace),
       h('div.actions', {}, button('Edit', () => editMemory(memory, changed)),
-        button('Delete', () => deleteMemory(memory, changed)))),
+        button('Delete', () => deleteMemory(memory, changed)), eraseButton(memory.id, memory.title, changed))),
     h('h2', { dir: 'auto' }, memory.title), byline(memory),
     h('p.content', { dir: 'auto' }, memory.content),
     memory.tags.length > 0 && h('p.tags', {}, h('span.unseen', {}, 'Tags: '), memory.tags.map((tag) => badge(tag))),
     hit && part('Why it was found', scoreSum(hit)),
-    part('Links', links(memory, signal)), part('Properties', properties(memory)), changes(memory, signal));
+    part('Links', links(memory, signal)), part('Properties', properties(memory)),
+    history && part('History', history.error ? problem(history.error) : versionList(history, memory, signal, changed)),
+    changes(memory, signal));
 }

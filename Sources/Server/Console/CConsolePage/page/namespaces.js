@@ -2,7 +2,7 @@
 import { get } from './api.js';
 import { badge, button, card, empty, fill, h, heading, loader, memoryLink, place } from './dom.js';
 import { counted, number, shortened } from './format.js';
-import { editPolicy, needsApproval, policyFacts, readStandard } from './policy.js';
+import { editPolicy, needsApproval, policyFacts, readPolicies } from './policy.js';
 
 /** The most that the route gives. */
 const namespacesMax = 10_000;
@@ -12,8 +12,11 @@ const rowsAtOnce = 50;
 const unfoldedRowsMax = 30;
 
 const size = (node) => node.children.reduce((sum, child) => sum + size(child), 1);
-const policyBadge = (policy) =>
-  policy && (needsApproval(policy) ? badge('approval', 'warn') : badge('policy', 'accent'));
+
+function policyBadge({ policy, subtrees }) {
+  const policies = [policy, ...subtrees.map((found) => found.governance)].filter(Boolean);
+  return policies.length > 0 && (policies.some(needsApproval) ? badge('approval', 'warn') : badge('policy', 'accent'));
+}
 
 function fold(item, isOpen) {
   if (item.ariaExpanded === null) return;
@@ -81,8 +84,8 @@ function namespaceTree(roots, chosenName, signal, choose) {
       onfold: () => group.firstChild || addRows(group, node.children),
     }, h('div.node', { onclick }, h('span.twist'), h('span.name', { dir: 'auto' }, node.name), mark,
       h('span.note', {}, number(node.subtree_count))), node.children.length > 0 && group);
-    readStandard(node.namespace, signal).then(
-      (standard) => fill(mark, policyBadge(standard?.policy)), () => fill(mark, badge('policy unknown')));
+    readPolicies(node.namespace, signal).then(
+      (found) => fill(mark, policyBadge(found)), () => fill(mark, badge('policy unknown')));
     if (isSmall || leadsToChosen(node)) fold(element, true);
     if (node.namespace === chosenName) choose(node, mark);
     return element;
@@ -95,11 +98,14 @@ function namespaceTree(roots, chosenName, signal, choose) {
 
 async function namespaceDetail(node, mark, signal, reload) {
   const { namespace } = node;
-  const [own, { standards }] = await Promise.all([
-    readStandard(namespace, signal), get('/api/v1/namespaces', { namespace, inherit: true }, signal),
+  const [{ policy, subtrees }, { standards }] = await Promise.all([
+    readPolicies(namespace, signal), get('/api/v1/namespaces', { namespace, inherit: true }, signal),
   ]);
-  const policy = own?.policy;
-  fill(mark, policyBadge(policy));
+  const pattern = `${namespace}/**`;
+  const subtreePolicy = subtrees.find((found) => found.namespace === pattern)?.governance;
+  fill(mark, policyBadge({ policy, subtrees }));
+  const inherited = (found) => found.namespace !== pattern && h('section.part-of', {},
+    h('h3', {}, 'Inherited from ', h('code', {}, found.namespace)), policyFacts(found.governance));
   const standard = (found) => h('li', {}, badge(found.namespace), ' ',
     memoryLink(found.standard_id, found.title ?? found.warning),
     h('p.note', { dir: 'auto' }, shortened(found.content ?? '', 300)));
@@ -107,9 +113,14 @@ async function namespaceDetail(node, mark, signal, reload) {
     h('p.note', {}, h('a', { href: place('memories', { namespace }) }, counted(node.count, 'memory', 'memories')),
       ` here, and ${number(node.subtree_count - node.count)} below`),
     h('section.part-of', {}, h('h3', {}, 'Policy'),
-      policy ? policyFacts(policy) : h('p', {}, 'None: whoever has the right to write here may change everything.'),
-      h('p.note', {}, 'A policy holds in its own namespace, not in those below it.'),
+      policy ? policyFacts(policy) : h('p', {}, 'None for this namespace alone.'),
       button(policy ? 'Change the policy' : 'Set a policy', () => editPolicy(namespace, policy, reload))),
+    h('section.part-of', {}, h('h3', {}, 'Policy of ', h('code', {}, pattern)),
+      subtreePolicy && policyFacts(subtreePolicy),
+      h('p.note', {}, 'A subtree policy applies here and in every namespace below. A request must pass every policy.'),
+      button(subtreePolicy ? 'Change the subtree policy' : 'Set a subtree policy',
+        () => editPolicy(pattern, subtreePolicy, reload))),
+    subtrees.map(inherited),
     h('section.part-of', {}, h('h3', {}, 'Standards that agents are shown here'),
       standards.length ? h('ul.stack', {}, standards.map(standard)) : h('p.note', {}, 'None, here or above.')));
 }

@@ -7,13 +7,12 @@ const levels = [['any', 'Anybody'], ['registered', 'Registered agents'], ['owner
 const actions = [['write', 'Write'], ['promote', 'Promote'], ['delete', 'Delete']];
 const approvers = [['human', 'Anybody but the requester'], ['agent', 'One named agent'], ['consensus', 'A number of votes']];
 
-/** Resolves to the standard of a namespace, or null. Its `policy` is null where none is enforced. */
-export async function readStandard(namespace, signal) {
+/** Resolves to a namespace's own `policy`, which is null if it has none, and to the `subtrees` whose policies hold there. */
+export async function readPolicies(namespace, signal) {
   const standard = await optional(get('/api/v1/namespaces', { namespace }, signal));
-  if (!standard?.standard_id) return null;
   // The route shows a default where no policy is set. Only the standard's memory tells the two apart.
-  const memory = await optional(readMemory(standard.standard_id, signal));
-  return { ...standard, policy: memory?.metadata?.governance ? standard.governance : null };
+  const memory = standard?.standard_id && await optional(readMemory(standard.standard_id, signal));
+  return { policy: memory?.metadata?.governance ? standard.governance : null, subtrees: standard?.subtree_policies ?? [] };
 }
 
 export const needsApproval = (policy) => actions.some(([action]) => policy[action] === 'approve');

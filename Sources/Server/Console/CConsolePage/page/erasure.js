@@ -1,0 +1,64 @@
+// @ts-check
+// Lets an administrator erase a memory, and shows the progress until every node has removed its text.
+import { caller, get, memoryPath, write } from './api.js';
+import { button, dialog, formDialog, h, problem, repeat, update } from './dom.js';
+
+/**
+ * @typedef {{id: number, detail: string, set_aside: string[]}} NodeProgress
+ * @typedef {{erasure: number, complete: boolean, nodes: NodeProgress[]}} Erasure
+ */
+
+const pollMilliseconds = 1000;
+
+/** @param {Erasure} erasure */
+const status = ({ complete, nodes }) => [
+  complete ? h('p.notice.good', {}, 'The erasure is complete.')
+    : h('p.notice.warn', {}, 'Some nodes still have the text. The erasure continues if you close this dialog.'),
+  h('ul', {}, nodes.map((node) => h('li.note', {}, node.detail))),
+  nodes.flatMap((node) => node.set_aside.map((path) => h('p.notice.warn', {}, h('code', {}, path),
+    ` on node ${node.id} may still contain the text. A recovery set that directory aside; delete it yourself.`))),
+];
+
+/**
+ * @param {Erasure} erasure
+ * @param {() => void} onclose
+ */
+function showProgress(erasure, onclose) {
+  const state = h('div.stack', { role: 'status' }, status(erasure));
+  const actions = h('div.actions', {}, button('Close', () => element.close()));
+  const element = dialog(`Erasure ${erasure.erasure}`, [state, actions]);
+  const polling = new AbortController();
+  element.addEventListener('close', () => polling.abort());
+  element.addEventListener('close', onclose);
+  if (erasure.complete) return;
+  repeat(pollMilliseconds, polling.signal, () => get(`/api/v2/erasures/${erasure.erasure}`, {}, polling.signal).then(
+    (/** @type {Erasure} */ latest) => {
+      update(state, status(latest));
+      if (latest.complete) polling.abort();
+    },
+    (error) => update(state, problem(error))));
+}
+
+/**
+ * Returns the button, or null if the visitor is not an administrator of all namespaces.
+ * @param {string} id
+ * @param {string} title
+ * @param {import('./history.js').Changed} changed
+ */
+export function eraseButton(id, title, changed) {
+  const grants = /** @type {{may: string[], in: string}[] | null} */ (caller.grants);
+  if (grants && !grants.some((grant) => grant.may.includes('admin') && grant.in === '**')) return null;
+  const submit = async () => {
+    const { body } = await write('POST', `${memoryPath(id, 'v2')}/erase`);
+    changed(undefined);
+    showProgress(body, () => changed(undefined));
+  };
+  const content = () => [
+    h('p', {}, h('b', { dir: 'auto' }, title), ' and its whole history will be removed from the files of every node. ',
+      'Existing backups and federation peers may still have the text.'),
+    h('label.check', {}, h('input', { type: 'checkbox', required: true }), 'I understand that this cannot be undone'),
+  ];
+  return button('Erase', () => formDialog({
+    title: 'Erase this memory?', content: content(), action: 'Erase', submit, kind: '', isDangerous: true,
+  }));
+}
