@@ -35,6 +35,6 @@ extension MemoryService {
 extension Task where Success == Never, Failure == Never {
     /// Sleeps for the duration, or until the task is cancelled.
     package static func pause(for duration: Duration) async {
-        do { try await sleep(for: duration) } catch { return }
+        do { try await Task.sleep(for: duration) } catch { return }
     }
 }
