@@ -44,7 +44,9 @@ extension ApplyContext {
         case .decide(let decision): return try refusal(ofHiddenRequest: decision.pendingID)
         case .removeRequest(let removal): return try refusal(ofHiddenRequest: removal.pendingID)
         // These commands evaluate the same policies themselves, because they work row by row or can be queued.
-        case .store, .storeBatch, .governed, .revert, .forget, .purge, .mergeRows, .fullImport, .signedImport: return nil
+        case .store, .storeBatch, .governed, .revert, .forget, .purge, .mergeRows, .fullImport, .signedImport:
+            return nil
+        case .correct: return nil
         // A federation peer has already authorized the items that it pushes. `importRows` is only proposed at feature
         // levels that have no authorization.
         case .push, .importRows: return nil
@@ -103,7 +105,7 @@ extension ApplyContext {
             try Authorship.isSameAgent(memory.author, callerName)
             ? evaluate(effect: .store, on: memory, by: callerName)
             : evaluate(.store, in: memory.namespace, caller: callerName, target: nil)
-        return try writing.and(evaluate(overwriting: memory, by: callerName))
+        return try writing.and(evaluate(editing: memory, by: callerName))
     }
 
     private func refusal(of command: StandardCommand) throws(StoreError) -> Outcome? {

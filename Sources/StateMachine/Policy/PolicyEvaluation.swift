@@ -152,6 +152,18 @@ extension ApplyContext {
         return try evaluate(removing: memory, by: agent)
     }
 
+    /// Like `evaluate(overwriting:by:)`, for an update. A policy that has every write approved also lets its approver
+    /// decide on an edit of another agent's memory, although only the owner may delete it.
+    func evaluate(editing memory: Memory, by agent: String) throws(StoreError) -> PolicyDecision {
+        guard meta.hasLevel9Rules, memory.author != nil, !Authorship.isSameAgent(memory.author, agent) else {
+            return try evaluate(overwriting: memory, by: agent)
+        }
+        return try strictest(in: memory.namespace) { (policy) throws(StoreError) in
+            let isReviewed = policy.rules.write == .approve && policy.rules.delete == .owner
+            return try evaluate(isReviewed ? .store : .delete, under: policy, caller: agent, target: memory)
+        }.and(evaluate(changingPoliciesIn: memory, by: agent))
+    }
+
     func evaluate(removing memory: Memory, by agent: String) throws(StoreError) -> PolicyDecision {
         try evaluate(.delete, in: memory.namespace, caller: agent, target: memory)
             .and(evaluate(changingPoliciesIn: memory, by: agent))

@@ -30,7 +30,7 @@ import Testing
     }
 
     @Test func `an update waits, shows both texts, and is applied as its requester`() async throws {
-        try await node.setPolicy("notes", "'write':'approve','delete':'any','approver':{'agent':'boss'}")
+        try await node.setPolicy("notes", "'write':'approve','approver':{'agent':'boss'}")
         let approve = try await request("'content':'new'", by: "eve")
         let row = try await node.get("pending")["pending"]?.arrayValue?.first
         expectSame([row?["replaces"]?["content"], row?["payload"]?["content"]], ["old", "new"])
@@ -45,12 +45,17 @@ import Testing
     @Test func `an update that could not be applied is refused at once, and a retry is queued once`() async throws {
         try await node.store("taken")
         try await node.setPolicy("notes", "'write':'approve'")
-        let denied = try await node.expect(403, "PUT memories/\(id)", "{'content':'x'}", by: "eve")
-        expectSame(denied["error"], "denied by governance: caller 'eve' is not the owner ('ada')")
+        try await node.expect(403, "PUT memories/\(id)", "{'namespace':'elsewhere'}", by: "eve")
         try await node.expect(409, "PUT memories/\(id)", "{'title':'taken'}", by: "ada")
         expectSame(try await node.call("PUT memories/\(id)", "{'content':'x'}", by: "ada", version: 999).status, 409)
         for _ in 1...2 { try await node.expect(202, "PUT memories/\(id)", "{'content':'x'}", by: "ada", key: "k") }
         expectSame(try await node.get("pending")["count"], 1)
+    }
+
+    @Test func `a namespace cannot approve an edit that its subtree's policy reserves for the owner`() async throws {
+        try await node.setPolicy("notes", "'write':'approve'")
+        try await node.setPolicy("notes/**", "'write':'any','delete':'owner'")
+        try await node.expect(403, "PUT memories/\(id)", "{'content':'x'}", by: "eve")
     }
 
     @Test func `a late approval honours If-Match, and otherwise archives the text written meanwhile`() async throws {

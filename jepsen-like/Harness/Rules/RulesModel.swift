@@ -157,7 +157,8 @@ struct RulesModel {
         guard let old = lookUp(id, caller) else { return 404 }
         var new = old
         var decisions = [may(caller, \.write, in: old.namespace, owner: old.author)]
-        if old.author != caller.name { decisions.append(mayDelete(caller, old)) }
+        let isReviewed = policies[old.namespace].map { $0.write == "approve" && $0.delete == "owner" } ?? false
+        if old.author != caller.name, !isReviewed { decisions.append(mayDelete(caller, old)) }
         switch change {
         case .content(let text): (new.content, new.writer) = (text, old.author == caller.name ? nil : caller.name)
         case .long where !old.isLong:
