@@ -106,7 +106,7 @@ public final class StoreRun: @unchecked Sendable {
             let node = rng.pick(cluster.ids)
             // Like a real server, choose commands by the feature level that the receiving node has applied.
             workload.includesTables =
-                (cluster.machine(node) as? LedgerMachine)?.machine.store.featureLevel() == FeatureLevel.embeddingModels
+                (cluster.machine(node) as? LedgerMachine)?.machine.store.featureLevel() == FeatureLevel.max
             let command = workload.nextBytes()
             cluster.raft(node)?.propose(command, timeoutNanoseconds: 2_000_000_000) { [self] result in
                 guard case .applied(let index, let outcome) = result else { return }
