@@ -121,7 +121,7 @@ import Testing
         let created = await store("e", "1", by: "rita")
         await node.expect(200, "DELETE memories/\(await store("f", "1", by: "rita"))", by: "rita")
         let line = "GET /api/v2/undo?agent_id=rita&since="
-        let plan = await node.expect(200, line + "2020-01-01", by: "red")
+        let plan = await node.expect(200, line + "2020-01-01&namespace=red/**", by: "red")
         let actions = Dictionary(
             uniqueKeysWithValues: zip(values("id", plan, of: "steps"), plan["steps"]?.arrayValue ?? []))
         expectSame(
@@ -136,6 +136,7 @@ import Testing
             expectSame(await current.expect(200, path, body, by: "red")["content"], "1")
         }
         expectSame(await node.expect(200, line + "2020-01-01", by: "blue")["steps"], [])
+        expectSame(await node.expect(200, line + "2020-01-01&namespace=red/other", by: "red")["steps"], [])
         expectSame(await node.expect(200, line + "2200-01-01", by: "red")["steps"], [])
     }
 

@@ -285,8 +285,9 @@ import Testing
     }
 
     @Test func `a reader whose changes were trimmed sees a gap, also after a restart`() throws {
-        let test = try Self.store()
-        // Exceeds the size limit on previous content in the change stream, using rows of nearly the maximum size.
+        let test = try TestStore()
+        try test.raise(to: FeatureLevel.mergeAndAuthFixes)
+        // Exceeds the size limit that the change stream has below level 9, using rows of nearly the maximum size.
         let large = String(repeating: "x", count: (1 << 20) - 16)
         try test.apply(.store(storing("m", title: "t", content: large)))
         for round in 0..<70 {

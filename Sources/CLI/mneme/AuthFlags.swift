@@ -84,6 +84,12 @@ enum TimeSpan {
         }
         return Int64(count) * unit
     }
+
+    /// Writes a duration in the largest unit that divides it.
+    static func text(seconds: Int) -> String {
+        let (unit, size) = [("d", 86_400), ("h", 3_600), ("m", 60)].first { seconds.isMultiple(of: $1) } ?? ("s", 1)
+        return "\(seconds / size)\(unit)"
+    }
 }
 
 extension String {

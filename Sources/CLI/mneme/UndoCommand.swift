@@ -20,6 +20,8 @@ struct UndoCommand: AsyncParsableCommand {
     var agent: String
     @Option(help: "A time or date, or how long ago, such as 30m or 2h.", transform: LocalTime.beginOrAgo)
     var since: String
+    @Option(name: .shortAndLong, help: "Only changes in this namespace and below it.")
+    var namespace: String?
     @Flag(name: .shortAndLong, help: "Execute the plan without asking.")
     var yes = false
     @Flag(help: "Only show the plan.")
@@ -56,7 +58,9 @@ struct UndoCommand: AsyncParsableCommand {
         var after: String?
         repeat {
             var query = QueryString()
-            for (name, value) in [("agent_id", agent), ("since", since), ("after", after)] { query.add(name, value) }
+            for (name, value) in [("agent_id", agent), ("since", since), ("namespace", namespace), ("after", after)] {
+                query.add(name, value)
+            }
             let page = try await cluster.document("GET", "/api/v2/undo" + query.text)
             if let count = page["other_changes"]?.integerValue, count > 0 {
                 Console.error("note: \(count) changes of links, aliases, standards, requests or the archive stay")

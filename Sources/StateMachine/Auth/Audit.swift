@@ -14,11 +14,6 @@ public struct AuditQuery: Sendable {
     public var limit = 100
 
     public init() {}
-
-    fileprivate var namespaces: NamespaceSet? {
-        guard let namespace, namespace != Grant.everywhere else { return nil }
-        return NamespaceSet(.read, by: [Grant(.read, in: Grant(.read, in: namespace).root + "/**")])
-    }
 }
 
 /// One page of audit log entries.
@@ -45,7 +40,7 @@ extension StoreReader {
             .integer(query.untilNanoseconds))
         if let agent = query.agentID { parts.require("agent_id = ?", .text(agent)) }
         if let id = query.id { parts.require("id = ?", .text(id)) }
-        let wanted = query.namespaces
+        let wanted = NamespaceSet(subtree: query.namespace)
         if let wanted, database.hasLevel9Tables {
             parts.require(
                 "(\(wanted.condition(on: "+namespace")) OR \(wanted.condition(on: "+other_namespace")))",

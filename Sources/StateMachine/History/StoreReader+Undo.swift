@@ -5,6 +5,8 @@ public struct UndoQuery: Sendable {
     /// The agent. A name without a `:pid-` suffix also selects every process of that name.
     public var agentID: String
     public var sinceNanoseconds: Int64
+    /// Only changes in this namespace and below it.
+    public var namespace: String?
     /// Only memories whose ids sort after this one, to continue an earlier page.
     public var afterID = ""
     public var limit = 1_000
@@ -45,16 +47,20 @@ public struct UndoPlan: Sendable {
 extension StoreReader {
     /// Returns the steps that undo an agent's changes to the memories that this reader may see.
     public func undoPlan(_ query: UndoQuery) throws(StoreError) -> UndoPlan {
-        let byAgent = "at >= ?2 AND (agent_id = ?1 OR (agent_id > ?1 || ':pid-' AND agent_id < ?1 || ':pid.'))"
-        let values: [Value] = [.text(query.agentID), .integer(query.sinceNanoseconds)]
+        var byAgent = QueryParts()
+        byAgent.require("at >= ?", .integer(query.sinceNanoseconds))
+        byAgent.require(
+            "(agent_id = ? OR (agent_id > ? AND agent_id < ?))",
+            with: ["", ":pid-", ":pid."].map { .text(query.agentID + $0) })
+        byAgent.require("namespace", within: NamespaceSet(subtree: query.namespace))
         var plan = UndoPlan()
         let statement = try database.statement(
             """
-            SELECT id, min(number) FROM changes WHERE id > ?3 AND \(byAgent) AND \(Change.isWriteSQL)
+            SELECT id, min(number) FROM changes \(byAgent.whereClause) AND id > ? AND \(Change.isWriteSQL)
             AND kind <> \(ChangeKind.expired.rawValue) GROUP BY id ORDER BY id
             """)
         defer { statement.reset() }
-        try statement.bind(values + [.text(query.afterID)])
+        try statement.bind(byAgent.arguments + [.text(query.afterID)])
         while try statement.step() {
             guard let step = try undoStep(of: statement.text(0), from: statement.int64(1), query.agentID) else {
                 continue
@@ -68,11 +74,11 @@ extension StoreReader {
         guard query.afterID.isEmpty else { return plan }
         let others = try database.statement(
             """
-            SELECT \(database.changeColumns(before: "NULL")) FROM changes WHERE \(byAgent)
+            SELECT \(database.changeColumns(before: "NULL")) FROM changes \(byAgent.whereClause)
             AND kind BETWEEN \(ChangeKind.linked.rawValue) AND \(ChangeKind.aliased.rawValue)
             """)
         defer { others.reset() }
-        try others.bind(values)
+        try others.bind(byAgent.arguments)
         while try others.step() { if try redacted(Change(others)) != nil { plan.otherChanges += 1 } }
         plan.completeSinceNanoseconds = try database.row(
             """

@@ -1,6 +1,6 @@
 /// Fencing: grants tokens, and keeps a write that names an outdated token from taking effect.
 ///
-/// docs/internals/decisions/021-leases.md gives the reasons for these rules.
+/// docs/internals/decisions/022-leases.md gives the reasons for these rules.
 extension ApplyContext {
     /// The highest token that a clock can lead to. It leaves room for 2⁴⁸ further grants below 2⁵³, the limit of exact
     /// integers in JavaScript.

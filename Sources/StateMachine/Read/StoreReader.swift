@@ -71,7 +71,7 @@ public struct StoreReader {
         return try memory(id: first).map { .found($0) } ?? .notFound
     }
 
-    private func wasID(_ id: String) throws(StoreError) -> Bool {
+    func wasID(_ id: String) throws(StoreError) -> Bool {
         func namespaces(in table: Table) throws(StoreError) -> [String] {
             let statement = try database.statement("SELECT namespace FROM \(table.name) WHERE id = ?1")
             defer { statement.reset() }

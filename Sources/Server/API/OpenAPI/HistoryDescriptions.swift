@@ -45,7 +45,8 @@ enum HistoryDescriptions {
         ).with(\.headers, .ifMatch).with(\.isVersioned, true),
         RouteDescription(
             "GET /api/v2/undo", "planUndo", "List the writes that would undo an agent's changes, without making them",
-            query: ["agent_id": .text, "since": .writtenTime, "after?": .text], responses: [200: undoPlan]),
+            query: ["agent_id": .text, "since": .writtenTime, "namespace?": .text, "after?": .text],
+            responses: [200: undoPlan]),
         RouteDescription(
             "GET /api/v2/retention", "getRetention", "Read the limits on history and the audit log",
             responses: [200: retention()]),

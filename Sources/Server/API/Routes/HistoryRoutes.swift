@@ -51,13 +51,14 @@ enum HistoryRoutes {
     }
 
     private static func undoPlan(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.strictFields(query: ["agent_id", "since", "after"])
+        _ = try call.strictFields(query: ["agent_id", "since", "namespace", "after"])
         guard let since = try call.query.time("since") else {
             throw APIFailure.badRequest("since is required: the time of the first change to undo")
         }
         var query = UndoQuery(
             agentID: try call.query.requiredText("agent_id"),
             sinceNanoseconds: Timestamp.parse(since) ?? (since < "1970" ? .min : .max))
+        query.namespace = try call.query.text("namespace")
         query.afterID = try call.query.text("after") ?? ""
         let found = try await call.operations.undoPlan(query, call.caller)
         let plan = found.value
