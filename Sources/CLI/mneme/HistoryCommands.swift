@@ -67,7 +67,7 @@ struct RevertSubcommand: AsyncParsableCommand {
         guard let target = to ?? page.versions.dropFirst(isLive ? 1 : 0).first?.version else {
             throw ToolError("no earlier version of \(page.id) is kept")
         }
-        // "The last change" is the one that was just read, so a write in between must not be lost.
+        // Without --to, the revert is conditional on the version just read, so that it overwrites no concurrent write.
         let current = isLive ? page.versions.first?.version : page.document["removed"]?["version"]?.integerValue
         switch try await cluster.revert(id: page.id, to: target, expectedVersion: to == nil ? current : nil) {
         case .reverted(let new):

@@ -1,4 +1,4 @@
-/// How far the removal of a prefix of the log from the disk has come.
+/// The progress of deleting a prefix of the log from disk.
 public enum LogScrub: Sendable {
     /// No segment file contains an entry of the prefix.
     case done

@@ -1,4 +1,4 @@
-// What the leader's consumers of the change stream, webhooks and federation, share: the backoff after a failed delivery,
+// Helpers that webhooks and federation share as consumers of the change stream: the backoff after a failed delivery,
 // and the commit of their cursors and dead letters.
 
 import StateMachine

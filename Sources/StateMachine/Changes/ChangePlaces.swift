@@ -61,7 +61,7 @@ extension Database {
     func locate(_ change: inout Change, subject: Memory? = nil) throws(StoreError) {
         switch change.kind {
         case .stored, .restored, .deleted, .archived, .expired, .purged, .erased, .aliased:
-            // Another id of a memory is not a memory of this store, so only federation peers hear of it.
+            // This id is a federation peer's, and was merged into a local memory. Only peers are told of its changes.
             guard change.detail != Change.otherID else { return }
             let found: (title: String, place: Change.Place)? =
                 if let subject { (subject.title, .init(of: subject)) } else { try titleAndPlace(of: change.id) }

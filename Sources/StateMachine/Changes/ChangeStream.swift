@@ -64,7 +64,8 @@ extension ApplyContext {
         try append(change)
     }
 
-    /// Records the removal of a link or standard together with its memory, which must still exist.
+    /// Records that removing a memory also removes one of its links, or its role as a namespace's standard (the memory
+    /// with that namespace's instructions and policy). Call it before the memory's row is deleted.
     func recordCascade(_ kind: ChangeKind, id: String, other: String? = nil, detail: String? = nil) throws(StoreError) {
         let sender = origin
         origin = Change.cascade

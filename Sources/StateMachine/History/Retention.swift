@@ -12,7 +12,7 @@ public struct Retention: CommandBody {
     public var auditSeconds: Int64 = 30 * 86_400
     /// The total size of the earlier texts of one namespace.
     public var textBytesPerNamespace: Int64 = 64 << 20
-    /// How many of its changes a namespace keeps although other changes have displaced them from the stream.
+    /// How many changes of a namespace stay in the audit log after newer ones have displaced them from the stream.
     public var changesPerNamespace: Int64 = 10_000
 
     /// Webhooks, peers and watchers read the changes, and must be able to be offline for at least this long.

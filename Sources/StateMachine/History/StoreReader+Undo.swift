@@ -22,7 +22,7 @@ public struct UndoStep: Hashable, Sendable {
     /// The write that undoes the changes, or the reason why there is none.
     public enum Action: Hashable, Sendable {
         case revert(to: UInt64)
-        /// The agent created the memory.
+        /// Deletes the memory, because the agent created it.
         case delete
         case skip(reason: String)
     }
@@ -40,7 +40,7 @@ public struct UndoPlan: Sendable {
     /// How many of the agent's changes concern links, standards, purges or approvals, which are not undone. They are
     /// counted on the first page only.
     public var otherChanges = 0
-    /// If changes in the requested period may have been trimmed, the time from which all are still kept.
+    /// The time from which all changes are still kept, or nil if that covers the whole requested period.
     public var completeSinceNanoseconds: Int64?
 }
 

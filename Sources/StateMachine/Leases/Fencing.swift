@@ -2,10 +2,11 @@
 ///
 /// docs/internals/decisions/022-leases.md gives the reasons for these rules.
 extension ApplyContext {
-    /// The highest token that a clock can lead to. It leaves room for 2⁴⁸ further grants below 2⁵³, the limit of exact
-    /// integers in JavaScript.
+    /// The cap on a token that is derived from the time. It leaves room for 2⁴⁸ further grants below 2⁵³, the limit of
+    /// exact integers in JavaScript.
     private static let clockTokenMax: Int64 = 1 << 53 - 1 << 48
-    /// The `decided_by` of a pending action that was rejected because its lease passed on.
+    /// The `decided_by` of a pending action that was rejected because its lease was granted again or ended by a
+    /// restore.
     private static let decider = "lease"
 
     /// Returns a token above all earlier ones. It is at least the time in microseconds, so that a cluster which was

@@ -3,7 +3,7 @@
 // A subtree's policy is the standard of the name `team/**` or `**`. Finding it takes one lookup for each segment of the
 // namespace, however many policies exist.
 
-/// A policy with the standard that holds it.
+/// A policy together with its standard: the memory, assigned to a namespace or subtree, whose metadata defines it.
 public struct BoundPolicy: Sendable {
     /// The namespace or subtree for which the policy was set.
     public var name: String

@@ -57,7 +57,8 @@ struct CleanCopy {
             try insert.bind(1, first)
             try insert.run()
         }
-        // The new index has no delete markers, so it needs no merge (`CompactionProgress`).
+        // The new index has no delete markers. Record all removed rows as merged in `user_version`, so that compaction
+        // does not merge it again (see `CompactionProgress`).
         let removedRows = try nextRow - 1 - target.integer("SELECT count(*) FROM memories")
         try target.execute("PRAGMA user_version = \(Int32(clamping: removedRows))")
     }

@@ -28,7 +28,7 @@ public final class ForegroundJob: Sendable {
             signal(number) { kill(-ForegroundJob.signalledGroup.load(ordering: .sequentiallyConsistent), $0) }
         }
         hasTerminal = tcgetpgrp(STDIN_FILENO) == getpgrp() && tcsetpgrp(STDIN_FILENO, group) == 0
-        // The command was suspended if it read from the terminal before it had it.
+        // Resume the command, in case SIGTTIN stopped it for reading the terminal before it was in the foreground.
         if hasTerminal { kill(-group, SIGCONT) }
     }
 

@@ -7,7 +7,7 @@ enum PendingText {
         "title", "namespace", "tier", "tags", "priority", "confidence", "expires_at", "metadata",
     ]
 
-    /// The line of ai-memory v0.6.3.
+    /// Returns a one-line summary in the format of ai-memory v0.6.3.
     static func summary(of row: JSONValue) -> String {
         "[\(MemoryText.shortID(row.string("id")))] \(row.string("status")) ns=\(row.string("namespace")) "
             + "action=\(row.string("action_type")) by=\(row.string("requested_by")) (\(row.string("requested_at")))"

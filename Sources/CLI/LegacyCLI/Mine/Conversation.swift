@@ -51,7 +51,7 @@ struct Conversation {
         var time: Instant?
     }
 
-    /// The longest text whose every passage is found by meaning.
+    /// The size limit of a part. Recall by meaning covers a memory completely only up to this size.
     static let partBytesMax = 9_800
     private static let titleBytesMax = 100
 

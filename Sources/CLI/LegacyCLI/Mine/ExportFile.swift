@@ -32,7 +32,7 @@ final class OpenFile {
 
     init(_ path: String) throws(ToolError) { descriptor = try Files.opened(path, O_RDONLY) }
 
-    /// Copies a stream into a temporary file without a name, because an archive cannot be read from start to end.
+    /// Copies a stream into an unlinked temporary file, because reading a ZIP archive needs random access.
     init(copying stream: ByteStream) throws(ToolError) {
         let directory = try TemporaryDirectory(prefix: "mneme")
         descriptor = try Files.opened(directory.path + "/input", O_RDWR | O_CREAT)
@@ -61,11 +61,11 @@ final class OpenFile {
 struct ExportFile {
     /// The path in messages. For a file in an archive, it continues the archive's path.
     let path: String
-    /// The same path without links or relative steps. A pipe has none.
+    /// The canonical path, with symbolic links resolved. It is empty for a pipe.
     let location: String
     /// When the file was last changed, if that is known.
     var time: Instant?
-    /// Whether the user named this very file.
+    /// Whether the user gave this file as an argument, and not a folder or archive that contains it.
     var isNamed = false
     let open: () throws(ToolError) -> ByteStream
 
@@ -91,7 +91,7 @@ struct ExportFile {
             return try all(inArchive: file, path: label, location: location)
         }
         if head.starts(with: [0x1F, 0x8B]) { throw ToolError("\(label) is compressed with gzip: unpack it first") }
-        // A regular file is opened again when it is read, so that thousands can be named.
+        // A regular file is closed now and reopened later, so that thousands of arguments do not exhaust descriptors.
         var named = regular ?? ExportFile(path: label, location: location) { file.stream(named: label) }
         named.isNamed = true
         return [named]

@@ -33,7 +33,8 @@ final class ExportReader {
         for (path, files) in zip(paths, inputs) {
             let before = foundCount + miner.summary.errors
             try await read(files, depth: 0)
-            // `export/*.json` also names the files that accompany the conversations.
+            // A file argument without conversations is no error, because a glob such as `export/*.json` matches those
+            // too.
             if foundCount + miner.summary.errors == before, files.first?.isNamed != true { empty.append(path) }
         }
         try await endChannel()
@@ -98,7 +99,8 @@ final class ExportReader {
             for record in record["conversations"]?.arrayValue ?? [record] {
                 chat = chat ?? MineFormat(chat: record)
                 if let chat {
-                    // Either chat format has always been read under the name of the other.
+                    // For compatibility, `--format chatgpt` also reads a Claude export, and `--format claude` a ChatGPT
+                    // one.
                     let format = wanted == .chatgpt || wanted == .claude ? wanted ?? chat : chat
                     guard accepts(format) else { return false }
                     try await pass(Conversation(chat: record, format))

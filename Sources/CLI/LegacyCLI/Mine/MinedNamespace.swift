@@ -41,7 +41,8 @@ final class MinedNamespace {
     /// The last number that was appended to each title.
     private var numbers: [String: Int] = [:]
     private var conversations: [String: [Stored]] = [:]
-    /// The keys of notes whose file has moved and of memories without a conversation id, by their first fingerprint.
+    /// The keys of stored conversations that can be matched only by their text: notes whose file has moved, and
+    /// memories without a conversation id. They are indexed by the source and the fingerprint of their first part.
     private var unclaimed: [String: [String]] = [:]
 
     init(_ name: String) { self.name = name }
@@ -51,8 +52,8 @@ final class MinedNamespace {
     /// Returns the fingerprint of a text's first line.
     static func opening(of text: String) -> String { String(text.unicodeScalars.prefix { $0 != "\n" }).fingerprint }
 
-    /// Whether the conversation stored under a key has another title and another opening. Exports that other tools
-    /// write often number their conversations from 1, so an equal id alone does not justify replacing a text.
+    /// Whether the conversation stored under a key differs in both its title and its first line. Exports that other
+    /// tools write often number their conversations from 1, so an equal id alone does not justify replacing a text.
     func holdsAnother(than title: String, _ opening: String, at key: String) -> Bool {
         let first = (conversations[key] ?? []).filter { $0.part == 1 && !$0.isEdited }
         return !first.isEmpty && !first.contains { $0.title.hasPrefix(title) || $0.opening == opening }

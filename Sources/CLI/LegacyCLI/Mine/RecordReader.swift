@@ -130,8 +130,8 @@ struct RecordReader {
         }
     }
 
-    /// Rewrites the halves of UTF-16 pairs, which programs leave when they cut or encode a text by 16-bit units. Two
-    /// halves that belong together become their character, and a single half becomes U+FFFD.
+    /// Repairs the UTF-16 surrogates that programs leave when they cut or encode a text by 16-bit units. A pair becomes
+    /// its character, and a lone surrogate becomes U+FFFD.
     private static func repairingSurrogates(_ bytes: [UInt8]) -> [UInt8] {
         var (repaired, halves, index) = ([UInt8](), [UInt16](), 0)
         while index < bytes.count {

@@ -3,7 +3,7 @@ import TextFormats
 
 /// Collects the records of a session of Claude Code or Codex. It keeps what the user and the agent said to each other.
 struct Transcript {
-    /// How the texts begin that these programs add to a session in the user's name.
+    /// The prefixes of the texts that Claude Code and Codex insert into a session as user messages.
     private static let insertions = [
         "<system-reminder>", "<local-command-", "<task-notification>", "<ide_", "<bash-stdout>", "<bash-stderr>",
         "<environment_context>", "<user_instructions>", "<turn_aborted>", "# AGENTS.md instructions",

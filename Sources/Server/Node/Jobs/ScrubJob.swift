@@ -53,7 +53,8 @@ final class ScrubJob: Sendable {
     private func replicatedState() -> (erasure: UInt64, report: ScrubReport)? {
         guard service.featureLevel() >= FeatureLevel.history else { return nil }
         do {
-            // Neither command stays in an open transaction, so polling need not force a commit.
+            // Erasures and scrub reports are committed to SQLite at once, so this read sees them without forcing a
+            // commit.
             return try store.readHintIfIdle { (reader) throws(StoreError) in
                 (try reader.erasures(limit: 1).first?.index ?? 0, try reader.scrubReport(of: service.context.nodeID))
             }

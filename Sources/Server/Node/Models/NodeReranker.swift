@@ -8,7 +8,7 @@ import Synchronization
 final class NodeReranker: Sendable {
     private static let pause = Duration.seconds(1)
 
-    /// Everything that decides which rerankers the node loads, apart from its settings.
+    /// The installed models. Together with the node's settings, they decide which rerankers it loads.
     struct Installed: Equatable, Sendable {
         var hasEmbedder: Bool
         var rerankers: [KnownModel]

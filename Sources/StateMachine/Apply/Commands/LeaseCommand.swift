@@ -124,7 +124,8 @@ extension ApplyContext {
         return .leased(Lease(try renew(claim, milliseconds: UInt64(ttlSeconds) * 1_000), token: token))
     }
 
-    /// Whether the caller is below its share. All processes of one client count as one agent.
+    /// Whether the caller has fewer claims than its share of `LeaseClaim.limit`. All processes of one client count as
+    /// one agent.
     private func hasRoomForClaim() throws(StoreError) -> Bool {
         let held = try row(
             "SELECT count(*) FROM leases WHERE agent = ?1 OR (agent >= ?1 || ':pid-' AND agent < ?1 || ':pid.')",
@@ -153,7 +154,8 @@ extension ApplyContext {
             if let permit = auth.permit {
                 claim.agent.hasSameBytes(as: callerName) || permit.may(.admin, in: claim.name)
             } else {
-                // Without a key a name is only a claim, which protects against mistakes if both sides give one.
+                // Without an API key, agent names are unverified. Comparing them only catches mistakes, and needs both
+                // names.
                 claim.agent.isEmpty || callerName.isEmpty || Authorship.isSameAgent(claim.agent, callerName)
             }
         return isAllowed ? try body(claim) : .refused(.notLeaseHolder, detail: claim.displayedAgent)

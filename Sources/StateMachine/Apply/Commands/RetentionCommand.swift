@@ -9,7 +9,7 @@ public struct RetentionCommand: CommandDefinition {
     func write(to writer: inout ByteWriter) { retention.write(to: &writer) }
     init(from reader: inout ByteReader) throws(CodecError) { retention = try Retention(from: &reader) }
 
-    /// - Returns: the count of a `TrimHistoryCommand`.
+    /// - Returns: the number of changes, texts and requests that were removed. More may remain unless it is 0.
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         context.retention.limits = retention
         return .counted(try context.trimExpiredHistory())

@@ -5,7 +5,7 @@ import { fill, problem } from './dom.js';
 
 /** @typedef {{kind: string, id: string, namespace: string | null}} Change */
 
-/** The node sends its position at least every 15 seconds, so a longer silence means a broken connection. */
+/** The node sends its position every 10 seconds, so a silence this long means a broken connection. */
 const silenceMillisecondsMax = 45 * 1000;
 const backoffMillisecondsMax = 15 * 1000;
 /** The shortest interval between two reloads of one element. */
