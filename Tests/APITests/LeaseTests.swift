@@ -181,6 +181,15 @@ struct LeaseTests {
         }
     }
 
+    @Test func `a name with a pattern or an unencoded slash is refused`() async throws {
+        let node = try Node()
+        await node.acquire()
+        await node.keyed.expect(400, "GET /api/v2/leases/team/job", by: nil)
+        for name in ["team/other", "team%2F**"] {
+            await node.keyed.expect(400, "POST /api/v2/leases/\(name)", "{'ttl_secs':5}", by: nil)
+        }
+    }
+
     @Test func `a queued write can be approved only until the lease is granted again`() async throws {
         let node = try Node()
         await node.keyed.expect(

@@ -148,7 +148,7 @@ import Testing
         let cases: [(query: String, status: Int, text: String)] = [
             ("after=17", 400, "is not a position"), ("after=\(now.description.dropLast())", 400, "is not a position"),
             ("after=" + String(repeating: "f", count: 32), 400, "is not a position"),
-            ("namespace=team/*", 400, "NAME/**"), ("since=1", 400, "unknown field"),
+            ("namespace=team/*", 400, "NAME/**"), ("namespace=*", 400, "use **"), ("since=1", 400, "unknown field"),
             ("after=\(old)", 410, "no longer retained; list the memories again"),
             ("after=\(WatchPosition(cluster: now.cluster + 1, number: now.number))", 410, "another cluster"),
             ("after=\(WatchPosition(cluster: now.cluster, number: now.number + 1))", 410, "ahead of"),

@@ -85,7 +85,11 @@ public struct MemoryAPI: Sendable {
         switch match {
         case .unknownPath:
             counters.countUnrouted()
-            return APIResponse(status: 404)
+            // A 404 here would say that the lease is free.
+            guard request.path.hasPrefix("/api/v2/leases/") else { return APIResponse(status: 404) }
+            return APIFailure.badRequest(
+                "the path must be /api/v2/leases/NAME, optionally with /renew or /release; write a slash in NAME as %2F"
+            ).response
         case .methodNotAllowed(let allow):
             counters.countUnrouted()
             return APIResponse(status: 405, headers: APIHeaders([("allow", allow)]))

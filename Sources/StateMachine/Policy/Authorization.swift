@@ -40,7 +40,9 @@ extension ApplyContext {
                 .and(evaluate(.store, in: namespace, caller: callerName, target: nil)).refusal
         case .setStandard(let standard): return try refusal(of: standard)
         case .clearStandard(let clear):
-            return try evaluate(changingPolicyOf: storedSpelling(clear.namespace), by: callerName).refusal
+            let namespace = try storedSpelling(clear.namespace)
+            return try evaluate(changingPolicyOf: namespace, by: callerName)
+                .and(evaluate(replacingStandardOf: namespace)).refusal
         case .decide(let decision): return try refusal(ofHiddenRequest: decision.pendingID)
         case .removeRequest(let removal): return try refusal(ofHiddenRequest: removal.pendingID)
         // These commands evaluate the same policies themselves, because they work row by row or can be queued.
@@ -113,7 +115,22 @@ extension ApplyContext {
         let namespace = try storedSpelling(command.namespace)
         if let refusal = try evaluate(changingPolicyOf: namespace, by: callerName).refusal { return refusal }
         if let id = command.memoryID, let missing = try refusal(ofMissing: [id]) { return missing }
-        return nil
+        let existing = try standard(of: namespace)
+        let keepsMemory = command.memoryID.map { existing?.memoryID.hasSameBytes(as: $0) == true } ?? true
+        let keepsParent = command.parent.map { existing?.parent.hasSameBytes(as: $0) == true } ?? true
+        return keepsMemory && keepsParent ? nil : try evaluate(replacingStandardOf: namespace).refusal
+    }
+
+    /// Evaluates a change of the memories that a namespace's agents get as their instructions. For the subtrees around
+    /// the namespace that is a write, even if those memories are stored elsewhere.
+    func evaluate(replacingStandardOf namespace: String) throws(StoreError) -> PolicyDecision {
+        for policy in try policies(over: namespace) where policy.isInherited {
+            if try evaluateWithOwnerOverride(.store, under: policy, target: nil) == .allow { continue }
+            return .deny(
+                "governance: caller '\(callerName)' may not write freely under the policy of '\(policy.name)', and so "
+                    + "may not choose or clear the standard of '\(namespace)'; ask an owner of that policy")
+        }
+        return .allow
     }
 
     /// Authorizes making a memory a namespace's standard (its instructions and policy). This makes the memory permanent

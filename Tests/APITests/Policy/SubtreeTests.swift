@@ -77,6 +77,24 @@ import Testing
         expectSame([imported["imported"], try await node.get("pending")["count"]], [0, 0])
     }
 
+    @Test func `choosing or clearing a standard below a subtree is a write there`() async throws {
+        let text = try await node.store("unapproved", in: "open", by: "eve")
+        try await node.setPolicy("team/**", "'write':'approve'")
+        let chosen = "{'namespace':'team/a','id':'\(text)'}"
+        try await node.expect(403, "POST namespaces", chosen, by: "eve")
+        try await node.expect(403, "POST namespaces", "{'namespace':'team/a','parent':'open'}", by: "eve")
+        let row = "{'namespace':'team/a','standard_id':'\(text)','updated_at':'2020-01-01T00:00:00Z'}"
+        try await node.expect(200, "POST import", "{'memories':[],'standards':[\(row)]}", by: "eve")
+        #expect(try await node.get("namespaces?namespace=team/a")["content"] == nil)
+        try await node.expect(201, "POST namespaces", chosen, by: "sam")
+        try await node.expect(403, "DELETE namespaces?namespace=team/a", by: "eve")
+
+        let copy = try PolicyNode()
+        let imported = try await copy.expect(200, "POST import", try await node.get("export").text, by: "eve")
+        expectSame(imported["errors"], [])
+        try await node.expect(200, "DELETE namespaces?namespace=team/a", by: "sam")
+    }
+
     @Test func `a subtree can require signatures`() async throws {
         try await node.setPolicy("team/a", "'write':'any','attested':false")
         try await node.setPolicy("team/**", "'write':'any','attested':true")

@@ -124,8 +124,8 @@ extension MemoryOperations {
                     (reader) throws(StoreError) in
                     try reader.place(inLineFor: name, ticket: ticket)
                 }
-                // A client may wait on several nodes at once, which then share the work of renewing its place. One
-                // whose connection closes shortens the place.
+                // A client may wait on several nodes at once, which then share the work of renewing its place. If one
+                // of its connections closes, that node shortens the place's TTL, and this node must renew it at once.
                 guard let (place, isFirst) = found.value, !isFirst,
                     place.ttlMilliseconds == LeaseClaim.placeMilliseconds
                 else { break }
@@ -154,9 +154,10 @@ extension MemoryOperations {
     }
 
     /// Validates a name and returns its stored form. A name has no `%`, so that it means the same with and without
-    /// percent-encoding.
+    /// percent-encoding, and no `*`, which would suggest that the lease covers other names.
     fileprivate static func leaseName(_ name: String) throws(OperationError) -> String {
-        let problem = name.utf8.contains(UInt8(ascii: "%")) ? "it cannot contain '%'" : Validation.namespace(name)
+        let isPlain = !name.utf8.contains(where: "%*".utf8.contains)
+        let problem = isPlain ? Validation.namespace(name) : "it cannot contain '%' or '*'"
         if let problem {
             let shown = Validation.shortened(name)
             throw .invalid("invalid lease name '\(shown)', which must have the form of a namespace: \(problem)")

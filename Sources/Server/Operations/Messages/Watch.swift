@@ -147,6 +147,7 @@ extension MemoryOperations {
 
     /// Refuses a pattern of which the caller may read nothing, because that watch would stay silent for ever.
     private func watchedNamespaces(_ pattern: String, _ caller: Caller) throws(OperationError) -> NamespaceSet? {
+        if pattern == "*" { throw .invalid("'*' matches no other namespace; use ** to watch all") }
         let grant = Grant(.read, in: pattern)
         guard let namespaces = NamespaceSet(.read, by: [grant]) else { return nil }
         try check(Validation.namespacePattern(pattern), of: "namespace")

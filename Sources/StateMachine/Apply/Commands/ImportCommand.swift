@@ -85,7 +85,16 @@ extension ApplyContext {
         for row in command.archived where try !isArchived(row.memory.id) {
             try insert(.archive, ArchivedMemory.values(row.memory, at: row.archivedAt, reason: row.reason))
         }
+        // All standards are checked first, so that a policy in this import does not refuse those below it.
+        var allowed = [ImportedStandard]()
         for row in command.standards where try standard(of: row.namespace) == nil {
+            if let reason = try evaluate(replacingStandardOf: row.namespace).denialReason {
+                report.errors.add("standard of \(row.namespace): \(reason)")
+            } else {
+                allowed.append(row)
+            }
+        }
+        for row in allowed where try standard(of: row.namespace) == nil {
             let standard = report.resolvedID(row.memoryID)
             guard try visibleMemory(id: standard) != nil else {
                 report.errors.add("standard of \(row.namespace): there is no memory \(standard)")
