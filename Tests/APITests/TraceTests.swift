@@ -68,6 +68,9 @@ struct TraceTests {
             """#
         _ = await send("POST", "/mcp", call, parent: Self.parent)
         #expect(lines.take().first?["index"] != nil)
+        let inMeta = call.replacing(#""name""#, with: #""_meta":{"traceparent":"\#(Self.parent)"},"name""#)
+        _ = await send("POST", "/mcp", inMeta, parent: nil)
+        #expect(lines.take().first?.values.contains(Self.traceID) == true)
     }
 
     @Test(

@@ -54,7 +54,7 @@ struct MCPArgumentTests {
         let calls: KeyValuePairs<String, JSONValue> = [
             "archive_purge": ["dry_run": "true"], "archive_purge": ["namespace": ["old"]],
             "forget": ["namespace": "old", "tags": "keep"], "delete": ["id": "a", "as_agent": ["team"]],
-            "subscribe": ["url": "http://127.0.0.1:1/", "namespace_filter": 2_024],
+            "subscribe": ["url": "http://127.0.0.1:1/", "namespace_filter": ["a", "b"]],
         ]
         for (tool, arguments) in calls {
             let response = await fixture.rpc(

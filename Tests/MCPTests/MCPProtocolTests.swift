@@ -28,8 +28,11 @@ struct MCPProtocolTests {
     @Test func `each kind of invalid message returns its specified error code`() async throws {
         let fixture = try APIFixture()
         let cases: [String: String] = [
-            "{": "400 -32700 null", "{}{}": "400 -32700 null", #"{"id":1,"method":"ping"}"#: "400 -32700 null",
-            #"[{"jsonrpc":"2.0","id":1,"method":"ping"}]"#: "400 -32700 null",
+            "{": "400 -32700 null", "{}{}": "400 -32700 null", #"{"id":1,"method":"ping"}"#: "400 -32700 1",
+            "[]": "400 -32700 null", #"{"jsonrpc":"2.0","id":1,"result":{}}"#: "400 -32700 null",
+            #"{"jsonrpc":"2.0","id":1,"method":"resources/list","params":{"cursor":"zzz"}}"#: "200 -32602 1",
+            #"{"jsonrpc":"2.0","id":1,"method":"resources/list","params":{"cursor":"memory://namespaces"}}"#:
+                "200 result 1",
             #"{"jsonrpc":"1.0","id":0,"method":"ping"}"#: "200 -32600 0",
             #"{"jsonrpc":"2.0","id":"a","method":"x"}"#: #"200 -32601 "a""#,
             #"{"jsonrpc":"2.0","id":1,"method":"tools/call"}"#: "200 -32602 1",
@@ -41,6 +44,39 @@ struct MCPProtocolTests {
         for (body, expected) in cases {
             #expect(await fixture.send("POST", "/mcp", json: body).summary == expected, "\(body)")
         }
+    }
+
+    @Test func `a batch is answered in order, only in the version that has batches`() async throws {
+        let fixture = try APIFixture()
+        let note: JSONValue = ["jsonrpc": "2.0", "method": "notifications/initialized"]
+        let call = note.adding("method", "tools/call")
+        let batch: JSONValue = [
+            call.adding("id", 1).adding(
+                "params", ["name": "memory_store", "arguments": ["title": "t", "content": "c"]]),
+            note, call.adding("id", 2).adding("params", ["name": "memory_list"]), ["id": 3],
+            note.adding("id", 4).adding("method", "subscriptions/listen"),
+        ]
+        let tooLong = JSONValue.array(Array(repeating: note, count: RPCBatch.messagesMax + 1))
+        #expect(await fixture.send("POST", "/mcp", json: tooLong.text).status == 400)
+        for header in [("MCP-Protocol-Version", "2025-06-18"), ("Idempotency-Key", "k")] {
+            #expect(await fixture.send("POST", "/mcp", headers: [header], json: batch.text).status == 400)
+        }
+        #expect(fixture.service.submitted.isEmpty)
+        let response = await fixture.send("POST", "/mcp", json: batch.text)
+        let replies = try #require(response.json.arrayValue)
+        try #require(replies.compactMap { $0["id"]?.integerValue } == [1, 2, 3, 4])
+        #expect(replies[1].text.contains("count:1") && replies[2]["error"] != nil && replies[3]["error"] != nil)
+        #expect(await fixture.send("POST", "/mcp", json: JSONValue.array([note]).text).status == 202)
+    }
+
+    @Test func `the path may end with a slash`() async throws {
+        let response = try await APIFixture().rpc("tools/list", at: "/mcp/?profile=core")
+        #expect(response.json["result"]?["tools"]?.arrayValue?.count == 7)
+    }
+
+    @Test func `only the tool that adds a webhook is declared open-world`() {
+        let open = Tool.all.filter { $0.json(.full)["annotations"]?["openWorldHint"] == true }
+        #expect(open.map(\.name) == ["memory_subscribe"])
     }
 
     @Test func `a call without an id gets no result and is not executed`() async throws {

@@ -8,8 +8,7 @@ import Testing
 
 /// Fixture helpers for the MCP tests.
 extension APIFixture {
-    fileprivate func tool(_ name: String, _ arguments: String, headers: [(String, String)] = []) async throws -> String
-    {
+    func tool(_ name: String, _ arguments: String, headers: [(String, String)] = []) async throws -> String {
         let parameters: JSONValue = ["arguments": try JSONValue.parse(arguments), "name": .string("memory_" + name)]
         let result = await rpc("tools/call", parameters, headers: headers).json["result"]
         let text = try #require(result?["content"]?.arrayValue?.first?["text"]?.stringValue)
@@ -20,30 +19,20 @@ extension APIFixture {
 /// Argument parsing, safety checks and result formats of the MCP tools. `Tests/Integration/MCPSession` calls every tool
 /// on real nodes.
 struct MCPToolTests {
-    @Test func `an argument of the wrong type counts as absent`() async throws {
+    @Test func `a limit may be zero or huge, but not negative`() async throws {
         let fixture = try APIFixture()
-        let stored = try await fixture.tool(
-            "store", #"{"title":"t","content":"c","priority":9.0,"tags":["a",1],"metadata":3,"x":1}"#)
-        #expect(stored.contains(#""namespace": "global""#))
-        for arguments in [
-            "null", #"{"limit":-1}"#, #"{"limit":"0"}"#, #"{"tier":"x","format":1}"#,
-            #"{"limit":18446744073709551615}"#,
-        ] {
-            #expect(try await fixture.tool("list", arguments).contains("|t|mid|global|5||a|"), "\(arguments)")
-        }
+        _ = try await fixture.create(#"{"title":"t","content":"c"}"#)
+        #expect(try await fixture.tool("list", #"{"limit":18446744073709551615}"#).hasPrefix("count:1\n"))
+        #expect(try await fixture.tool("list", #"{"offset":18446744073709551615}"#).hasPrefix("count:0\n"))
         #expect(try await fixture.tool("list", #"{"limit":0}"#).hasPrefix("count:0\n"))
-        #expect(try await fixture.tool("store", #"{"title":1,"content":"c"}"#) == "failed: title is required")
-        #expect(
-            try await fixture.tool("store", #"{"title":"t","content":"c","tier":"x"}"#) == "failed: invalid tier: x")
-        #expect(
-            try await fixture.tool("store", #"{"title":"t","content":"c","priority":99999999999}"#).contains(
-                "between 1 and 10"))
+        #expect(try await fixture.tool("list", #"{"limit":-1}"#).hasPrefix("failed: limit must not be negative"))
     }
 
     @Test func `a null expires_at keeps the expiry, and tags and as_agent filter a call`() async throws {
         let fixture = try APIFixture()
         let id = try await fixture.create(#"{"title":"t","content":"lamp","namespace":"n"}"#)
-        #expect(try await fixture.tool("update", #"{"id":"\#(id)","expires_at":null}"#).contains("expires_at"))
+        let updated = try await fixture.tool("update", #"{"id":"\#(id)","priority":6,"expires_at":null}"#)
+        #expect(updated.contains(#""expires_at": "#))
         #expect(try await fixture.tool("recall", #"{"context":"lamp","tags":["x"]}"#).hasPrefix("count:0"))
         #expect(try await fixture.tool("forget", #"{"namespace":"n","as_agent":"m"}"#).contains(#""deleted": 0"#))
     }

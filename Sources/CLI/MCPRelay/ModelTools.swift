@@ -56,15 +56,19 @@ extension LanguageModel {
     package func tags(for memory: JSONValue) async throws -> [String] {
         let task = "Give 3 to 5 short lower-case tags for the note, one on each line, and nothing else."
         let reply = try await complete(task, about: Self.numbered([memory]), purpose: "auto-tagging" + Self.needsTier)
-        return Self.lines(reply.lowercased())
+        return ModelReply(reply.lowercased()).items
     }
 
     /// Asks the model whether two memories contradict each other.
     package func contradict(_ pair: [JSONValue]) async throws -> Bool {
-        try await complete(
+        let reply = try await complete(
             "Do the two notes contradict each other? Answer yes or no.", about: Self.numbered(pair),
-            purpose: "contradiction detection" + Self.needsTier
-        ).lowercased().hasPrefix("yes")
+            purpose: "contradiction detection" + Self.needsTier)
+        guard let verdict = ModelReply(reply).verdict else {
+            throw CallFailure(
+                "the model answered neither yes nor no; retry, or use another model: \(reply.prefix(200))")
+        }
+        return verdict
     }
 
     /// Asks the model to merge several memories into one paragraph.
@@ -73,10 +77,6 @@ extension LanguageModel {
             "Merge the numbered notes into one paragraph. Keep every fact, and add none.",
             about: Self.numbered(memories),
             purpose: "LLM summarization failed")
-    }
-
-    fileprivate static func lines(_ text: String) -> [String] {
-        text.split(whereSeparator: \.isNewline).map { WrittenText.trimmed(String($0)) }.filter { !$0.isEmpty }
     }
 
     private static func numbered(_ memories: [JSONValue]) -> String {
@@ -92,6 +92,11 @@ extension LanguageModel {
 /// The model runs on the agent's machine, so the relay implements these tools by calling other tools. A node therefore
 /// never waits for a model.
 struct ModelTools {
+    private static let names: Set = [
+        "memory_expand_query", "memory_auto_tag", "memory_detect_contradiction", "memory_consolidate",
+        "memory_session_start", "memory_capabilities",
+    ]
+
     private let model: LanguageModel
     private let link: NodeLink
     private let agentID: String?
@@ -104,9 +109,15 @@ struct ModelTools {
 
     /// Returns the tool's result, or nil if the node can handle the call without a model.
     func result(of request: RPCMessage) async throws -> JSONValue? {
-        let arguments = request.parameters["arguments"] ?? [:]
-        if ServerCapabilities.writes(request), arguments.asksForDryRun { return nil }
-        switch request.parameters["name"]?.stringValue {
+        guard let name = request.parameters["name"]?.stringValue, Self.names.contains(name) else { return nil }
+        if ServerCapabilities.writes(request), request.parameters["arguments"]?.asksForDryRun == true { return nil }
+        let arguments = try ToolArguments(of: request)
+        return try await result(of: name, .object(arguments.values))?
+            .adding("warning", arguments.warning.map { .string($0) })
+    }
+
+    private func result(of tool: String, _ arguments: JSONValue) async throws -> JSONValue? {
+        switch tool {
         case "memory_expand_query": return try await expand(Self.text("query", arguments))
         case "memory_auto_tag":
             return try await tag(Self.text("id", arguments), lease: arguments["lease"] ?? arguments["if_lease"])
@@ -127,7 +138,7 @@ struct ModelTools {
     private func expand(_ query: String) async throws -> JSONValue {
         let task = "Give 5 to 8 search terms related to the text, one on each line, and nothing else."
         let reply = try await model.complete(task, about: query, purpose: "query expansion" + LanguageModel.needsTier)
-        return ["expanded_terms": .strings(LanguageModel.lines(reply)), "original": .string(query)]
+        return ["expanded_terms": .strings(ModelReply(reply).items), "original": .string(query)]
     }
 
     private func tag(_ id: String, lease: JSONValue?) async throws -> JSONValue {

@@ -72,10 +72,12 @@ public actor Relay {
     }
 
     private nonisolated func add(_ line: LineSplitter.Line, to backlog: Backlog) {
+        guard case .complete(let bytes) = line else {
+            let failure = RPCError(.parse, "parse error: the line exceeds \(StandardStreams.lineBytesMax) bytes")
+            backlog.add(.failure(failure), bytes: [])
+            return
+        }
         do throws(RPCError) {
-            guard case .complete(let bytes) = line else {
-                throw RPCError(.parse, "parse error: the line exceeds \(StandardStreams.lineBytesMax) bytes")
-            }
             let message = try RPCMessage(parsing: bytes)
             let number = backlog.add(.success(message), bytes: bytes)
             guard message.method == "ping" else { return }
@@ -88,25 +90,32 @@ public actor Relay {
                 }
             }
         } catch {
-            backlog.add(.failure(error), bytes: [])
+            backlog.add(.failure(error), bytes: bytes)
         }
     }
 
     private func handle(_ entry: Backlog.Entry) async {
-        let message: RPCMessage
-        do { message = try entry.message.get() } catch { return await streams.send(error.reply(to: nil)) }
-        if let name = message.clientName { identity.update(clientName: name) }
-        if let id = message.cancelledID { await subscriptions.remove(.listen(id)) }
-        guard message.id != nil else { return }
         let reply: [UInt8]?
-        do {
-            reply = try await self.reply(to: message, entry.bytes)
-        } catch let error as RPCError {
-            reply = error.reply(to: message.id)
-        } catch {
-            reply = capabilities.reply(to: message, failure: "\(error)")
+        switch entry.message {
+        case .success(let message): reply = await handle(message, entry.bytes)
+        case .failure(let error):
+            guard let batch = RPCBatch(parsing: entry.bytes) else { return await streams.send(error.reply(to: nil)) }
+            reply = await batch.reply { await self.handle($0, $1) }
         }
         if let reply, !Task.isCancelled { await streams.send(reply) }
+    }
+
+    private func handle(_ message: RPCMessage, _ bytes: [UInt8]) async -> [UInt8]? {
+        if let name = message.clientName { identity.update(clientName: name) }
+        if let id = message.cancelledID { await subscriptions.remove(.listen(id)) }
+        guard message.id != nil else { return nil }
+        do {
+            return try await reply(to: message, bytes)
+        } catch let error as RPCError {
+            return error.reply(to: message.id)
+        } catch {
+            return capabilities.reply(to: message, failure: "\(error)")
+        }
     }
 
     /// Returns the encoded reply, or nil for a `subscriptions/listen` request, which gets its reply only when it ends.

@@ -33,8 +33,13 @@ public struct MemoryAPI: Sendable {
     }
 
     /// Authenticates the request, dispatches it to its route, and records a trace if one was requested.
-    public func respond(to request: APIRequest) async -> APIResponse {
-        let trace = TracedRequest(request.headers)
+    public func respond(to received: APIRequest) async -> APIResponse {
+        var request = received
+        // Some MCP clients append a slash to the configured URL.
+        if request.path == MCPHandler.path + "/" { request.path = MCPHandler.path }
+        let trace =
+            TracedRequest(request.headers)
+            ?? (request.path == MCPHandler.path ? TracedRequest(MCPHeaders.traceContext(in: request.body)) : nil)
         var response = await authenticateAndDispatch(request, tracedIndexes: trace?.tracedIndexes)
         if let trace { traces?.write(trace, router.match(method: request.method, path: request.path), response.status) }
         response.add("vary", "origin, access-control-request-method, access-control-request-headers")

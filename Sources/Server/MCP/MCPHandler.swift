@@ -3,7 +3,7 @@ import HTTPServer
 import JSON
 import Operations
 
-/// Handles `POST /mcp`. Each request carries one message and gets one reply or one stream of notifications.
+/// Handles `POST /mcp`. Each request carries one message or batch, and gets one reply or one stream of notifications.
 ///
 /// No request depends on an earlier one, so each may go to a different node.
 public final class MCPHandler: Sendable {
@@ -30,9 +30,22 @@ public final class MCPHandler: Sendable {
         if let (status, reason) = Self.refusal(of: http) {
             return .json(status, RPCError(.invalidRequest, reason).reply(to: nil))
         }
-        let (request, capabilities): (RPCMessage, ServerCapabilities)
-        do { request = try RPCMessage(parsing: http.body) } catch { return .json(400, error.reply(to: nil)) }
+        do { return await handle(try RPCMessage(parsing: http.body), http, caller) } catch {
+            // One idempotency key cannot identify several writes.
+            let version = http.headers["mcp-protocol-version"] ?? ProtocolVersion.withBatches
+            guard version == ProtocolVersion.withBatches, caller.idempotency == nil,
+                let batch = RPCBatch(parsing: http.body)
+            else { return .json(400, error.reply(to: nil)) }
+            let replies = await batch.reply { request, _ in
+                request.id == nil ? nil : await self.handle(request, http, caller).body
+            }
+            return replies.map { APIResponse.json(200, $0) } ?? APIResponse(status: 202)
+        }
+    }
+
+    private func handle(_ request: RPCMessage, _ http: APIRequest, _ caller: Caller) async -> APIResponse {
         guard request.id != nil else { return APIResponse(status: 202) }
+        let capabilities: ServerCapabilities
         do {
             try MCPHeaders.check(http.headers, against: request)
             capabilities = try Self.parseCapabilities(QueryParameters(http.rawQuery))

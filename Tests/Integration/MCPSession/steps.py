@@ -34,7 +34,7 @@ async def finding(agent):
     key = await note(agent, "Cache: blue|green", "find", tags=["a", "b"], priority=8)
     await note(agent, "Lunch", "find")
     table = "count:1\nmemories[id|title|tier|namespace|priority|score|tags|agent_id]:\n" + key + "|Cache\\: blue\\|green|mid|find|8||a,b|ada\n"
-    assert await agent.text("list", namespace="find", limit=1) == table
+    assert await agent.text("list", namespace="find", limit=1) == table.replace("count:1", "count:1|truncated:1|next_offset:1")
     assert await agent.text("search", query="blue cache") == table
     assert (await agent.call("search", query="lunch", format="json"))["results"][0]["content"] == "about Lunch"
     found = await agent.call("recall", context="which cache", namespace="find", context_tokens=["green"], explain=True)
@@ -129,6 +129,8 @@ async def language_model(agent):
     assert (await agent.call("auto_tag", id=a))["all_tags"] == (await agent.call("get", id=a))["tags"] == ["sky", "yes", "sun"]
     assert (await agent.call("detect_contradiction", id_a=a, id_b=b))["contradicts"] is True
     await agent.fails("memory B not found", "detect_contradiction", id_a=a, id_b="x")
+    loose = await agent.call("expand_query", query=2026, depth=2)
+    assert loose["original"] == "2026" and "'depth'" in loose["warning"], loose
     await agent.fails("response is incomplete", "expand_query", query="length")
     await agent.fails("does not support dry_run", "auto_tag", id=a, dry_run=True)
     first, again = [await agent.call("consolidate", ids=[a, b], title="weather", namespace="model", idempotency_key="w") for _ in "12"]

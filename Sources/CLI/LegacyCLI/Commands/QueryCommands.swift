@@ -52,7 +52,8 @@ enum QueryCommands {
                 "POST", "/api/v1/recall", request.adding("ranking", isByWords ? "keyword" : nil))
         }
         return try await store.tool(
-            "recall", request.adding("context_tokens", .strings(recent)).adding("format", "json")
+            "recall",
+            request.adding("context_tokens", .strings(recent)).adding("format", "json").adding("full_content", true)
         )
         .keeping("budget_tokens", "count", "memories", "mode", "tokens_used")
     }

@@ -1,5 +1,6 @@
 import Foundation
 import HTTPServer
+import JSON
 import Operations
 
 /// The Streamable HTTP headers, which mirror parts of the body for proxies, and Mneme's own MCP header.
@@ -25,6 +26,16 @@ public enum MCPHeaders {
         if let name = subject(of: request) {
             headers.append(("Mcp-Name", encoding.prefix + Data(name.utf8).base64EncodedString() + encoding.suffix))
         }
+        return headers
+    }
+
+    /// Returns the trace context in a message's `_meta` as headers. Stdio has no other way to send it.
+    public static func traceContext(in body: [UInt8]) -> APIHeaders {
+        var headers = APIHeaders([APIHeaders.Field]())
+        guard Data(body).range(of: Data("traceparent".utf8)) != nil else { return headers }
+        let meta: JSONValue?
+        do { meta = try RPCMessage(parsing: body).parameters["_meta"] } catch { return headers }
+        for name in ["traceparent", "tracestate"] { headers[name] = meta?[name]?.stringValue }
         return headers
     }
 

@@ -4,8 +4,9 @@ import JSON
 /// the server keeps no sessions.
 enum ProtocolVersion {
     /// The versions that start with an `initialize` handshake.
-    static let withHandshake = [oldest, "2025-03-26", "2025-06-18", newestWithHandshake]
+    static let withHandshake = [oldest, withBatches, "2025-06-18", newestWithHandshake]
     static let oldest = "2024-11-05"
+    static let withBatches = "2025-03-26"
     static let newestWithHandshake = "2025-11-25"
     /// The version in which every request carries its protocol version and client info in `_meta`.
     static let stateless = "2026-07-28"

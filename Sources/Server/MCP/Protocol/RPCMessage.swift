@@ -17,7 +17,7 @@ public struct RPCError: Error, Sendable {
     public var code: Code
     public var message: String
     var data: JSONValue?
-    /// The id recovered from a request that failed to parse only because of an invalid string.
+    /// The id recovered from a request that failed to parse.
     var requestID: JSONValue?
 
     public init(_ code: Code, _ message: String, data: JSONValue? = nil) {
@@ -35,8 +35,6 @@ public struct RPCError: Error, Sendable {
 }
 
 /// A parsed JSON-RPC request or notification.
-///
-/// The subset of JSON-RPC 2.0 that MCP uses: single requests and notifications, without batches.
 public struct RPCMessage: Sendable {
     /// The request id, or nil for a notification. Ids restart in every session, so they only match a reply to its
     /// request and cannot identify a retry.
@@ -57,10 +55,18 @@ public struct RPCMessage: Sendable {
             failure.requestID = Self.id(despiteLoneSurrogatesIn: bytes)
             throw failure
         }
-        if case .array = document { throw RPCError(.parse, "parse error: batches are not supported") }
-        guard let version = document["jsonrpc"]?.stringValue, let method = document["method"]?.stringValue else {
+        if case .array = document {
             throw RPCError(
+                .parse,
+                "parse error: a batch needs MCP 2025-03-26, 1 to \(RPCBatch.messagesMax) messages and no "
+                    + "Idempotency-Key header; send each message alone")
+        }
+        guard let version = document["jsonrpc"]?.stringValue, let method = document["method"]?.stringValue else {
+            var failure = RPCError(
                 .parse, "parse error: a request must be an object with the string fields `jsonrpc` and `method`")
+            // The id of a response does not belong to any request of the client.
+            if document["result"] == nil, document["error"] == nil { failure.requestID = document["id"] }
+            throw failure
         }
         id = document["id"].flatMap { $0.isNull ? nil : $0 }
         self.method = method

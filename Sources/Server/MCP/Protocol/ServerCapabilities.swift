@@ -47,6 +47,7 @@ public struct ServerCapabilities: Sendable {
     /// Validates the request and returns its result, or nil if producing the result requires the store.
     public func result(of request: RPCMessage) throws(RPCError) -> JSONValue? {
         try request.checkEnvelope()
+        try Self.checkCursor(of: request)
         switch request.method {
         case "initialize":
             let requested = request.parameters["protocolVersion"]?.stringValue ?? ProtocolVersion.oldest
@@ -104,7 +105,7 @@ public struct ServerCapabilities: Sendable {
     /// Returns how long the request may wait in line for a lease.
     public static func waitingTime(of request: RPCMessage) -> Duration {
         guard request.parameters["name"]?.stringValue == LeaseTools.acquire.name else { return .zero }
-        let seconds = request.parameters["arguments"]?["wait_secs"].flatMap(LeaseTools.seconds) ?? 0
+        let seconds = request.parameters["arguments"]?["wait_secs"]?.decoded.asInteger?.integerValue ?? 0
         return .seconds(min(max(0, seconds), LeaseTools.waitSecondsMax))
     }
 
@@ -118,6 +119,14 @@ public struct ServerCapabilities: Sendable {
         // v0.6.3 clients expect a different error code than the specification defines.
         throw RPCError(
             request.isStateless ? .invalidParameters : .unknownMethod, "unknown tool: \(name.prefix(128))\(hint)")
+    }
+
+    /// Only `resources/list` has several pages, and its cursor is the URI of a resource.
+    private static func checkCursor(of request: RPCMessage) throws(RPCError) {
+        guard request.method.hasSuffix("/list"), let cursor = request.parameters["cursor"], !cursor.isNull, cursor != ""
+        else { return }
+        if request.method == "resources/list", let uri = cursor.stringValue, Resource(uri: uri) != nil { return }
+        throw RPCError(.invalidParameters, "invalid cursor; omit it, or pass the nextCursor of the previous page")
     }
 
     private var serverInfo: JSONValue { ["name": .string(server.name), "version": .string(server.version)] }

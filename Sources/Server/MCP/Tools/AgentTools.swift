@@ -34,7 +34,7 @@ enum AgentTools {
         ]
     ) { call in
         let (target, title) = try (call.requiredName("target_agent_id"), call.requiredName("title"))
-        let (payload, tier) = try (call.requiredText("payload"), call.checkedTier() ?? .mid)
+        let (payload, tier) = try (call.requiredText("payload"), call.tier ?? .mid)
         let priority = call.integer("priority") ?? 5
         if Int32(exactly: priority) == nil, let problem = Validation.priority(priority) { throw CallFailure(problem) }
         let sent = try await call.operations.notify(
@@ -48,10 +48,10 @@ enum AgentTools {
 
     static let inbox = Tool(
         "inbox", .reads, "Read the messages to an agent. A message counts as read once its recipient recalls it.",
-        [.text("agent_id", "Defaults to you."), .flag("unread_only"), .limit(50, max: 500)]
+        [.text("agent_id", "Defaults to you."), .flag("unread_only"), .limit(50, max: 500), .fullContent]
     ) { call in
         let (owner, namespace, page) = try await call.operations.inbox(
-            isUnreadOnly: call.flag("unread_only"), limit: call.unsigned("limit"), call.claimant
+            isUnreadOnly: call.flag("unread_only"), limit: call.integer("limit"), call.claimant
         ).value
         let messages = try await call.list("messages", page) { $0.value($1.messageJSON) }
         return messages.adding("agent_id", .string(owner)).adding("namespace", .string(namespace))
@@ -63,7 +63,7 @@ enum AgentTools {
         [
             .text("url", "https, or http on loopback.").required, .text("events").or("*"),
             .text("secret", "Signs each delivery."), .text("namespace_filter"), .text("agent_filter"),
-        ]
+        ], isOpenWorld: true
     ) { call in
         var input = SubscriptionInput()
         input.url = try call.requiredName("url")

@@ -10,7 +10,7 @@ enum GraphTools {
 
     static let link = Tool(
         "link", .ensures, "Relate two memories: related_to, supersedes, contradicts or derived_from.",
-        [source, target, .choice("relation", Validation.relations).or("related_to")]
+        [source, target, .choice("relation", Validation.relations).allowingOtherValues.or("related_to"), .signature]
     ) { call in
         let key = try LinkKey(
             sourceID: call.requiredName("source_id"), targetID: call.requiredName("target_id"),
@@ -34,14 +34,17 @@ enum GraphTools {
         let source = try call.requiredName("source_id")
         let events = try await call.operations.timeline(
             of: source, since: call.time("since"), until: call.time("until", isEnd: true),
-            limit: call.unsigned("limit"),
+            limit: call.integer("limit"),
             call.caller)
         return JSONValue.counted("events", events.value.map(\.eventJSON)).adding("source_id", .string(source))
     }
 
     static let invalidate = Tool(
         "kg_invalidate", .replaces, "Mark a link as no longer valid. It stays as history.",
-        [source, target, .text("relation").required, .text("valid_until", "RFC 3339; defaults to now.")]
+        [
+            source, target, .text("relation").recognizing(Validation.relations).required,
+            .text("valid_until", "RFC 3339; defaults to now."),
+        ]
     ) { call in
         let key = try LinkKey(
             sourceID: call.requiredName("source_id"), targetID: call.requiredName("target_id"),
@@ -60,8 +63,8 @@ enum GraphTools {
             .texts("allowed_agents", "Only links that these agents observed."), limit,
         ]
     ) { call in
-        var query = try GraphQuery(sourceID: call.requiredName("source_id"), depthMax: call.unsigned("max_depth") ?? 1)
-        query.limit = call.unsigned("limit") ?? MemoryOperations.graphLimitDefault
+        var query = try GraphQuery(sourceID: call.requiredName("source_id"), depthMax: call.integer("max_depth") ?? 1)
+        query.limit = call.integer("limit") ?? MemoryOperations.graphLimitDefault
         query.allowedAgents = call.names("allowed_agents")
         query.validAt = try call.time("valid_at")
         if query.depthMax == 0 { throw CallFailure("max_depth must be >= 1") }

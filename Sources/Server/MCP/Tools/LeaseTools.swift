@@ -22,11 +22,11 @@ enum LeaseTools {
             .integer("wait_secs", "Wait in line if it is taken.").or(0).within(0, .count(waitSecondsMax)),
         ], isGuardable: false
     ) { call in
-        let waitSeconds = try duration("wait_secs", call) ?? 0
+        let waitSeconds = call.integer("wait_secs") ?? 0
         guard waitSeconds <= waitSecondsMax else { throw CallFailure("wait_secs must be at most \(waitSecondsMax)") }
         return result(
             try await call.operations.acquireLease(
-                call.requiredName("name"), ttlSeconds: duration("ttl_secs", call) ?? ttlSecondsDefault,
+                call.requiredName("name"), ttlSeconds: call.integer("ttl_secs") ?? ttlSecondsDefault,
                 waitSeconds: waitSeconds, call.caller
             ).value)
     }
@@ -37,7 +37,7 @@ enum LeaseTools {
         let lease = try LeaseCondition(parsing: call.requiredName("lease"), from: "lease")
         return result(
             try await call.operations.renewLease(
-                lease.name, token: lease.token, ttlSeconds: duration("ttl_secs", call), call.caller
+                lease.name, token: lease.token, ttlSeconds: call.integer("ttl_secs"), call.caller
             ).value)
     }
 
@@ -55,17 +55,5 @@ enum LeaseTools {
 
     private static func result(_ lease: Lease) -> JSONValue {
         lease.json.adding("lease", .string(LeaseCondition(name: lease.name, token: lease.token).description))
-    }
-
-    /// Reads a whole number, which models also send as a string or with a fraction of zero.
-    static func seconds(_ value: JSONValue) -> Int? {
-        (value.doubleValue ?? value.stringValue.flatMap { Double($0) }).flatMap { Int(exactly: $0) }
-    }
-
-    /// Reads a duration. An invalid one is rejected, because the default may be much shorter.
-    private static func duration(_ key: String, _ call: ToolCall) throws(CallFailure) -> Int? {
-        guard let value = call.arguments[key], !value.isNull else { return nil }
-        guard let seconds = seconds(value) else { throw CallFailure("\(key) must be a whole number of seconds") }
-        return seconds
     }
 }

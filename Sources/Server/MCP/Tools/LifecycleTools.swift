@@ -13,9 +13,8 @@ enum LifecycleTools {
         let (namespace, pattern) = (call.text("namespace").map(WrittenText.trimmed), call.text("pattern"))
         let tags = call.names("tags")
         if tags == [] { throw CallFailure("tags must contain a tag or be omitted; nothing was removed") }
-        let tier = namespace == nil && pattern == nil && tags == nil ? call.tier : try call.checkedTier()
         let count = try await call.operations.forget(
-            namespace: namespace, tier: tier, pattern: pattern, tags: tags ?? [], isDryRun: call.flag("dry_run"),
+            namespace: namespace, tier: call.tier, pattern: pattern, tags: tags ?? [], isDryRun: call.flag("dry_run"),
             call.caller
         ).value
         if call.flag("dry_run") { return ["dry_run": true, "would_delete": .count(count)] }
@@ -27,15 +26,10 @@ enum LifecycleTools {
         [
             .texts("ids").with("minItems", 2).with("maxItems", .count(Validation.consolidationMax)).required,
             .text("title").required, .text("summary", "The merged text. Required below the smart tier."),
-            .namespace.or("global"),
+            .namespace.or("global"), .claimant, .flag("auto_summary").unlisted,
         ]
     ) { call in
-        guard let given = call.arguments["ids"]?.arrayValue, let ids = call.names("ids") else {
-            throw CallFailure("ids is required (an array)")
-        }
-        if let index = given.firstIndex(where: { $0.stringValue == nil }) {
-            throw CallFailure("ids[\(index)] must be a string")
-        }
+        guard let ids = call.names("ids") else { throw CallFailure("ids is required (an array)") }
         let made = try await call.operations.consolidate(
             ids: ids, title: call.requiredName("title"), summary: call.requiredText("summary"),
             namespace: call.name("namespace"), tier: nil, call.claimant)
@@ -52,13 +46,14 @@ enum LifecycleTools {
 
     static let archived = Tool(
         "archive_list", .reads, "List expired and forgotten memories, newest first.",
-        [.namespace, .integer("limit", "Default 50, at most 1000."), .integer("offset")]
+        [.namespace, .integer("limit", "Default 50, at most 1000."), .integer("offset"), .fullContent]
     ) { call in
-        if call.unsigned("limit") == 0 { return .counted("archived", []) }
+        let limit = call.limit(MemoryOperations.archivePageDefault, max: PageLimits.rowsMax)
         let page = try await call.operations.archived(
-            namespace: call.name("namespace"), limit: call.unsigned("limit"), offset: call.unsigned("offset") ?? 0,
+            namespace: call.name("namespace"), limit: min(limit + 1, PageLimits.rowsMax),
+            offset: call.integer("offset") ?? 0,
             after: nil, call.caller)
-        return try await call.list("archived", page.value) { $0.value($1.json) }
+        return try await call.list("archived", page.value, limit: limit) { $0.value($1.json) }
     }
 
     static let restore = Tool("archive_restore", .ensures, "Restore a memory from the archive.", [.id]) { call in

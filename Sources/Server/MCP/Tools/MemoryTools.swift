@@ -10,9 +10,12 @@ enum MemoryTools {
         [
             .text("title").required, .text("content").required, .tier.or("mid"),
             .text("namespace", "Project or topic, like acme/web."), .texts("tags").or([]), .priority.or(5),
-            .confidence.or(1.0), .choice("source", Validation.sources.filter { $0 != "notify" }).or("claude").advanced,
+            .confidence.or(1.0),
+            .choice("source", Validation.sources.filter { $0 != "notify" }).allowingOtherValues.or("claude").advanced,
             .object("metadata").or([:]).advanced, .text("agent_id", "The author, if not you.").advanced,
             .choice("scope", Validation.scopes, "Who sees it when reading with as_agent.").advanced,
+            .text("expires_at", "RFC 3339.").advanced, .integer("ttl_secs", "Seconds until it expires.").advanced,
+            .signature,
         ]
     ) { call in
         let input = try createInput(call)
@@ -23,7 +26,7 @@ enum MemoryTools {
         case .done(let stored):
             let result: JSONValue = [
                 "agent_id": .nullable(stored.authorID), "id": .string(stored.id), "namespace": .string(input.namespace),
-                "tier": .string(input.tier.name), "title": .string(input.title),
+                "tier": .string((stored.tier ?? input.tier).name), "title": .string(input.title),
             ]
             guard stored.isNew else {
                 return result.adding("duplicate", true).adding("action", "updated existing memory")
@@ -37,14 +40,16 @@ enum MemoryTools {
         var input = CreateInput()
         input.title = try call.requiredName("title")
         input.content = try call.requiredText("content")
-        input.tier = try call.checkedTier() ?? input.tier
-        input.namespace = call.text("namespace").map(WrittenText.trimmed) ?? input.namespace
+        input.tier = call.tier ?? input.tier
+        input.namespace = call.name("namespace") ?? input.namespace
         input.tags = call.names("tags") ?? []
         input.priority = call.integer("priority") ?? input.priority
         input.confidence = call.number("confidence") ?? input.confidence
         input.source = call.text("source") ?? "claude"
         input.metadata = .object(call.object("metadata") ?? JSONObject())
         input.scope = call.text("scope") ?? input.metadata["scope"]?.stringValue
+        input.expiresAt = try call.time("expires_at")
+        input.ttlSeconds = call.integer("ttl_secs").map { Int64($0) }
         input.replacesRank = true
         input.signature = try MemorySignature.parse(call.arguments["signature"])
         return input
@@ -61,23 +66,29 @@ enum MemoryTools {
         return versioned(memory).adding("links", .array(links.map(GraphTools.json)))
     }
 
+    private static let changeable: [Property] = [
+        .text("title"), .text("content"), .tier, .namespace.advanced, .texts("tags"), .priority, .confidence,
+        .text("expires_at", "RFC 3339.").advanced, .object("metadata", "Replaces old value.").advanced, .signature,
+    ]
+
     static let update = Tool(
         "update", .replaces, "Change the given fields of a memory.",
-        [
-            .id, .text("title"), .text("content"), .tier, .namespace.advanced, .texts("tags"), .priority, .confidence,
-            .text("expires_at", "RFC 3339.").advanced, .object("metadata", "Replaces old value.").advanced, .version,
-        ]
+        [Property.id] + changeable + [.version, .versionAlias, .claimant, .flag("clear_expiry").unlisted]
     ) { call in
         let id = try call.requiredName("id")
+        guard call.flag("clear_expiry") || changeable.contains(where: { call.arguments[$0.name] != nil }) else {
+            let names = changeable.filter(\.isListed).map(\.name).joined(separator: ", ")
+            throw CallFailure("nothing to change; give at least one of \(names)")
+        }
         var input = UpdateInput()
-        input.title = call.text("title").map(WrittenText.trimmed)
+        input.title = call.name("title")
         input.content = call.text("content")
         input.tier = call.tier
-        input.namespace = call.text("namespace").map(WrittenText.trimmed)
+        input.namespace = call.name("namespace")
         input.tags = call.names("tags")
         input.priority = call.integer("priority")
         input.confidence = call.number("confidence")
-        input.expiresAt = try call.time("expires_at") ?? call.text("expires_at")
+        input.expiresAt = try call.time("expires_at")
         input.clearsExpiry = call.flag("clear_expiry")
         input.metadata = call.object("metadata").map { .object($0) }
         input.signature = try MemorySignature.parse(call.arguments["signature"])
@@ -89,7 +100,9 @@ enum MemoryTools {
         }
     }
 
-    static let delete = Tool("delete", .replaces, "Delete one memory.", [.id, .version.advanced]) { call in
+    static let delete = Tool(
+        "delete", .replaces, "Delete one memory.", [.id, .version.advanced, .versionAlias, .claimant]
+    ) { call in
         let result = try await call.operations.delete(
             id: call.requiredName("id"), expectedVersion: call.expectedVersion(), call.claimant)
         guard case .waitsForApproval(let id, let memoryID) = result.value else { return ["deleted": true] }
@@ -99,7 +112,7 @@ enum MemoryTools {
     static let promote = Tool(
         "promote", .ensures,
         "Make a memory permanent, or copy it to an ancestor namespace so that more agents find it.",
-        [.id, .text("to_namespace", "Copy it there; the tier is kept.")]
+        [.id, .text("to_namespace", "Copy it there; the tier is kept."), .claimant]
     ) { call in
         var (id, target) = (try call.requiredName("id"), call.name("to_namespace"))
         if target != nil { id = try await call.operations.memory(id: id, call.caller).value.memory.id }

@@ -12,7 +12,7 @@ enum NamespaceTools {
         ]
     ) { call in
         let tree = try await call.operations.taxonomy(
-            prefix: call.text("namespace_prefix"), depth: call.unsigned("depth"), limit: call.unsigned("limit"),
+            prefix: call.text("namespace_prefix"), depth: call.integer("depth"), limit: call.integer("limit"),
             call.caller
         ).value
         return ["total_count": .count(tree.totalCount), "tree": tree.root.json, "truncated": .bool(tree.isTruncated)]
@@ -28,10 +28,10 @@ enum NamespaceTools {
     static let setStandard = Tool(
         "namespace_set_standard", .replaces,
         "Make a memory the standard (rules) of a namespace; * means all. Recalls in that namespace include it.",
-        [.namespace.required, .id, .text("parent", "A namespace whose rules are inherited."), policy]
+        [.namespace.required, .id, .text("parent", "A namespace whose rules are inherited."), policy, .claimant]
     ) { call in
         let (namespace, parent) = (try call.requiredName("namespace"), call.name("parent"))
-        let governance = call.arguments["governance"].flatMap { $0.isNull ? nil : $0 }
+        let governance = call.arguments["governance"]
         let id = try await call.operations.setStandard(
             of: namespace, memoryID: call.requiredName("id"), parent: parent, governance: governance, call.claimant
         ).value
@@ -57,7 +57,7 @@ enum NamespaceTools {
 
     static let clearStandard = Tool(
         "namespace_clear_standard", .replaces, "Clear a namespace's rules and policy. The memory is kept.",
-        [.namespace.required]
+        [.namespace.required, .claimant]
     ) { call in
         let namespace = try call.requiredName("namespace")
         let wasSet = try await call.operations.clearStandard(of: namespace, call.claimant).value
@@ -69,13 +69,13 @@ enum NamespaceTools {
         [.choice("status", ["pending", "approved", "rejected"], "Defaults to all."), .limit(100, max: 1_000)]
     ) { call in
         let page = try await call.operations.pending(
-            status: call.name("status"), limit: call.unsigned("limit"), before: nil, call.caller)
+            status: call.name("status"), limit: call.integer("limit"), before: nil, call.caller)
         return try await call.list("pending", page.value) { $0.pendingAction($1, withReplaced: true) }
     }
 
     static let approve = Tool(
         "pending_approve", .replaces, "Approve a queued action. It is executed once it has enough votes.",
-        [.id]
+        [.id, .claimant]
     ) { call in
         let (id, caller) = (try call.requiredName("id"), call.claimant)
         let approval: Approval
@@ -103,7 +103,7 @@ enum NamespaceTools {
         }
     }
 
-    static let reject = Tool("pending_reject", .replaces, "Reject a queued action.", [.id]) { call in
+    static let reject = Tool("pending_reject", .replaces, "Reject a queued action.", [.id, .claimant]) { call in
         let id = try call.requiredName("id")
         do throws(OperationError) {
             let decider = try await call.operations.reject(id: id, call.claimant).value

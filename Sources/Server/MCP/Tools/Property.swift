@@ -13,6 +13,15 @@ struct Property: Sendable {
     /// Whether the `core` profile, the short tool list, omits the argument from the schema. The argument is still
     /// accepted.
     private(set) var isAdvanced = false
+    /// Whether any profile shows the argument in the schema.
+    private(set) var isListed = true
+    /// The values that are recognized in any letter case.
+    private(set) var knownValues: [String] = []
+    private(set) var allowsOtherValues = true
+    /// Whether a string argument also takes a list.
+    private(set) var acceptsList = false
+    /// Whether a negative integer reaches the handler.
+    private(set) var isSigned = false
 
     private init(_ name: String, type: String, _ summary: String?) {
         self.name = name
@@ -40,7 +49,7 @@ struct Property: Sendable {
     }
 
     static func choice(_ name: String, _ values: [String], _ summary: String? = nil) -> Property {
-        text(name, summary).with("enum", .strings(values))
+        text(name, summary).with("enum", .strings(values)).recognizing(values).changed { $0.allowsOtherValues = false }
     }
 
     static func limit(_ fallback: Int, max: Int) -> Property {
@@ -50,33 +59,31 @@ struct Property: Sendable {
     static let id = text("id").required
     static let namespace = text("namespace")
     static let tier = choice("tier", Tier.allCases.map(\.name))
-    static let priority = integer("priority").within(1, 10)
+    static let priority = integer("priority").within(1, 10).changed { $0.isSigned = true }
     static let confidence = number("confidence").within(0.0, 1.0).advanced
     static let format = choice("format", ["json", "toon", "toon_compact"]).or("toon_compact")
     static let author = text("agent_id", "Filter by author.").advanced
+    static let claimant = text("agent_id").unlisted
+    static let signature = object("signature").unlisted
+    static let tagFilter = text("tags", "One tag.").advanced.changed { $0.acceptsList = true }
+    static let since = text("since", "Created at or after; RFC 3339.").advanced
+    static let until = text("until", "Created at or before.").advanced
+    static let fullContent = flag("full_content", "Do not cut long texts.").advanced
     static let viewingNamespace = text("as_agent", "Only memories visible to this namespace.").advanced
     static let version = integer("expected_version", "From memory_get; fails if changed since.")
+    static let versionAlias = integer("version").unlisted
     static let dryRun = flag("dry_run", "Only count.")
     static let lease = text("lease", "From memory_lease_acquire; fails if that lease has ended.")
     static let idempotencyKey = text("idempotency_key", "A retry with the same key takes effect once.").advanced
 
     var required: Property { changed { $0.isRequired = true } }
     var advanced: Property { changed { $0.isAdvanced = true } }
+    var unlisted: Property { changed { $0.isListed = false } }
+    var allowingOtherValues: Property { changed { $0.allowsOtherValues = true } }
+    func recognizing(_ values: [String]) -> Property { changed { $0.knownValues = values } }
     func or(_ fallback: JSONValue) -> Property { with("default", fallback) }
     func within(_ low: JSONValue, _ high: JSONValue) -> Property { with("minimum", low).with("maximum", high) }
     func with(_ key: String, _ value: JSONValue) -> Property { changed { $0.schema = $0.schema.adding(key, value) } }
-
-    func accepts(_ value: JSONValue) -> Bool {
-        switch value {
-        case .string: type == "string"
-        case .bool: type == "boolean"
-        case .integer: type == "integer" || type == "number"
-        case .double, .unsigned: type == "number"
-        case .array(let members): type == "array" && members.allSatisfy { $0.stringValue != nil }
-        case .object: type == "object"
-        case .null: false
-        }
-    }
 
     private func changed(_ change: (inout Property) -> Void) -> Property {
         var property = self

@@ -18,9 +18,8 @@ enum TOONTable: String {
     }
 
     func text(of result: JSONValue) -> String {
-        let summary = ["count", "mode", "tokens_used", "budget_tokens", "truncated", "hint"].compactMap { key in
-            result[key].map { "\(key):\(Self.cell($0))" }
-        }
+        let keys = ["count", "mode", "tokens_used", "budget_tokens", "truncated", "next_offset", "hint", "warning"]
+        let summary = keys.compactMap { key in result[key].map { "\(key):\(Self.cell($0))" } }
         var text = summary.isEmpty ? "" : summary.joined(separator: "|") + "\n"
         if let standards = result["standards"]?.arrayValue ?? result["standard"].map({ [$0] }) {
             text += Self.table("standards", ["id", "title", "content"], standards)

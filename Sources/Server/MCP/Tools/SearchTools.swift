@@ -5,6 +5,7 @@ import Operations
 enum SearchTools {
     private static let pageDefault = 20
     private static let pageMax = 200
+    private static let filters: [Property] = [.tagFilter, .since, .until, .integer("min_priority").advanced]
 
     static let recall = Tool(
         "recall", .reads,
@@ -12,9 +13,7 @@ enum SearchTools {
             + "Only format json includes the content.",
         [
             .text("context", "In plain words.").required, .namespace, .limit(10, max: 50),
-            .text("tags", "One tag.").advanced,
-            .text("since", "Created at or after; RFC 3339.").advanced, .text("until", "Created at or before.").advanced,
-            .viewingNamespace,
+            .tagFilter, .tier.advanced, .since, .until, .viewingNamespace, .claimant, .fullContent,
             .integer("budget_tokens", "Stop before the hits exceed this.").with("minimum", 1).advanced,
             .texts("context_tokens", "Recent conversation words, to bias the ranking.").advanced, .format,
             .flag("explain", "Return JSON with each score's components.").advanced,
@@ -24,10 +23,11 @@ enum SearchTools {
     ) { call in
         var query = try RecallQuery(
             context: call.requiredText("context"), namespace: call.name("namespace"), limit: call.limit(10, max: 50),
-            tags: call.names("tags") ?? call.name("tags").map { [$0] } ?? [], since: call.time("since"),
+            tags: call.names("tags") ?? [], since: call.time("since"),
             until: call.time("until", isEnd: true),
-            asAgent: call.caller.asAgent, budgetTokens: call.unsigned("budget_tokens"))
+            asAgent: call.caller.asAgent, budgetTokens: call.integer("budget_tokens"))
         if call.featureTier == .keyword { query.ranking = .keyword }
+        query.tier = call.tier
         query.wantsPassages = call.flag("snippet")
         let found = try await call.operations.recall(
             query, touches: true, recentContext: call.names("context_tokens")?.joined(separator: " "),
@@ -52,33 +52,40 @@ enum SearchTools {
         "search", .reads, "Find memories that contain all given words, such as a name or error code.",
         [
             .text("query").required, .namespace, .tier.advanced, .limit(pageDefault, max: pageMax), .author,
-            .viewingNamespace,
-            .format,
-        ]
+            .viewingNamespace, .format, .fullContent,
+        ] + filters
     ) { call in
+        let limit = call.limit(pageDefault, max: pageMax)
         let query = try SearchQuery(
-            text: call.requiredText("query"), namespace: call.name("namespace"), tier: call.tier,
-            limit: call.limit(pageDefault, max: pageMax), agentID: call.name("agent_id"), asAgent: call.caller.asAgent)
-        return try await memories("results", call.operations.search(query, call.caller).value, call)
+            text: call.requiredText("query"), namespace: call.name("namespace"), tier: call.tier, limit: limit + 1,
+            minPriority: call.integer("min_priority"), since: call.time("since"),
+            until: call.time("until", isEnd: true), tag: call.singleTag(), agentID: call.name("agent_id"),
+            asAgent: call.caller.asAgent)
+        return try await memories("results", call.operations.search(query, call.caller).value, limit: limit, call)
     }
 
     static let list = Tool(
         "list", .reads, "Browse memories, highest priority first.",
-        [.namespace, .tier.advanced, .limit(pageDefault, max: pageMax), .author, .format]
+        [
+            .namespace, .tier.advanced, .limit(pageDefault, max: pageMax), .integer("offset"), .author, .format,
+            .fullContent,
+        ] + filters
     ) { call in
-        let query = ListQuery(
-            namespace: call.name("namespace"), tier: call.tier, limit: call.limit(pageDefault, max: pageMax),
-            agentID: call.name("agent_id"))
-        return try await memories("memories", call.operations.list(query, call.caller).value, call)
+        let limit = call.limit(pageDefault, max: pageMax)
+        let query = try ListQuery(
+            namespace: call.name("namespace"), tier: call.tier, limit: limit + 1, offset: call.integer("offset") ?? 0,
+            minPriority: call.integer("min_priority"), since: call.time("since"),
+            until: call.time("until", isEnd: true), tag: call.singleTag(), agentID: call.name("agent_id"))
+        return try await memories("memories", call.operations.list(query, call.caller).value, limit: limit, call)
     }
 
     static let startSession = Tool(
         "session_start", .reads,
         "Get the namespace rules and the most important memories. Call it at session start.",
-        [.namespace, .limit(10, max: 50), .format]
+        [.namespace, .limit(10, max: 50), .format, .fullContent]
     ) { call in
         let start = try await call.operations.startSession(
-            namespace: call.name("namespace"), limit: call.unsigned("limit"), call.caller
+            namespace: call.name("namespace"), limit: call.integer("limit"), call.caller
         ).value
         return ranked(start.memories.map { scored($0, 0) }, mode: "session_start", start.standards)
     }
@@ -118,9 +125,11 @@ enum SearchTools {
 
     /// Encodes a page of memories. The table formats do not show content, so for them the content is dropped and does
     /// not count toward the list's size limit.
-    private static func memories(_ key: String, _ page: Page<Memory>, _ call: ToolCall) async throws -> JSONValue {
+    private static func memories(
+        _ key: String, _ page: Page<Memory>, limit: Int, _ call: ToolCall
+    ) async throws -> JSONValue {
         let isTable = call.table != nil
-        return try await call.list(key, page) { writer, row in
+        return try await call.list(key, page, limit: limit) { writer, row in
             var memory = row
             if isTable { memory.content = "" }
             writer.memory(memory)

@@ -26,17 +26,20 @@ struct Tool: Sendable {
     let properties: [Property]
     /// Whether the `lease` argument guards the tool's writes.
     let isGuardable: Bool
+    /// Whether the tool makes the node contact an address outside the store.
+    let isOpenWorld: Bool
     let handler: @Sendable (ToolCall) async throws -> JSONValue
 
     init(
         _ name: String, _ effect: Effect, _ summary: String, _ properties: [Property] = [], isGuardable: Bool = true,
-        handler: @escaping @Sendable (ToolCall) async throws -> JSONValue
+        isOpenWorld: Bool = false, handler: @escaping @Sendable (ToolCall) async throws -> JSONValue
     ) {
         self.name = "memory_" + name
         self.effect = effect
         self.summary = summary
         self.properties = properties + (effect == .reads ? [] : [.idempotencyKey])
         self.isGuardable = isGuardable && effect != .reads
+        self.isOpenWorld = isOpenWorld
         self.handler = handler
     }
 
@@ -60,8 +63,14 @@ struct Tool: Sendable {
     ]
 
     private static let callMembers: Set = ["name", "arguments", "_meta", "task", "inputResponses", "requestState"]
-    /// The arguments that restrict the scope of a write. Ignoring an invalid one would widen the write.
-    private static let filters = ["as_agent", "namespace_filter", "agent_filter"]
+    private static let leaseArguments = [Property.lease, .text("if_lease")]
+
+    /// The tool's own arguments, and those that `run` handles for every tool.
+    var accepted: [Property] { properties + [.viewingNamespace] + (isGuardable ? Self.leaseArguments : []) }
+    var usage: String {
+        let names = properties.filter(\.isListed).map(\.name)
+        return "\(name) takes \(names.isEmpty ? "no arguments" : names.joined(separator: ", "))"
+    }
 
     func isIn(_ profile: ServerCapabilities.Profile) -> Bool {
         if LeaseTools.all.contains(where: { $0.name == name }) { return profile.hasLeases }
@@ -70,7 +79,7 @@ struct Tool: Sendable {
 
     func json(_ profile: ServerCapabilities.Profile) -> JSONValue {
         let offered = properties + (isGuardable && profile.hasLeases ? [.lease] : [])
-        let shown = offered.filter { !profile.isShort || !$0.isAdvanced }
+        let shown = offered.filter { $0.isListed && (!profile.isShort || !$0.isAdvanced) }
         let required = shown.filter(\.isRequired).map(\.name)
         let schema: JSONValue = [
             "properties": .object(JSONObject(shown.map { ($0.name, $0.schema) })), "type": "object",
@@ -78,7 +87,7 @@ struct Tool: Sendable {
         let annotations: JSONValue = [
             "destructiveHint": .bool(effect == .replaces || effect == .removesMatching),
             "idempotentHint": .bool(effect != .adds),
-            "openWorldHint": false, "readOnlyHint": .bool(effect == .reads),
+            "openWorldHint": .bool(isOpenWorld), "readOnlyHint": .bool(effect == .reads),
         ]
         return [
             "annotations": annotations, "description": .string(summary),
@@ -110,29 +119,42 @@ struct Tool: Sendable {
         return try request.arguments()
     }
 
-    /// Validates and runs the call, and returns its result as text.
+    /// Converts the arguments, runs the call, and returns its result as text.
     func run(_ original: ToolCall) async throws -> String {
         var call = original
         if isGuardable || effect == .reads { try takeLease(from: &call) }
-        if effect == .removesMatching {
-            try rejectUnknownArguments(call.arguments)
-        } else if effect != .reads, JSONValue.object(call.arguments).asksForDryRun {
+        if effect != .removesMatching, effect != .reads, JSONValue.object(call.arguments).asksForDryRun {
             throw CallFailure("\(name) does not support dry_run; nothing was done")
         }
-        for key in Self.filters where effect != .reads && call.arguments[key]?.isNull == false {
-            if call.text(key) == nil { throw CallFailure("\(key) must be of type string; nothing was done") }
-        }
         call.caller.idempotency = effect == .reads ? nil : try idempotency(call)
+        let arguments = try ToolArguments(call.arguments, for: self)
+        call.arguments = arguments.values
         call.caller = call.caller.viewing(from: call.name("as_agent"))
-        let result = try await handler(call)
-        guard properties.contains(where: { $0.name == "format" }), let table = call.table else { return result.pretty }
-        return table.text(of: result)
+        do {
+            return try await text(of: handler(call).adding("warning", arguments.warning.map { .string($0) }), call)
+        } catch {
+            // A misnamed argument is often the cause of the failure.
+            var failure = CallFailure(error)
+            if let warning = arguments.warning { failure.description += "; " + warning }
+            throw failure
+        }
+    }
+
+    private func text(of whole: JSONValue, _ call: ToolCall) -> String {
+        func takes(_ argument: String) -> Bool { properties.contains { $0.name == argument } }
+        let table = takes("format") ? call.table : nil
+        let isLimited = table == nil && takes(Property.fullContent.name) && !call.flag(Property.fullContent.name)
+        var result = isLimited ? whole.withinSizeLimit : whole
+        if takes("offset"), result["truncated"] == true, let count = result["count"]?.integerValue {
+            result = result.adding("next_offset", .count((call.integer("offset") ?? 0) + count))
+        }
+        return table?.text(of: result) ?? result.pretty
     }
 
     /// Moves the `lease` argument to the caller. Every profile accepts it, also under the name of the HTTP header,
     /// because ignoring it would leave the write unguarded.
     private func takeLease(from call: inout ToolCall) throws {
-        for key in [Property.lease.name, "if_lease"] {
+        for key in Self.leaseArguments.map(\.name) {
             guard let value = call.arguments[key] else { continue }
             call.arguments[key] = nil
             if value.isNull || value == "" { continue }
@@ -159,18 +181,6 @@ struct Tool: Sendable {
             throw CallFailure("idempotency_key must be 1 to 128 visible ASCII characters")
         }
         return Idempotency(key: key, requestDigest: SHA256Digest.of(Array((name + arguments.text).utf8)))
-    }
-
-    private func rejectUnknownArguments(_ arguments: JSONObject) throws(CallFailure) {
-        for member in arguments.members where member.key != Property.idempotencyKey.name {
-            guard let property = (properties + [.viewingNamespace]).first(where: { $0.name == member.key }) else {
-                let known = properties.map(\.name).joined(separator: ", ")
-                throw CallFailure("unknown argument '\(Validation.shortened(member.key))'; \(name) takes \(known)")
-            }
-            guard property.accepts(member.value) else {
-                throw CallFailure("\(member.key) must be of type \(property.type), or be omitted; nothing was removed")
-            }
-        }
     }
 }
 

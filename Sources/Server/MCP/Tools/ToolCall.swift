@@ -2,8 +2,8 @@ import APICodec
 import JSON
 import Operations
 
-/// The input of a tool handler: the call's arguments, its caller and the operations. As in v0.6.3, an argument of the
-/// wrong type counts as absent.
+/// The input of a tool handler: the call's arguments, its caller and the operations. Each argument is absent or has the
+/// type in the tool's schema (see `ToolArguments`).
 struct ToolCall: Sendable {
     /// The size limit of a list result. More would not fit a language model's context, and the whole result is held in
     /// memory.
@@ -16,7 +16,6 @@ struct ToolCall: Sendable {
 
     /// The caller, claiming the agent id in the `agent_id` argument.
     var claimant: Caller { caller.claiming(name("agent_id")) }
-    /// The `tier` argument. An unknown tier is treated as absent.
     var tier: Tier? { text("tier").flatMap(Tier.init(name:)) }
 
     /// The table format (TOON) of the result, or nil for JSON. `explain` forces JSON, because a table cannot show score
@@ -27,8 +26,7 @@ struct ToolCall: Sendable {
     func flag(_ key: String) -> Bool { arguments[key]?.boolValue ?? false }
     func number(_ key: String) -> Double? { arguments[key]?.doubleValue }
     func object(_ key: String) -> JSONObject? { arguments[key]?.objectValue }
-    func unsigned(_ key: String) -> Int? { integer(key).flatMap { $0 < 0 ? nil : $0 } }
-    func limit(_ fallback: Int, max: Int) -> Int { min(unsigned("limit") ?? fallback, max) }
+    func limit(_ fallback: Int, max: Int) -> Int { min(integer("limit") ?? fallback, max) }
 
     func integer(_ key: String) -> Int? {
         if case .unsigned = arguments[key] { .max } else { arguments[key]?.integerValue }
@@ -48,9 +46,11 @@ struct ToolCall: Sendable {
 
     func requiredName(_ key: String) throws(CallFailure) -> String { WrittenText.trimmed(try requiredText(key)) }
 
-    func checkedTier() throws(CallFailure) -> Tier? {
-        if tier == nil, let text = text("tier") { throw CallFailure("invalid tier: \(Validation.shortened(text))") }
-        return tier
+    /// Returns the tag filter of a list or a search.
+    func singleTag() throws(CallFailure) -> String? {
+        let tags = names("tags") ?? []
+        guard tags.count <= 1 else { throw CallFailure("tags must be one tag here; memory_recall takes several") }
+        return tags.first
     }
 
     /// Returns a time argument, normalized to its stored format.
@@ -66,17 +66,18 @@ struct ToolCall: Sendable {
     /// Returns the expected version. An invalid value is rejected, because ignoring it could overwrite a concurrent
     /// change.
     func expectedVersion() throws(CallFailure) -> UInt64? {
-        guard let value = arguments[Property.version.name] ?? arguments["version"], !value.isNull else { return nil }
-        guard let version = UInt64(value.stringValue ?? value.text), version > 0 else {
+        guard let value = arguments[Property.version.name] ?? arguments[Property.versionAlias.name] else { return nil }
+        guard let version = UInt64(value.text), version > 0 else {
             throw CallFailure("expected_version must be a version returned by memory_get")
         }
         return version
     }
 
-    /// Returns the rows of a page under `key`, with their `count`. Sets `truncated` if the size limit cut the list
-    /// short.
+    /// Returns the rows of a page under `key`, with their `count`. Sets `truncated` if rows are left.
+    /// - Parameter limit: The number of rows to return, if the page was read with a limit of one more.
     func list<Row>(
-        _ key: String, _ page: Page<Row>, _ write: @escaping @Sendable (inout JSONWriter, Row) -> Void
+        _ key: String, _ page: Page<Row>, limit: Int? = nil,
+        _ write: @escaping @Sendable (inout JSONWriter, Row) -> Void
     ) async throws -> JSONValue {
         let encode: @Sendable ([Row]) -> [UInt8] = { rows in
             var writer = JSONWriter()
@@ -99,7 +100,8 @@ struct ToolCall: Sendable {
             rest = chunk.rest
         }
         let rows = try chunks.flatMap { try JSONValue.parse($0).arrayValue ?? [] }
-        return JSONValue.counted(key, rows).adding("truncated", rest == nil ? nil : true)
+        let hasMore = rest != nil || ((limit ?? 0) > 0 && page.continuation != nil)
+        return JSONValue.counted(key, Array(rows.prefix(limit ?? .max))).adding("truncated", hasMore ? true : nil)
     }
 }
 

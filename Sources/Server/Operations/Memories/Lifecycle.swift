@@ -4,7 +4,7 @@ extension MemoryOperations {
     private static let collectBatch = 500
     private static let patternBytesMax = 65_536
     private static let archiveIDsMax = 1_000
-    private static let archivePageDefault = 50
+    public static let archivePageDefault = 50
     private static let nanosecondsPerDay: Int64 = 86_400_000_000_000
 
     /// Whether expired and forgotten memories are archived instead of deleted.

@@ -10,6 +10,8 @@ public struct StoredMemory: Sendable {
     /// The author of the stored row, which after a merge may differ from the caller. Nil if the row has no author or
     /// was not read.
     public var authorID: String?
+    /// The tier of the row that the input was merged into, which a merge never lowers. Nil if that row was not read.
+    public var tier: Tier?
     /// The ids of memories with similar titles. Nil if that lookup failed, which does not affect the write.
     public var similarIDs: [String]?
     /// The federation quorum status, or nil if the write did not wait for peers.
@@ -45,15 +47,16 @@ extension MemoryOperations {
         // other nodes.
         let needsRow = readsAuthor && !isNew
         let found = await readIfPossible("similar titles", caller, isBrief: true, isHint: !needsRow) {
-            (reader) throws(StoreError) -> (similar: [String], author: String?) in
+            (reader) throws(StoreError) -> (similar: [String], row: Memory?) in
             let similar = try reader.similarTitles(
                 title: input.title, namespace: input.namespace, limit: Self.similarTitlesMax + 1)
-            return (similar, needsRow ? try reader.memory(id: id)?.metadataObject["agent_id"]?.stringValue : nil)
+            return (similar, needsRow ? try reader.memory(id: id) : nil)
         }
         // A new row matches itself and is filtered out. A row that was merged into stays in the list, as in v0.6.3.
         let others = found.map { Array($0.similar.filter { !isNew || $0 != id }.prefix(Self.similarTitlesMax)) }
         let stored = StoredMemory(
-            id: id, version: version, agentID: agentID, isNew: isNew, authorID: isNew ? agentID : found?.author,
+            id: id, version: version, agentID: agentID, isNew: isNew,
+            authorID: isNew ? agentID : found?.row?.metadataObject["agent_id"]?.stringValue, tier: found?.row?.tier,
             similarIDs: others, quorum: committed.quorum)
         return committed.with(.done(stored))
     }
