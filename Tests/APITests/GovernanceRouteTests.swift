@@ -263,4 +263,17 @@ import Testing
         }
         #expect(service.barriers == [.linearizable])
     }
+
+    @Test func `a node that has just joined catches up before a bulk store, which then keeps its agent`() async throws {
+        let fixture = try APIFixture(featureLevel: 0)
+        let service = fixture.service
+        service.interpose {
+            do { try service.raise(to: FeatureLevel.max) } catch { Issue.record("\(error)") }
+        }
+        let stored = await fixture.send(
+            "POST", "/api/v1/memories/bulk", headers: [("X-Agent-Id", "ada")], json: #"[{"title":"t","content":"c"}]"#)
+        #expect(stored.status == 200)
+        let changes = try service.store.read { reader throws(StoreError) in try reader.changes(after: 0, limit: 9) }
+        #expect(changes.changes.map(\.agentID) == ["ada"])
+    }
 }

@@ -200,6 +200,8 @@ public final class MemoryOperations: Sendable {
         if commandOptions != CommandOptions() {
             return try await hasLevel(FeatureLevel.policyEnforcement, caller) ? commandOptions : nil
         }
+        // Below this level a write loses its agent's name, or the scope of its idempotency key.
+        if caller.effectiveAgentID != nil { _ = try await hasLevel(FeatureLevel.policyEnforcement, caller) }
         // The presence of options, even empty ones, tells the state machine to scope the idempotency key to its agent.
         return caller.idempotency != nil && service.featureLevel() >= FeatureLevel.policyEnforcement
             ? commandOptions : nil
