@@ -27,6 +27,10 @@ struct LibraryTests {
             #expect(try await client.delete(id: one.id) == .deleted)
             #expect(try await client.update(id: one.id, UpdateRequest(content: "gone")) == .notFound)
             #expect(try await client.list().memories.map(\.id) == [two.id])
+
+            let fixed = try await client.correct(id: two.id, content: "Grace took over")
+            let recalled = try await client.recall("Ada").memories
+            #expect(recalled.map(\.id) == [fixed.id, two.id] && recalled.map(\.supersededBy) == [nil, fixed.id])
         }
     }
 }

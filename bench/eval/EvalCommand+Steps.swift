@@ -23,6 +23,9 @@ extension EvalCommand {
         let generator = SetGenerator(seed: seed, split: split, sizes: sizes, endDay: endDay)
         let product = try languages ? generator.multilingualSet() : generator.englishSet()
         var set = product.set
+        if !languages {
+            set.append(Corrections.labelled(endDay: endDay, Sampler(seed: seed ^ (1 << 63), split: split)))
+        }
         // The fingerprint excludes the diary, which depends on the current date.
         let fingerprint = set.fingerprint
         let today = Int(Date().timeIntervalSince1970) / CalendarTime.secondsPerDay
@@ -84,6 +87,9 @@ extension EvalCommand {
         try await node.requireEmptyStore()
         if !plain, modeList.contains(where: \.reranks) { try await node.requireReranker() }
         try await node.load(made.set.memories)
+        for (new, old) in made.set.corrections {
+            try await node.client.link(from: new, to: old, relation: "supersedes")
+        }
         try await node.waitForVectors()
         let measurement = Measurement(node: node, queries: made.set.queries)
         if let query = made.set.queries.first, let mode = modeList.first,

@@ -21,6 +21,11 @@ struct EvalReport: Sendable {
         for result in results where result.conversations.queryCount > 0 {
             table.add(row("\(result.mode.ranking), conversations", result.conversations))
         }
+        for result in results {
+            for kind in [QueryKind.correctedOnce, .correctedSeveral] {
+                if let score = result.byKind[kind] { table.add(row("\(result.mode.ranking), \(kind.rawValue)", score)) }
+            }
+        }
         return table.text
     }
 

@@ -24,6 +24,9 @@ enum QueryKind: String, Sendable, CaseIterable {
     case talkDated = "talk-dated"
     /// Queries with a relative time, such as "yesterday" or "last month".
     case recent
+    /// Queries for a fact that was corrected. Only its current statement is relevant.
+    case correctedOnce = "corrected-once"
+    case correctedSeveral = "corrected-several"
     /// The relevant passage is at the end of a long memory.
     case longEnding = "long-ending"
     /// This kind and the next are the monolingual and cross-language queries of the multilingual set.
@@ -114,11 +117,16 @@ struct LabelledSet: Sendable {
     /// The memories, oldest first within each namespace.
     var memories: [EvalMemory]
     var queries: [EvalQuery]
+    /// The `supersedes` links, by the ids of their memories.
+    var corrections: [(new: String, old: String)] = []
 
-    /// The canonical serialization: one JSON document per line, with the memories before the queries.
+    /// The canonical serialization: one JSON document per line, with the memories before the links and the queries.
     var bytes: [UInt8] {
         var bytes: [UInt8] = []
-        for object in memories.map(\.json) + queries.map(\.json) {
+        let links = corrections.map {
+            JSONObject([("source_id", .string($0.new)), ("target_id", .string($0.old)), ("relation", "supersedes")])
+        }
+        for object in memories.map(\.json) + links + queries.map(\.json) {
             bytes.append(contentsOf: JSONValue.object(object).encoded())
             bytes.append(UInt8(ascii: "\n"))
         }
@@ -139,6 +147,7 @@ struct LabelledSet: Sendable {
     mutating func append(_ other: LabelledSet) {
         memories += other.memories
         queries += other.queries
+        corrections += other.corrections
     }
 
     func queries(of kind: QueryKind) -> [EvalQuery] { queries.filter { $0.kind == kind } }

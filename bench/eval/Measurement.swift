@@ -8,7 +8,7 @@ struct Score: Sendable {
     private var reciprocalRankSum = 0.0
     private var nanoseconds: [Int64] = []
 
-    static let cutoffs = [5, 10, 20]
+    static let cutoffs = [1, 5, 10, 20]
 
     mutating func add(_ query: EvalQuery, _ reply: RecallNode.Reply) {
         queryCount += 1

@@ -77,6 +77,26 @@ extension MemoryClient {
         return .reverted(VersionRecord(memory: memory))
     }
 
+    /// Stores a memory that supersedes another, so that recall returns it in the other's place.
+    /// - Parameters:
+    ///   - title: If nil, the beginning of the content.
+    ///   - idempotencyKey: If nil, the client generates a key.
+    /// - Returns: The new memory.
+    /// - Throws: `ClientError.refused` with status 409 if the memory is already superseded.
+    public func correct(
+        id: String, content: String, title: String? = nil, idempotencyKey: String? = nil
+    ) async throws(ClientError) -> MemoryRecord {
+        let body: JSONValue = ["content": .string(content), "title": .nullable(title)]
+        let answer = try await send(
+            ClientRequest(
+                method: "POST", target: Self.path(id, "correct"), body: body.encoded(),
+                idempotencyKey: idempotencyKey ?? IdempotencyKey.random()))
+        guard let memory = MemoryRecord(.object(try object(answer))) else {
+            throw unexpectedResponse(answer, "the memory is missing")
+        }
+        return memory
+    }
+
     /// Deletes a memory only if it still has this version.
     /// - Throws: `ClientError.refused` with status 409 if it has another one.
     public func delete(

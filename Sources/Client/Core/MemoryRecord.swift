@@ -32,6 +32,8 @@ public struct MemoryRecord: Hashable, Sendable {
     public var score: Double? { fields["score"]?.doubleValue }
     /// The best-matching passage. Only results of a recall with `RecallManner.quotes` have one.
     public var snippet: String? { fields["snippet"]?.stringValue }
+    /// The id of the current memory. Only recall results that are superseded have one.
+    public var supersededBy: String? { fields["superseded_by"]?.stringValue }
 
     private func text(_ key: String) -> String { fields[key]?.stringValue ?? "" }
 }

@@ -74,7 +74,7 @@ struct Route: Sendable {
             MembershipRoutes.all,
             BackupRoutes.all, RegisterRoutes.all, LeaseRoutes.all, KeyRoutes.all, AuditRoutes.all, HistoryRoutes.all,
             WatchRoutes.all,
-            ErasureRoutes.all,
+            ErasureRoutes.all, CorrectionRoutes.all, RememberRoutes.all,
             OpenAPIDocument.routes,
         ].joined())
 }

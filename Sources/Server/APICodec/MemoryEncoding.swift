@@ -5,17 +5,18 @@ import Operations
 ///
 /// Keys are written in bytewise order. No JSON tree is built, because every read uses this code.
 extension JSONWriter {
-    /// Writes a memory as a JSON object. `score`, `explain` and `snippet` are added as fields unless they are nil.
-    public mutating func memory(
-        _ memory: Memory, score: Double? = nil, explain: JSONValue? = nil, snippet: String? = nil
-    ) {
-        self.memory(memory, score: score, explain: explain, snippet: snippet) { _ in }
+    /// Writes a memory as a JSON object.
+    public mutating func memory(_ memory: Memory) { self.memory(memory) { _ in } }
+
+    /// Writes a hit of a recall. `explain` and `snippet` are added as fields unless they are nil.
+    public mutating func hit(_ hit: RecallHit, explain: JSONValue? = nil, snippet: String? = nil) {
+        memory(hit.memory, hit: hit, explain: explain, snippet: snippet) { _ in }
     }
 
     /// Writes a memory with additional fields.
     /// - Parameter more: Writes the fields whose keys sort between `last_accessed_at` and `metadata`.
     public mutating func memory(
-        _ memory: Memory, score: Double? = nil, explain: JSONValue? = nil, snippet: String? = nil,
+        _ memory: Memory, hit: RecallHit? = nil, explain: JSONValue? = nil, snippet: String? = nil,
         more: (inout JSONWriter) -> Void
     ) {
         beginObject()
@@ -53,7 +54,7 @@ extension JSONWriter {
         string(memory.namespace)
         key("priority")
         integer(memory.priority)
-        if let score {
+        if let score = hit?.score {
             key("score")
             double(score)
         }
@@ -63,6 +64,7 @@ extension JSONWriter {
         }
         key("source")
         string(memory.source)
+        if let hit { supersession(of: hit) }
         key("tags")
         beginArray()
         for tag in memory.tags { string(tag) }
@@ -74,6 +76,17 @@ extension JSONWriter {
         key("updated_at")
         string(memory.updatedAt)
         endObject()
+    }
+
+    private mutating func supersession(of hit: RecallHit) {
+        if let current = hit.supersededBy {
+            key("superseded_by")
+            string(current)
+        }
+        if let old = hit.supersedes {
+            key("supersedes")
+            string(old)
+        }
     }
 }
 

@@ -13,7 +13,7 @@ extension RecallResponse {
 
     /// Returns the `explain` field of a hit, including the effect of reranking.
     public func explanation(of hit: RecallHit) -> JSONValue {
-        guard let change = reranked[hit.memory.id] else { return hit.parts.json }
+        guard let change = reranked[hit.supersedes ?? hit.memory.id] else { return hit.parts.json }
         return hit.parts.json.adding("reranker", rounded(change.boost))
             .adding("logit", change.logit.map(rounded) ?? JSONValue.null)
             .adding("place_before", .count(change.originalRank))
@@ -28,7 +28,7 @@ extension RecallHit.Parts {
             "neighbours": rounded(neighbours), "standing": rounded(standing),
             "text_rank": textRank.map(rounded) ?? .null, "words": rounded(words),
         ]
-        return time.map { parts.adding("time", rounded($0)) } ?? parts
+        return parts.adding("time", time.map(rounded)).adding("superseded", superseded.map(rounded))
     }
 }
 

@@ -51,7 +51,7 @@ extension Command {
             .registerAgent, .archive, .restore, .consolidate, .subscribe, .signedLink:
             true
         case .lease, .ageLeases, .endLeases: false
-        case .revert: true
+        case .revert, .correct, .remember: true
         case .erase, .removeRequest, .reportScrub, .retention, .trimHistory: false
         case .touch, .setRegister, .unlink, .invalidate, .registerEntity, .purge, .collect, .forget, .importRows,
             .unsubscribe, .settleDeliveries, .setVectors, .push, .recordProgress, .requestTime, .reportTime, .mergeRows,

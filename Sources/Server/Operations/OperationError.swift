@@ -139,8 +139,10 @@ extension MemoryOperations {
             .limited(
                 "this agent has used its share of the \(detail) leases and places in line; release some first",
                 retrySeconds: 1)
-        case .versionMissing: .notFound("version \(detail) of this memory is not kept; its history lists those that are")
+        case .versionMissing:
+            .notFound("version \(detail) of this memory is not kept; its history lists those that are")
         case .changedSince: .conflict("memory \(detail) has changed since the version in If-Match")
+        case .superseded: .conflict("this memory is already superseded; correct the current one, \(detail), instead")
         case .undecided: .conflict("request \(detail) has not been decided; reject it before you remove it")
         case .notAnEntity: .conflict("title is taken by a non-entity memory (\(detail))")
         case .ownParent: .invalid("namespace cannot be its own parent")

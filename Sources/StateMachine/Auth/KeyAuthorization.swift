@@ -94,7 +94,7 @@ extension ApplyContext {
             return everywhere(.admin)
         // These commands check the permission for each row that they access.
         case .store, .storeBatch, .update, .delete, .governed, .decide, .archive, .restore, .consolidate, .mergeRows,
-            .fullImport, .signedImport, .unsubscribe, .revert, .removeRequest:
+            .fullImport, .signedImport, .unsubscribe, .revert, .correct, .remember, .removeRequest:
             return nil
         // Clients cannot request this command. A node proposes it after a write that was allowed.
         case .setVectors: return nil

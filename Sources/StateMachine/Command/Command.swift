@@ -50,6 +50,8 @@ public enum Command: Hashable, Sendable {
     case retention(RetentionCommand)
     case trimHistory(TrimHistoryCommand)
     case revert(RevertCommand)
+    case correct(CorrectCommand)
+    case remember(RememberCommand)
     case removeRequest(RemoveRequestCommand)
     case erase(EraseCommand)
     case reportScrub(ReportScrubCommand)
@@ -103,6 +105,8 @@ public enum Command: Hashable, Sendable {
         case .retention(let body): try visitor.visit(body)
         case .trimHistory(let body): try visitor.visit(body)
         case .revert(let body): try visitor.visit(body)
+        case .correct(let body): try visitor.visit(body)
+        case .remember(let body): try visitor.visit(body)
         case .removeRequest(let body): try visitor.visit(body)
         case .erase(let body): try visitor.visit(body)
         case .reportScrub(let body): try visitor.visit(body)
@@ -159,6 +163,8 @@ public enum Command: Hashable, Sendable {
         CommandDecoder(Command.retention),
         CommandDecoder(Command.trimHistory),
         CommandDecoder(Command.revert),
+        CommandDecoder(Command.correct),
+        CommandDecoder(Command.remember),
         CommandDecoder(Command.removeRequest),
         CommandDecoder(Command.erase),
         CommandDecoder(Command.reportScrub),

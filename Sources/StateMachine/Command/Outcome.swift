@@ -184,4 +184,6 @@ public enum Refusal: UInt8, Sendable, CaseIterable {
     case migrating = 22
     /// The memory named by `detail` no longer has the version for which its update was requested.
     case outdatedRequest = 28
+    /// The memory to correct has a successor. `detail` is the current memory.
+    case superseded = 29
 }

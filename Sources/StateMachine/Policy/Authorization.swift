@@ -48,7 +48,7 @@ extension ApplyContext {
         // These commands evaluate the same policies themselves, because they work row by row or can be queued.
         case .store, .storeBatch, .governed, .revert, .forget, .purge, .mergeRows, .fullImport, .signedImport:
             return nil
-        case .correct: return nil
+        case .correct, .remember: return nil
         // A federation peer has already authorized the items that it pushes. `importRows` is only proposed at feature
         // levels that have no authorization.
         case .push, .importRows: return nil

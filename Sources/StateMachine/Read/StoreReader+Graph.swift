@@ -10,6 +10,8 @@ public struct Link: Hashable, Sendable {
     public var createdAt: String
     /// The link's signature, which was verified when the link was applied.
     public var signature: MemorySignature?
+    /// The end of the link's validity. Set only in the links of one memory.
+    public var validUntil: String?
 }
 
 /// A link reached by a traversal, with its validity interval and its target's title and namespace.
@@ -64,9 +66,9 @@ extension StoreReader {
         let visible = ends.conditions.map { " AND " + $0 }.joined()
         let statement = try database.statement(
             """
-            SELECT * FROM (SELECT source_id, target_id, relation, created_at FROM links WHERE source_id = ?1\(visible)
-                LIMIT \(limit))
-            UNION SELECT * FROM (SELECT source_id, target_id, relation, created_at FROM links
+            SELECT * FROM (SELECT source_id, target_id, relation, created_at, valid_until FROM links
+                WHERE source_id = ?1\(visible) LIMIT \(limit))
+            UNION SELECT * FROM (SELECT source_id, target_id, relation, created_at, valid_until FROM links
                 WHERE target_id = ?1\(visible) LIMIT \(limit))
             ORDER BY 4, 1, 2, 3 LIMIT \(limit)
             """)
@@ -74,7 +76,12 @@ extension StoreReader {
         try statement.bind(1, id)
         try statement.bind(ends.arguments + ends.arguments, from: 2)
         var found: [Link] = []
-        while try statement.step() { found.append(Link(statement)) }
+        while try statement.step() {
+            var link = Link(statement)
+            // A peer sends `openEnd` for a link that is valid again.
+            if let end = statement.optionalText(4), end != LinkKey.openEnd { link.validUntil = end }
+            found.append(link)
+        }
         return try withSignatures(found)
     }
 

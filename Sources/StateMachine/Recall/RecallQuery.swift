@@ -19,6 +19,8 @@ public struct RecallQuery: Hashable, Sendable {
         case exact
         /// The namespace and all its descendants.
         case subtree
+        /// The namespace, its ancestors and `global`.
+        case project
     }
 
     /// The query as free text. A memory does not need to contain all of its words.
@@ -40,6 +42,10 @@ public struct RecallQuery: Hashable, Sendable {
     public var isMultilingual = false
     /// Whether to fill in `RecallHit.follows`.
     public var wantsSequence = false
+    /// Whether to return successors in `RecallResult.successors` instead of placing them among the hits.
+    public var isForReranking = false
+    /// Whether to omit the hits that are only the best among unrelated memories.
+    public var requiresRelevance = false
     /// The token budget of the result. A token is counted as four bytes of title and content.
     public var budgetTokens: Int?
     public var ranking = Ranking.default
@@ -83,11 +89,17 @@ public struct RecallHit: Hashable, Sendable {
         public var standing: Double = 0
         /// The multiplier for the distance between the memory's namespace and the queried namespace.
         public var nearness: Double = 1
+        /// A further multiplier for a hit whose successor has taken its place.
+        public var superseded: Double?
         public init() {}
     }
     public var memory: Memory
     /// The id of the hit that was created directly before this one in its namespace. Set only for `wantsSequence`.
     public var follows: String?
+    /// The id of the current memory, if this one is superseded.
+    public var supersededBy: String?
+    /// The id of the superseded hit whose place and score this memory has taken.
+    public var supersedes: String?
     /// Rounded to three decimals, half away from zero.
     public var score: Double
     public var parts: Parts
@@ -111,6 +123,10 @@ public struct RecallResult: Hashable, Sendable {
     /// Texts that the caller must embed before repeating the query. If there are any, `hits` is empty. See
     /// `LateVectors`.
     public var wantedTexts: [String] = []
+    /// The memories that take the places of superseded hits, by the ids of those. Set only for `isForReranking`.
+    public var successors: [String: RecallHit] = [:]
+    /// The number of hits that were skipped because each alone exceeds the token budget.
+    public var oversizedCount = 0
     public init(hits: [RecallHit], tokensUsed: Int) {
         self.hits = hits
         self.tokensUsed = tokensUsed

@@ -333,7 +333,8 @@ extension StoreReader {
     }
 
     private static func weight(ofWordIn rows: Int, of total: Int) -> Double {
-        let others = Double(max(0, total - rows))
+        // With fewer than three rows, every word would count as common and even an exact match would score 0.
+        let others = Double(max(0, max(total, 3) - rows))
         return max(Weights.commonWord, log((others + 0.5) / (Double(rows) + 0.5)))
     }
 }

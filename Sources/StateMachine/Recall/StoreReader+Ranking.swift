@@ -66,8 +66,16 @@ extension StoreReader {
         if query.reach == .ancestors, let namespace = query.namespace, NamespacePath.isHierarchical(namespace) {
             hits = StoreReader.boosted(hits, from: namespace)
         }
-        var result = StoreReader.withinBudget(hits, budgetTokens: query.budgetTokens)
-        if query.wantsPassages { try addPassages(to: &result.hits, query, view) }
+        if query.requiresRelevance { hits = hits.filter(Relevance(of: query.context, segmenter).accepts) }
+        var successors = query.ranking == .compat ? [:] : try markSuperseded(&hits, query, now: now)
+        if query.wantsPassages {
+            let superseded = successors.keys.sorted()
+            hits += superseded.compactMap { successors[$0] }
+            try addPassages(to: &hits, query, view)
+            for id in superseded.reversed() { successors[id] = hits.popLast() }
+        }
+        var result = RecallResult(selecting: hits, successors: query.isForReranking ? [:] : successors, for: query)
+        if query.isForReranking { result.successors = successors }
         result.isHybrid = query.vector != nil
         return result
     }
@@ -83,6 +91,9 @@ extension StoreReader {
                 parts.require("memories.namespace IN (SELECT value FROM json_each(?))", .text(levels))
             case .ancestors, .exact:
                 parts.require("memories.namespace = ?", .text(namespace))
+            case .project:
+                let visible = TagsText.encode(NamespacePath.visible(fromProject: namespace))
+                parts.require("memories.namespace IN (SELECT value FROM json_each(?))", .text(visible))
             case .subtree:
                 // The descendants of a path sort between "path/" and "path0", because "0" follows "/" in ASCII.
                 parts.require(
@@ -164,19 +175,6 @@ extension StoreReader {
         return scaled.sorted { left, right in
             left.hit.score == right.hit.score ? left.position < right.position : left.hit.score > right.hit.score
         }.map(\.hit)
-    }
-
-    /// Takes hits in rank order until one exceeds the token budget, and rounds their scores.
-    private static func withinBudget(_ hits: [RecallHit], budgetTokens: Int?) -> RecallResult {
-        var result = RecallResult(hits: [], tokensUsed: 0)
-        for var hit in hits {
-            let cost = (hit.memory.title.utf8.count + hit.memory.content.utf8.count) / 4
-            if let budgetTokens, result.tokensUsed + cost > budgetTokens { break }
-            result.tokensUsed += cost
-            hit.score = (hit.score * 1_000).rounded(.toNearestOrAwayFromZero) / 1_000
-            result.hits.append(hit)
-        }
-        return result
     }
 
     /// Converts a timestamp with SQLite's `julianday`, so that both times in an age calculation are rounded the same

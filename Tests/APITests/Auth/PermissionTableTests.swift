@@ -142,7 +142,8 @@ struct PermissionTableTests {
         "memories": memory, "bulk": "[\(memory)]", "check_duplicate": memory, "m1": "{'content':'new'}", "links": link,
         "erase": "{'wait_ms':0}", "revert": "{'version':VERSION}", "invalidate": link, "query": link,
         "vault%2Ffree": "{'ttl_secs':9}", "renew": "{'token':\(token)}", "release": "{'token':\(token)}",
-        "recall": "{'context':'lantern vault'}",
+        "recall": "{'context':'lantern vault'}", "correct": "{'content':'new'}",
+        "remember": "{'content':'new','namespace':'vault'}",
         "consolidate": "{'ids':['m1','m2'],'title':'s','summary':'s','namespace':'vault'}",
         "forget": "{'pattern':'m1'}", "archive": "{'ids':['m1']}",
         "entities": "{'canonical_name':'e','namespace':'vault'}",
@@ -193,7 +194,8 @@ struct PermissionTableTests {
                 "'\($0.name)':" + (arguments[$0.name] ?? "'\($0.name == "id" ? id(for: entry.name) : "lantern")'")
             }
             return await node.rpc(
-                "tools/call", aimed("'name':'\(tool.name)','arguments':{\(members.joined(separator: ","))}"), by: agent)
+                "tools/call", aimed("'name':'\(tool.name)','arguments':{\(members.joined(separator: ","))}"),
+                profile: tool.isPlain ? "agent" : "all", by: agent)
         }
         let segments: [String] = entry.name.split(separator: "/").map {
             $0.hasPrefix("{") ? id(for: entry.name) : String($0)

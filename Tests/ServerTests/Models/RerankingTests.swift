@@ -89,12 +89,26 @@ private final class NumberReranker: TextReranking {
         }
     }
 
+    @Test func `a correction takes the reranked place of the memory that it supersedes`() async throws {
+        try await Self.run { node in
+            let before = await node.expect(200, Self.recall + "&touch=false", by: "root")
+            let old = before["memories"]?.arrayValue?.first?["id"]
+            let line = "POST /api/v2/memories/\(old?.stringValue ?? "")/correct"
+            let new = await node.expect(201, line, "{'content':'lake 0'}", by: "root")["id"]
+            let rows = try #require(await node.expect(200, Self.recall, by: "root")["memories"]?.arrayValue)
+            #expect(rows[0]["id"] == new && rows[0]["supersedes"] == old)
+            #expect(rows.first { $0["id"] == old }?["superseded_by"] == new)
+            #expect(node.service.touched.joined().contains(old?.stringValue ?? "") == false)
+        }
+    }
+
     @Test func `the token budget applies to the reranked order and counts tokens as before`() async throws {
         try await Self.run { node in
             await node.store(201, "sea 99 x x x x x x x", in: "ops", by: "root")
             let cut = await node.expect(200, Self.recall + "&budget_tokens=5", by: "root")
             #expect(Self.numbers(cut) == [99] && cut["tokens_used"] == 5)
-            #expect(await node.expect(200, Self.recall + "&budget_tokens=4", by: "root")["count"] == 0)
+            let rest = Self.numbers(await node.expect(200, Self.recall + "&budget_tokens=4", by: "root"))
+            #expect(!rest.isEmpty && !rest.contains(99))
             let plain = await node.expect(200, Self.recall + "&rerank=false", by: "root")
             #expect(await node.expect(200, Self.recall, by: "root")["tokens_used"] == plain["tokens_used"])
         }

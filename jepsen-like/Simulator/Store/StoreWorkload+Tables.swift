@@ -64,13 +64,16 @@ extension StoreWorkload {
 
     /// A revert names a log index, which the workload cannot know, so it guesses one near its own command count.
     private mutating func historyCommand() -> Command {
-        switch random.next(below: 8) {
+        switch random.next(below: 13) {
+        case 11...:
+            return .remember(RememberCommand(store: store(), caller: random.pick(Self.callers), pendingID: id()))
+        case 8...: return .correct(CorrectCommand(id: id(), store: store(), caller: random.pick(Self.callers)))
         case 0:
-            var limits = Retention()
+            var limits = RetentionCommand()
             limits.historySeconds = Int64(random.next(below: 2_000))
-            limits.auditSeconds = Retention.auditSecondsMin
+            limits.auditSeconds = 3_600
             limits.textBytesPerNamespace = Int64(random.next(below: 20_000))
-            return .retention(RetentionCommand(limits))
+            return .retention(limits)
         case 1: return .trimHistory(TrimHistoryCommand())
         case 2: return .removeRequest(RemoveRequestCommand(pendingID: pendingID()))
         default:

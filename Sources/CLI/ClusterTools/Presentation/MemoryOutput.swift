@@ -22,6 +22,7 @@ public enum MemoryOutput {
     public static func arrow(_ link: JSONValue) -> String {
         func field(_ name: String) -> String { link[name]?.stringValue ?? "" }
         return "\(field("source_id")) --[\(field("relation"))]--> \(field("target_id"))"
+            + (link["valid_until"]?.stringValue.map { " (valid until \($0))" } ?? "")
     }
 
     /// Prints the result of `list`.

@@ -37,6 +37,9 @@ public struct MemoryText: Sendable {
             let percent = Int((memory.confidence * 100).rounded())
             details += " conf=\(percent)%"
         }
+        if let current = memory.supersededBy {
+            details += ", " + color("superseded by \(MemoryText.shortID(current))", code: 91)
+        }
         let score = Console.fixed(memory.score ?? 0, decimals: 2)
         let content = memory.snippet ?? String(memory.content.prefix(MemoryText.recallContentCharactersMax))
         // Without a terminal, line breaks are preserved. Lines are indented so that none can be mistaken for another

@@ -16,6 +16,15 @@ enum MemoryDescriptions {
         "scope?": .choice(Validation.scopes),
     ]).named("NewMemory")
 
+    private static let remembered = Shape.object(["created": .flag, "id": .text, "namespace": .text]).named(
+        "Remembered")
+
+    private static let correction = Shape.object([
+        "content": .text, "title?": .text.described("The default is the beginning of the content."), "tier?": .tier,
+        "tags?": .texts, "priority?": .priority, "source?": .choice(Validation.sources), "metadata?": .anyObject,
+        "signature?": .signature, "agent_id?": .text,
+    ]).named("Correction")
+
     private static let receipt = Shape.object([
         "id": .text, "tier": .tier, "namespace": .text, "title": .text, "agent_id": .text, "attested?": .text,
         "potential_contradictions?": .texts.described("The ids of memories with similar titles."),
@@ -54,6 +63,14 @@ enum MemoryDescriptions {
             responses: [200: .memory, 202: queued, 409: ["error": .text, "current?": .memory]]
         ).with(\.headers, .ifMatch).with(\.isVersioned, true),
         RouteDescription(
+            "POST /api/v2/remember", "remember", "Store a text without an expiry, unless a memory already has it",
+            body: ["content": .text, "namespace?": .text, "source?": .choice(Validation.sources), "agent_id?": .text],
+            responses: [200: remembered, 201: remembered, 202: queued]),
+        RouteDescription(
+            "POST /api/v2/memories/{id}/correct", "correctMemory", "Store a memory that supersedes this one",
+            body: correction, responses: [201: .memory]
+        ).with(\.isVersioned, true),
+        RouteDescription(
             "DELETE /api/v1/memories/{id}", "deleteMemory", "Delete a memory",
             responses: [200: ["deleted": .flag], 202: queued, 409: ["error": .text, "current?": .memory]]
         ).with(\.headers, .ifMatch),
@@ -67,7 +84,7 @@ enum MemoryDescriptions {
         "subtree?": .flag.described("Include the descendants of `namespace`."),
         "limit?": .count.described("10 by default, at most 50."),
         "tags?": .text.described("One tag."), "tier?": .tier, "since?": .writtenTime, "until?": .writtenTime,
-        "budget_tokens?": .count.described("The results stop before the first memory that would exceed this budget."),
+        "budget_tokens?": .count.described("The most tokens that the titles and contents may have together."),
         "ranking?": Shape.choice(RecallQuery.Ranking.allCases.map(\.rawValue)).named("Ranking"),
         "explain?": .flag.described("Include the components of each memory's score."),
         "touch?": .flag.described("If false, the recall does not count as an access."),
@@ -79,7 +96,7 @@ enum MemoryDescriptions {
         "memories": .list(.scoredMemory), "count": .count,
         "mode": .text.described("`hybrid` or `keyword`, followed by `+rerank` if reranked."),
         "tokens_used": .count, "budget_tokens?": .count, "reranked?": .count,
-        "hint?": .text.described("If nothing was found and the node lacks an embedding model: how to install one."),
+        "hint?": .text.described("Why hits may be missing: a small token budget, or no embedding model."),
     ]).named("Recalled")
 
     private static let duplicate: Shape = [

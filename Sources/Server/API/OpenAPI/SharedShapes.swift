@@ -39,14 +39,19 @@ extension Shape {
     private static let scoreParts = object([
         "cosine": .number.orNull, "meaning": .number, "nearness": .number, "neighbours": .number, "standing": .number,
         "text_rank": .number.orNull, "words": .number, "reranker?": .number, "logit?": .number.orNull,
-        "place_before?": .count, "time?": .number,
+        "place_before?": .count, "time?": .number, "superseded?": .number,
     ]).named("ScoreParts")
 
-    static let scoredMemory = memory.adding(["score": .number, "explain?": scoreParts, "snippet?": .text]).named(
-        "ScoredMemory")
+    static let scoredMemory = memory.adding([
+        "score": .number, "explain?": scoreParts, "snippet?": .text,
+        "superseded_by?": .text.described("The current memory, if this one is superseded."),
+        "supersedes?": .text.described("The superseded match whose place and score this memory has taken."),
+    ]).named("ScoredMemory")
 
     static let linkKey = object(["source_id": .text, "target_id": .text, "relation": .relation]).named("LinkKey")
-    static let link = linkKey.adding(["created_at": .time, "attested?": .text, "signature?": .signature]).named("Link")
+    static let link = linkKey.adding([
+        "created_at": .time, "attested?": .text, "signature?": .signature, "valid_until?": .time,
+    ]).named("Link")
     static let namespaceCount = object(["namespace": .text, "count": .count]).named("NamespaceCount")
 
     static let pendingAction = object([

@@ -160,6 +160,10 @@ extension JSONWriter {
         string(link.sourceID)
         key("target_id")
         string(link.targetID)
+        if let end = link.validUntil {
+            key("valid_until")
+            string(end)
+        }
         endObject()
     }
 }

@@ -66,7 +66,7 @@ enum MessageRoutes {
         var body: JSONValue = [
             "count": .count(start.memories.count), "mode": "session_start", "session_id": .string(start.id),
         ]
-        var lists = ["memories": ListMember(.loaded(start.memories)) { $0.memory($1, score: 0) }]
+        var lists = ["memories": ListMember(.loaded(start.memories)) { $0.hit(RecallHit(memory: $1, score: 0)) }]
         if start.standards.count == 1 { body = body.adding("standard", .object(start.standards[0].jsonObject)) }
         if start.standards.count > 1 { lists["standards"] = ListMember(.loaded(start.standards)) }
         return try await call.response(

@@ -91,8 +91,8 @@ enum SearchRoutes {
         if explains == true { fields = fields.adding("reranked", found.value.rerankedCount.map { .count($0) }) }
         let rows = ListMember.loaded(weightBytes: hits.reduce(0) { $0 + $1.memory.estimatedBytes }) { writer in
             for hit in hits {
-                writer.memory(
-                    hit.memory, score: hit.score, explain: explains == true ? found.value.explanation(of: hit) : nil,
+                writer.hit(
+                    hit, explain: explains == true ? found.value.explanation(of: hit) : nil,
                     snippet: recallQuery.wantsPassages ? hit.snippet : nil)
             }
         }

@@ -111,6 +111,7 @@ enum GraphTools {
         linkJSON(LinkKey(sourceID: link.sourceID, targetID: link.targetID, relation: link.relation))
             .adding("created_at", .string(link.createdAt)).adding("signature", link.signature?.json)
             .adding("attested", link.signature.map { .string($0.signer) })
+            .adding("valid_until", link.validUntil.map(JSONValue.string))
     }
 
     private static func linkJSON(_ key: LinkKey) -> JSONValue {

@@ -25,7 +25,8 @@ enum TOONTable: String {
             text += Self.table("standards", ["id", "title", "content"], standards)
         }
         let rows = (result["memories"] ?? result["results"])?.arrayValue ?? []
-        return text + Self.table("memories", columns + (rows.first?["snippet"] == nil ? [] : ["snippet"]), rows)
+        let optional = ["superseded_by", "snippet"].filter { column in rows.contains { $0[column] != nil } }
+        return text + Self.table("memories", columns + optional, rows)
     }
 
     private static func table(_ name: String, _ columns: [String], _ rows: [JSONValue]) -> String {

@@ -19,6 +19,7 @@ enum SearchTools {
             .flag("explain", "Return JSON with each score's components.").advanced,
             .optionalFlag("rerank", "Rerank the best hits with a model: slower, more exact.").advanced,
             .flag("snippet", "Quote the best passage of each hit.").advanced,
+            .flag("subtree", "Include the namespaces below.").advanced,
         ]
     ) { call in
         var query = try RecallQuery(
@@ -29,6 +30,7 @@ enum SearchTools {
         if call.featureTier == .keyword { query.ranking = .keyword }
         query.tier = call.tier
         query.wantsPassages = call.flag("snippet")
+        if call.flag("subtree") { query.reach = .subtree }
         let found = try await call.operations.recall(
             query, touches: true, recentContext: call.names("context_tokens")?.joined(separator: " "),
             reranks: call.arguments["rerank"]?.boolValue, call.claimant
@@ -40,6 +42,8 @@ enum SearchTools {
         let rows = hits.map {
             scored($0.memory, $0.score).adding("explain", call.flag("explain") ? found.explanation(of: $0) : nil)
                 .adding("snippet", call.flag("snippet") ? .string($0.snippet) : nil)
+                .adding("superseded_by", $0.supersededBy.map(JSONValue.string))
+                .adding("supersedes", $0.supersedes.map(JSONValue.string))
         }
         return ranked(rows, mode: found.mode, standards)
             .adding("reranked", call.flag("explain") ? found.rerankedCount.map { .count($0) } : nil)

@@ -19,6 +19,8 @@ public struct RecallResponse: Sendable {
 
     public var hits: [RecallHit] = []
     public var tokensUsed = 0
+    /// The number of hits that were skipped because each alone exceeds the token budget.
+    public var oversizedCount = 0
     /// Whether vector search contributed to the result.
     public var isHybrid: Bool
     /// The number of candidates that the reranker scored, or nil if it was not used.
@@ -29,6 +31,7 @@ public struct RecallResponse: Sendable {
     init(_ found: RecallResult) {
         hits = found.hits
         tokensUsed = found.tokensUsed
+        oversizedCount = found.oversizedCount
         isHybrid = found.isHybrid
     }
 
@@ -39,8 +42,6 @@ public struct RecallResponse: Sendable {
     ///   - byNamed: For each candidate, whether the query names its speaker.
     ///   - query: Supplies the limit and the token budget.
     init(_ candidates: RecallResult, logits: [Int: Float], byNamed: [Bool], for query: RecallQuery) {
-        isHybrid = candidates.isHybrid
-        rerankedCount = logits.count
         // A corrupt model may return NaN or infinity, which would break sorting.
         let read = candidates.hits.indices.map { logits[$0].flatMap { $0.isFinite ? Double($0) : nil } }
         let shares = Self.boosts(of: candidates.hits, logits: read, byNamed: byNamed)
@@ -49,14 +50,17 @@ public struct RecallResponse: Sendable {
         // `nearness` is a multiplier for how close a memory's namespace is to the queried one. As without a reranker,
         // it only reorders the selected hits and does not affect which are selected.
         let chosen = sums.indices.sorted { (sums[$0], $1) > (sums[$1], $0) }.prefix(query.limit)
-        for index in chosen.sorted(by: { (score($0), $1) > (score($1), $0) }) {
+        let ranked = chosen.sorted { (score($0), $1) > (score($1), $0) }.map { index in
             var hit = candidates.hits[index]
-            let cost = (hit.memory.title.utf8.count + hit.memory.content.utf8.count) / 4
-            if let budget = query.budgetTokens, tokensUsed + cost > budget { break }
-            tokensUsed += cost
-            hit.score = (score(index) * 1_000).rounded() / 1_000
-            hits.append(hit)
-            reranked[hit.memory.id] = Reranked(logit: read[index], boost: shares[index], originalRank: index + 1)
+            hit.score = score(index)
+            return hit
+        }
+        self.init(RecallResult(selecting: ranked, successors: candidates.successors, for: query))
+        isHybrid = candidates.isHybrid
+        rerankedCount = logits.count
+        for index in chosen {
+            reranked[candidates.hits[index].memory.id] = Reranked(
+                logit: read[index], boost: shares[index], originalRank: index + 1)
         }
     }
 

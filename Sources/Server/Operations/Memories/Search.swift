@@ -59,6 +59,7 @@ extension MemoryOperations {
             wide.limit = max(query.limit, reranker.options.candidatesMax + Self.spareCandidates)
             wide.budgetTokens = nil
             wide.wantsSequence = true
+            wide.isForReranking = true
             wide.wantsPassages = true
         }
         let found = try await withModel { (embedding) throws(OperationError) in
@@ -68,7 +69,9 @@ extension MemoryOperations {
         if let reranker { result = try await rerank(found.value, for: query, by: reranker, caller) }
         // Recalling a message marks it as read, so only its recipient's recall may count as an access.
         let inbox = caller.viewing(from: requested.asAgent).ownInbox(naming: requested.namespace)
-        let used = result.hits.map(\.memory).filter { !MessageRow.isInbox($0.namespace) || $0.namespace == inbox }
+        // A superseded memory is not accessed, or it could be promoted and outlive its correction.
+        let used = result.hits.filter { $0.supersededBy == nil }.map(\.memory)
+            .filter { !MessageRow.isInbox($0.namespace) || $0.namespace == inbox }
         if touches, !used.isEmpty { service.enqueueTouch(ids: used.map(\.id), by: recallCaller(caller)) }
         return found.with(result)
     }

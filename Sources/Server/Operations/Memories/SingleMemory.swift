@@ -129,7 +129,7 @@ extension MemoryOperations {
 
     /// Looks up an id prefix for a write. The read is always linearizable, regardless of the caller's consistency
     /// level.
-    private func lookup(_ id: String, _ caller: Caller) async throws(OperationError) -> MemoryLookup {
+    func lookup(_ id: String, _ caller: Caller) async throws(OperationError) -> MemoryLookup {
         try await barrier(.linearizable, caller)
         let viewer = caller.detached.viewing(from: caller.asAgent)
         return try await read("lookup", viewer, isBrief: caller.readableNamespaces == nil) {
@@ -138,7 +138,7 @@ extension MemoryOperations {
         }.value
     }
 
-    private static func single(
+    static func single(
         _ found: MemoryLookup, _ id: String, at stamp: StateStamp? = nil
     ) throws(OperationError) -> Memory {
         switch found {

@@ -20,8 +20,9 @@ async function linkRow(link, id, signal) {
   const otherID = isOutgoing ? link.target_id : link.source_id;
   const other = await optional(readMemory(otherID, signal));
   const words = (!isOutgoing && inverses.get(link.relation)) || relation(link.relation);
+  const hasEnded = Date.parse(link.valid_until) <= Date.now();
   return h('li', {}, h('span.note', {}, words), other ? memoryLink(otherID, other.title) : h('code', {}, otherID),
-    h('span.note', {}, ago(link.created_at)));
+    h('span.note', {}, ago(link.created_at)), hasEnded ? h('span.note', {}, `ended ${ago(link.valid_until)}`) : '');
 }
 
 /** Each title costs a request, so a memory with thousands of links shows them by the dozen. */

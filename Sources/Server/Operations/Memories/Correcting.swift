@@ -1,0 +1,61 @@
+// Storing a correction together with the link to the memory that it supersedes.
+
+import JSON
+
+/// The fields of a correction. It has the namespace and the scope of the corrected memory.
+public struct CorrectionInput: Sendable {
+    public var content: String
+    /// If nil, the beginning of the content.
+    public var title: String?
+    /// Tier, tags and priority default to those of the corrected memory.
+    public var tier: Tier?
+    public var tags: [String]?
+    public var priority: Int?
+    public var source: String?
+    public var metadata: JSONValue?
+    public var signature: MemorySignature?
+
+    public init(content: String) { self.content = content }
+
+    fileprivate func creation(correcting old: Memory) -> CreateInput {
+        var input = CreateInput()
+        input.content = content
+        input.title = title?.nonBlank ?? DerivedTitle(of: content).text
+        input.namespace = old.namespace
+        input.tier = tier ?? old.tier
+        input.tags = tags ?? old.tags
+        input.priority = priority ?? old.priority
+        input.source = source ?? input.source
+        input.metadata = metadata ?? input.metadata
+        input.signature = signature
+        return input
+    }
+}
+
+extension MemoryOperations {
+    /// Stores a memory that supersedes another, and returns it. A title that is in use gets the new id as a suffix.
+    /// - Parameter id: The id, or a unique prefix, of a memory that is not superseded yet.
+    public func correct(
+        id: String, _ correction: CorrectionInput, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Memory> {
+        try check(Validation.id(id) ?? Validation.content(correction.content))
+        try caller.authorize(.write)
+        try await requireLevel(FeatureLevel.history, for: "correct", caller)
+        let old = try Self.single(try await lookup(id, caller), id)
+        let (input, now) = (correction.creation(correcting: old), try await synchronizedNow())
+        try check(input.validationError(at: now))
+        if input.signature != nil { try await requireSignatures(caller) }
+        let agentID = try agentID(of: caller)
+        var store = input.command(
+            id: freshID(), at: now, timeToLive: options.timeToLive, agentID: agentID,
+            scope: old.metadataObject["scope"]?.stringValue, caller)
+        // The old memory would be current again if it outlived its correction.
+        if correction.tier == nil, let expiry = store.expiresAt {
+            store.expiresAt = old.expiresAt.map { max($0, expiry) }
+        }
+        let committed = try await submit(
+            .correct(CorrectCommand(id: old.id, store: store, caller: agentID)), caller, at: now)
+        guard case .updated(let memory) = committed.outcome else { throw refusal(committed) }
+        return committed.with(memory)
+    }
+}
