@@ -64,6 +64,36 @@ import Testing
         #expect(try count("pending WHERE id = 'waiting'") == 1)
     }
 
+    @Test func `a request loses its text with the title by which an erasure would find it`() throws {
+        try test.raise(to: FeatureLevel.max)
+        try test.apply(.store(storing("rules", metadata: #"{"governance":{"write":"approve"}}"#)))
+        let standard = StandardCommand(
+            namespace: "global", memoryID: "rules", placeholderID: "p", parent: nil, policy: nil, at: time(0))
+        try test.apply(.setStandard(standard))
+        let actions: [(String, GovernedCommand.Action)] = [
+            ("store", .store(storing("a", title: "first", content: "secret"))),
+            ("rename", .update(UpdateCommand(id: "x", title: "second", at: time(0)))),
+        ]
+        for (id, action) in actions {
+            try test.apply(.governed(GovernedCommand(action: action, caller: "a", pendingID: id, at: time(0))))
+            let approval = DecideCommand(pendingID: id, isApproval: true, caller: "b", freshID: "x", at: time(0))
+            #expect(try test.apply(.decide(approval)) == .decided(memoryID: "x", by: "b"))
+        }
+        try trim(onDay: 6)
+        #expect(try count("pending WHERE payload LIKE '%secret%'") == 1)
+        try trim(onDay: 8)
+        #expect(try count("pending WHERE payload LIKE '%secret%'") == 0)
+    }
+
+    @Test func `the upgrade gives no history to a memory that was purged before it`() throws {
+        try test.raise(to: FeatureLevel.mergeAndAuthFixes)
+        for text in ["first", "second"] { try test.apply(.store(storing("a", content: text))) }
+        try test.apply(.archive(ArchiveCommand(ids: ["a"], reason: "old", at: time(1))))
+        #expect(try test.apply(.purge(PurgeCommand(archivedBefore: nil))) == .counted(1))
+        try test.raise(to: FeatureLevel.max)
+        #expect(try contents("a") == [])
+    }
+
     @Test func `a flood of changes leaves the history of another namespace, and consumers see the gap`() throws {
         try test.raise(to: FeatureLevel.max)
         for text in ["first", "second"] { try test.apply(.store(storing("kept", content: text, namespace: "blue"))) }

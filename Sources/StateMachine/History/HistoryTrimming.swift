@@ -48,7 +48,8 @@ extension ApplyContext {
             (0..<Int32(Table.placedChanges.columns.count)).map(statement.value)
         }
         guard var values = found else { return }
-        let (other, before, title, namespace) = (6, 8, 9, 10)
+        let (other, detail, before, title, namespace) = (6, 7, 8, 9, 10)
+        if values[detail] == .text(Change.renamed) { try removeRequestTexts(precedingRename: number) }
         var bytes: Int64 = 0
         if case .integer(let length) = values[before] {
             bytes = length
@@ -114,10 +115,13 @@ extension ApplyContext {
 
     /// Removes a change that is no longer in the stream, and its entry's credential if no other change needs it.
     private func removeChange(_ number: Int64) throws(StoreError) {
-        let found = try row("SELECT namespace, length(before) FROM changes WHERE number = ?1", [.integer(number)]) {
-            (key: Self.usageKey($0.optionalText(0)), bytes: $0.int64(1))
+        let found = try row(
+            "SELECT namespace, length(before), detail FROM changes WHERE number = ?1", [.integer(number)]
+        ) {
+            (key: Self.usageKey($0.optionalText(0)), bytes: $0.int64(1), detail: $0.optionalText(2))
         }
         guard let found else { return }
+        if found.detail == Change.renamed { try removeRequestTexts(precedingRename: number) }
         try remove(.changes, key: [.integer(number)])
         namespaceUsage[found.key]?.changes -= 1
         namespaceUsage[found.key]?.textBytes -= found.bytes

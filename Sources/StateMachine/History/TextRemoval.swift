@@ -58,30 +58,54 @@ extension ApplyContext {
     }
 
     /// Removes the aliases of a memory that is neither live nor archived, and its text from approval requests.
-    /// - Parameter isErasing: undecided requests to store under one of the memory's titles are included.
+    /// - Parameter isErasing: undecided requests to store under one of the memory's titles are included, unless
+    ///   another memory has that title now. An undecided revert of the memory is always included.
     func removeCopies(of id: String, last: Memory?, isErasing: Bool = false) throws(StoreError) {
-        guard meta.hasLevel9Rules, try !isArchived(id), try memory(id: id) == nil else { return }
-        let aliases = try rows("SELECT alias FROM aliases WHERE entity_id = ?1 ORDER BY 1", [.text(id)]) { $0.text(0) }
-        for alias in aliases { try remove(.aliases, key: [.text(id), .text(alias)]) }
-        if !aliases.isEmpty {
-            for number in try changeNumbers(of: id, where: "kind = \(ChangeKind.aliased.rawValue)") {
-                try dropText(ofChange: number)
-            }
-        }
+        guard meta.hasLevel9Rules, try isGone(id) else { return }
+        try removeAliases(of: id)
         guard try row("SELECT 1 FROM pending LIMIT 1", [], { _ in true }) != nil else { return }
         var numbers = try rows("SELECT number FROM pending WHERE memory_id = ?1", [.text(id)]) { $0.int64(0) }
         // A request to store names no id, so it is found by the titles that the memory has had.
         for (namespace, title) in try titles(of: id) + (last.map { [($0.namespace, $0.title)] } ?? []) {
+            let takesUndecided = try memory(equivalentTo: namespace, title) == nil && isErasing
             for spelling in ComposedText.variants(of: title) {
                 numbers += try rows(
                     """
                     SELECT number FROM pending WHERE namespace = ?1 AND title = ?2
-                    AND (?3 OR status <> 'pending')
-                    """, [.text(namespace), .text(spelling), .integer(isErasing ? 1 : 0)]
+                    AND (?3 OR status <> 'pending' OR json_extract(payload, '$.id') = ?4)
+                    """, [.text(namespace), .text(spelling), .integer(takesUndecided ? 1 : 0), .text(id)]
                 ) { $0.int64(0) }
             }
         }
         for number in Set(numbers).sorted() { try removeText(ofRequest: number) }
+    }
+
+    /// Removes the text of the decided requests to store under the title that a rename or move gave up. Call this before
+    /// the change loses its earlier memory, because nothing else connects those requests with the memory.
+    func removeRequestTexts(precedingRename number: Int64) throws(StoreError) {
+        guard let before = try change(number)?.before else { return }
+        for spelling in ComposedText.variants(of: before.title) {
+            let requests = try rows(
+                """
+                SELECT number FROM pending WHERE namespace = ?1 AND title = ?2 AND number < ?3 AND status <> 'pending'
+                ORDER BY number
+                """, [.text(before.namespace), .text(spelling), .integer(Int64(Change.index(ofNumber: number)))]
+            ) { $0.int64(0) }
+            for request in requests { try removeText(ofRequest: request) }
+        }
+    }
+
+    /// Removes what earlier feature levels left behind: the history of purged memories, which a revert could otherwise
+    /// bring back, and the aliases of removed ones.
+    func removeEarlierCopies() throws(StoreError) {
+        let entities = try rows("SELECT DISTINCT entity_id FROM aliases ORDER BY 1", []) { $0.text(0) }
+        for id in entities where try isGone(id) { try removeAliases(of: id) }
+        let purges = try rows(
+            "SELECT id, number FROM changes WHERE kind = \(ChangeKind.purged.rawValue) ORDER BY number", []
+        ) { ($0.text(0), $0.int64(1)) }
+        for (id, purge) in purges where try isGone(id) {
+            for number in try changeNumbers(of: id) where number < purge { try dropText(ofChange: number) }
+        }
     }
 
     /// Removes an archived memory permanently, with its history. Call `removeText(fromOutcomesOf:)` afterwards.
@@ -92,7 +116,12 @@ extension ApplyContext {
         if meta.hasLevel9Rules, let memory {
             try removeCopies(of: id, last: memory)
             let isLive = try self.memory(id: id) != nil
-            for number in try changeNumbers(of: id) {
+            // An import can reuse the id of a memory that was deleted outside the key's namespaces. That history stays.
+            var start: Int64 = 0
+            for number in try changeNumbers(of: id, where: "kind = \(ChangeKind.deleted.rawValue)") {
+                if let name = try change(number)?.namespace, auth.namespaces?.contains(name) == false { start = number }
+            }
+            for number in try changeNumbers(of: id) where number > start {
                 // The archive may hold an earlier text of a live memory, whose other versions must stay.
                 if isLive, try change(number)?.before?.content.hasSameBytes(as: memory.content) != true { continue }
                 try dropText(ofChange: number)
@@ -105,9 +134,16 @@ extension ApplyContext {
     /// request removes that request's text.
     /// - Returns: false if the store knows nothing about the id.
     func eraseText(of id: String) throws(StoreError) -> Bool {
-        if let number = try row("SELECT number FROM pending WHERE id = ?1", [.text(id)], { $0.int64(0) }) {
-            try removeText(ofRequest: number)
-            try record(.erased, id: id)
+        let request = try row("SELECT number, namespace FROM pending WHERE id = ?1", [.text(id)]) {
+            (number: $0.int64(0), namespace: $0.text(1))
+        }
+        if let request {
+            try removeText(ofRequest: request.number)
+            var decision = Change(number: 0, kind: .decided, id: id, other: request.namespace)
+            try database.locate(&decision)
+            var erased = Change(number: 0, kind: .erased, id: id)
+            erased.place = decision.place
+            try append(erased)
             return true
         }
         let live = try memory(id: id)
@@ -146,6 +182,21 @@ extension ApplyContext {
         guard meta.hasLevel9Rules, !ids.isEmpty else { return }
         let removed = Set(ids.map { Array($0.utf8) })
         try rewriteOutcomes { $0.withoutText { removed.contains(Array($0.utf8)) } }
+    }
+
+    private func isGone(_ id: String) throws(StoreError) -> Bool {
+        if try isArchived(id) { return false }
+        return try memory(id: id) == nil
+    }
+
+    private func removeAliases(of id: String) throws(StoreError) {
+        let aliases = try rows("SELECT alias FROM aliases WHERE entity_id = ?1 ORDER BY 1", [.text(id)]) { $0.text(0) }
+        for alias in aliases { try remove(.aliases, key: [.text(id), .text(alias)]) }
+        if !aliases.isEmpty {
+            for number in try changeNumbers(of: id, where: "kind = \(ChangeKind.aliased.rawValue)") {
+                try dropText(ofChange: number)
+            }
+        }
     }
 
     /// Removes the text of an approval request. One that would write that text can no longer be approved.
@@ -224,8 +275,11 @@ extension Outcome {
             return blank
         }
         // A line of an import report, or a printed outcome, has the id in parentheses or quotes after the title.
+        // That id may be one that the import merged into a removed memory.
+        var mergedIDs = Set<String>()
+        if case .merged(let report) = self { mergedIDs = Set(report.merged.filter { isRemoved($0.into) }.map(\.id)) }
         func mentions(_ line: String) -> Bool {
-            line.split { "()\"".contains($0) }.contains { isRemoved(String($0)) }
+            line.split { "()\"".contains($0) }.map(String.init).contains { isRemoved($0) || mergedIDs.contains($0) }
         }
         switch self {
         case .updated(let memory) where isRemoved(memory.id): return .updated(blank(memory))

@@ -9,11 +9,14 @@ extension StoreReader {
         ) { Erasure(index: UInt64($0.int64(0)), id: $0.text(1), at: $0.text(2)) }
     }
 
-    /// Returns the erased ids that begin with `prefix`, in order.
-    public func erasedIDs(withPrefix prefix: String) throws(StoreError) -> [String] {
+    /// Returns the erased ids and the ids of approval requests that begin with `prefix`, in order.
+    public func erasedOrRequestIDs(withPrefix prefix: String) throws(StoreError) -> [String] {
         guard database.hasLevel9Tables else { return [] }
         return try database.rows(
-            "SELECT DISTINCT id FROM erasures WHERE id >= ?1 ORDER BY id LIMIT \(Self.ambiguousIDsMax)", [.text(prefix)]
+            """
+            SELECT id FROM erasures WHERE id >= ?1 UNION SELECT id FROM pending WHERE id >= ?1
+            ORDER BY id LIMIT \(Self.ambiguousIDsMax)
+            """, [.text(prefix)]
         ) { $0.text(0) }.filter { $0.utf8.starts(with: prefix.utf8) }
     }
 

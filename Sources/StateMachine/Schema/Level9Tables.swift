@@ -42,6 +42,7 @@ extension ApplyContext {
         try database.execute(Change.Place.backfillSQL)
         for definition in Table.level9Definitions + Table.leaseDefinitions { try database.execute(definition) }
         try setSchemaVersion(meta.hasWordIndex ? Schema.level9AndWordsVersion : Schema.level9Version)
+        try removeEarlierCopies()
     }
 }
 

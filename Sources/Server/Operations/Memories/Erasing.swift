@@ -71,7 +71,7 @@ extension MemoryOperations {
     private func erasableID(_ id: String, _ caller: Caller) async throws(OperationError) -> String {
         if IDGenerator.isFullID(id) { return id }
         let found = try await read("lookup", caller) { (reader) throws(StoreError) in
-            try reader.knownIDs(withPrefix: id) + reader.erasedIDs(withPrefix: id)
+            try reader.knownIDs(withPrefix: id) + reader.erasedOrRequestIDs(withPrefix: id)
         }
         if found.value.contains(id) { return id }
         let matches = Set(found.value.filter(IDGenerator.isFullID)).sorted()

@@ -85,7 +85,9 @@ extension ApplyContext {
         for source in sources {
             // Federation peers receive a deletion, as they do from ai-memory v0.6.3. The local archive keeps the source
             // recoverable.
-            if meta.hasLevel4Rules { try saveToArchive(source.memory, reason: "consolidated", at: command.at) }
+            if meta.hasLevel4Rules {
+                try saveToArchive(source.memory, reason: ArchiveInfo.consolidatedReason, at: command.at)
+            }
             try archiveLinks(of: source.memory.id)
             try remove(source)
         }

@@ -160,10 +160,23 @@ extension ApplyContext {
         return .decided(memoryID: memoryID.isEmpty ? nil : memoryID, by: decider)
     }
 
-    /// Checks an update again, because its memory, its title or the policies may have changed while it waited.
+    /// Whether a queued store is the revert of a removed memory. Any other store has an id that was never used.
+    private func isRevert(_ store: StoreCommand) throws(StoreError) -> Bool {
+        guard meta.hasLevel9Rules, try memory(id: store.id) == nil else { return false }
+        if try hasTombstone(store.id) { return true }
+        if try isArchived(store.id) { return true }
+        return try database.lastWrite(of: store.id) != nil
+    }
+
+    /// Checks an update or revert again, because its memory, its title or the policies may have changed while it waited.
     private func refusal(
         ofApproving action: GovernedCommand.Action, _ row: PendingRow, at: String
     ) throws(StoreError) -> Outcome? {
+        if case .store(let store) = action, try isRevert(store),
+            let holder = try titleHolder(store.namespace, store.title, at: at)
+        {
+            return .titleTaken(title: store.title, namespace: store.namespace, ownerID: holder.id)
+        }
         guard case .update(var update) = action, let target = try memory(id: update.id)?.memory else { return nil }
         if case .deny(let reason) = try reevaluate(row) { return .denied(reason: reason) }
         update.at = at
@@ -218,9 +231,7 @@ extension ApplyContext {
             if meta.hasLevel3Rules {
                 store.expiresAt = Self.shifted(store.expiresAt, from: store.at, to: command.at)
             }
-            // A revert of a deletion keeps the memory's id.
-            let isRevert = meta.hasLevel9Rules && peerRequestTime == nil ? try hasTombstone(store.id) : false
-            if !isRevert { store.id = command.freshID }
+            if try !isRevert(store) || peerRequestTime != nil { store.id = command.freshID }
             store.at = peerRequestTime ?? command.at
             if peerRequestTime != nil, let existing = try memory(namespace: store.namespace, title: store.title)?.memory
             {

@@ -62,7 +62,7 @@ extension ApplyContext {
             return .refused(.changedSince, detail: command.id)
         }
         let outcome: Outcome
-        if try database.archivedVersion(of: command.id)?.version == command.version {
+        if try isInArchive(kept) {
             let restoring = RestoreCommand(id: command.id, at: command.at)
             if let refusal = try authorize(.restore(restoring)) { return refusal }
             outcome = try restore(restoring)
@@ -78,8 +78,16 @@ extension ApplyContext {
         return try memory(id: command.id).map { .updated($0.memory) } ?? outcome
     }
 
-    /// Returns the update that restores the text and rank of `old`. A tier is never lowered, and an expiry is changed
-    /// only if the memory used to be permanent or has expired.
+    /// Whether the archive has this state of a removed memory. A consolidation archives its sources, although it records
+    /// their deletion.
+    private func isInArchive(_ state: Memory) throws(StoreError) -> Bool {
+        if try database.archivedVersion(of: state.id)?.version == state.version { return true }
+        guard let archived = try archivedRow(state.id) else { return false }
+        return archived.reason == ArchiveInfo.consolidatedReason && archived.memory.updatedAt == state.updatedAt
+    }
+
+    /// Returns the update that restores the text and rank of `old`. A tier is never lowered, and an expiry is never
+    /// brought forward.
     private func update(of live: Memory, to old: Memory, _ command: RevertCommand) throws(StoreError) -> UpdateCommand {
         var update = UpdateCommand(
             id: live.id, content: old.content, tags: old.tags, priority: old.priority, confidence: old.confidence,
@@ -87,7 +95,10 @@ extension ApplyContext {
         if !old.title.hasSameBytes(as: live.title) { update.title = old.title }
         if !old.namespace.hasSameBytes(as: live.namespace) { update.namespace = old.namespace }
         let hasExpired = try isExpired(live, at: command.at)
-        if hasExpired || (old.expiresAt == nil && live.expiresAt != nil) {
+        let wasShortened = live.expiresAt.map { expiry in
+            old.expiresAt.map { Timestamp.isLater($0, than: expiry) } ?? true
+        }
+        if hasExpired || wasShortened == true {
             update.expiresAt = old.renewedExpiry(at: command.at) ?? ""
         }
         return update

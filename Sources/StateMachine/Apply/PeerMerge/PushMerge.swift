@@ -6,6 +6,7 @@ struct ArchiveInfo {
     /// The archive reason of a memory that a peer archived.
     static let peerReason = "sync_push"
     static let expiredReason = "ttl_expired"
+    static let consolidatedReason = "consolidated"
     /// The archive reason of a memory whose title a peer deleted or archived under another id.
     static let mergedReason = "sync_merged"
 
