@@ -25,8 +25,8 @@ PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev
 TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-base iproute2 python3-yaml
 
 # The non-Swift files that `make lint` checks. Add every new one; those of version 0.1.0 are exempt.
-CHECKED_PYTHON := scripts/cli-reference bench/mneme/watch
-CHECKED_SHELL := Tests/Integration/CommandLine/mine.sh Tests/Integration/CommandLine/leases.sh Tests/Integration/CommandLine/mneme.sh
+CHECKED_PYTHON := Tests/Integration/MCPSession/projects.py scripts/cli-reference bench/mneme/hook bench/mneme/watch
+CHECKED_SHELL := Tests/Integration/MCPSession/official Tests/Integration/CommandLine/mine.sh Tests/Integration/CommandLine/leases.sh Tests/Integration/CommandLine/mneme.sh
 CHECKED_C := Sources/StateMachine/CPageChecksums/frame_sums.c
 # Each starts with `// @ts-check`, because `--checkJs` would also check the exempt files that they import.
 CHECKED_JAVASCRIPT := $(patsubst %,Sources/Server/Console/CConsolePage/page/%.js,comparison erasure history leases live)

@@ -80,10 +80,11 @@ struct KeyedNode {
         return await api.respond(to: request)
     }
 
-    func rpc(_ method: String, _ parameters: String, by agent: String?) async -> APIResponse {
+    func rpc(_ method: String, _ parameters: String, profile: String = "all", by agent: String?) async -> APIResponse {
         let meta = method == "subscriptions/listen" ? ",'_meta':\(APIFixture.statelessMeta.text)" : ""
         return await with("mcp-protocol-version", "2025-11-25").call(
-            "POST /mcp?profile=all", "{'jsonrpc':'2.0','id':1,'method':'\(method)','params':{\(parameters)\(meta)}}",
+            "POST /mcp?profile=\(profile)",
+            "{'jsonrpc':'2.0','id':1,'method':'\(method)','params':{\(parameters)\(meta)}}",
             by: agent)
     }
 

@@ -48,6 +48,7 @@ struct Invocation: Sendable {
     /// never reaches the cluster by accident. The exception is `mcp`, where both together mean an import into the
     /// cluster.
     var namesCluster: Bool {
+        if flag("connection") { return true }
         let namesFile = host.isCalledAsAIMemory && arguments["db"] != nil
         if namesFile, arguments.route.command.name != "mcp" { return flag("endpoints") }
         return flag("endpoints") || environment["MNEME_ENDPOINTS"]?.isEmpty == false
@@ -188,18 +189,6 @@ extension JSONValue {
 
 extension Comparable {
     func clamped(_ range: ClosedRange<Self>) -> Self { min(max(self, range.lowerBound), range.upperBound) }
-}
-
-extension String {
-    /// Truncates to at most `bytesMax` bytes, at a character boundary.
-    package func cut(toBytes bytesMax: Int) -> String {
-        var bytes = 0
-        return String(
-            prefix { character in
-                bytes += character.utf8.count
-                return bytes <= bytesMax
-            })
-    }
 }
 
 enum Now {

@@ -54,6 +54,10 @@ actor NodeLink {
         query.add("tier", capabilities.tier?.rawValue)
         // The relay restricts its client to the profile, and needs the other tools itself.
         query.add("profile", capabilities.profile.hasLeases ? ServerCapabilities.Profile.all.rawValue : nil)
+        if capabilities.profile == .agent {
+            query.add("profile", capabilities.profile.rawValue)
+            query.add("namespace", capabilities.project)
+        }
         target = MCPHandler.path + query.text
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         connections = destination.endpoints.map {

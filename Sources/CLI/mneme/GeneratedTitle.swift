@@ -1,15 +1,12 @@
 import Client
-import LegacyCLI
-import MnemeCrypto
+import Operations
 import Posix
-import TextFormats
 
 /// Makes the title of a memory that is stored without one.
 ///
 /// A store replaces the memory that has the same title. A title that is not the complete text therefore ends with a
 /// hash of the text, so that different texts do not replace each other and the same text updates the same memory.
 enum GeneratedTitle {
-    private static let bytesMax = 80
     private static let searchLimit = 200
 
     static func make(for content: String, in namespace: String, _ cluster: MemoryClient) async throws -> String {
@@ -25,17 +22,12 @@ enum GeneratedTitle {
                 return nil
             }
         }
-        let words = content.split {
-            $0.isWhitespace || $0.unicodeScalars.contains { $0.properties.generalCategory == .control }
-        }
-        guard !words.isEmpty else { throw ToolError("content cannot be empty") }
-        let line = words.joined(separator: " ")
-        let start = WrittenText.trimmed(line.cut(toBytes: bytesMax))
-        if start == content, await takenTitles(matching: content)?.contains(content) == false { return content }
-        let hash = hexadecimal(Array(SHA256Digest.of(Array(content.utf8)).prefix(6)))
+        guard content.contains(where: { !$0.isWhitespace }) else { throw ToolError("content cannot be empty") }
+        let derived = DerivedTitle(of: content)
+        if derived.text == content, await takenTitles(matching: content)?.contains(content) == false { return content }
         // A memory with this hash has other content if it was edited since. That edit must not be overwritten.
-        let taken = await takenTitles(matching: hash) ?? []
-        var title = "\(start)\(start == line ? "" : "…") #\(hash)"
+        let taken = await takenTitles(matching: derived.hash) ?? []
+        var title = derived.withHash
         while taken.contains(title) { title += "+" }
         return title
     }

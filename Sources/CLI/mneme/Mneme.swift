@@ -14,7 +14,7 @@ struct Mneme: AsyncParsableCommand {
         abstract: "A replicated memory store for AI agents.",
         discussion: """
             Get started, without setting up a server:
-              mneme store "We deploy on Tuesdays"
+              mneme remember "We deploy on Tuesdays"
               mneme recall when do we deploy
               mneme mcp install --client claude
             """,
@@ -23,7 +23,8 @@ struct Mneme: AsyncParsableCommand {
             CommandGroup(
                 name: "Memory",
                 subcommands: [
-                    StoreSubcommand.self, RecallCommand.self, SearchCommand.self, ListCommand.self, GetCommand.self,
+                    RememberSubcommand.self, StoreSubcommand.self, RecallCommand.self, SearchCommand.self,
+                    ListCommand.self, GetCommand.self,
                     Shared.Update.self, DeleteSubcommand.self, Shared.Promote.self, Shared.Link.self,
                     Shared.Namespaces.self, Shared.Stats.self, WatchCommand.self, LeaseSubcommand.self,
                     ConsoleCommand.self,
@@ -42,7 +43,8 @@ struct Mneme: AsyncParsableCommand {
             CommandGroup(
                 name: "Setup",
                 subcommands: [
-                    MCPCommand.self, ModelCommand.self, PersonalCommand.self, DoctorCommand.self,
+                    MCPCommand.self, ConnectionCommand.self, ModelCommand.self, PersonalCommand.self,
+                    DoctorCommand.self,
                     CompletionsCommand.self,
                 ]),
             CommandGroup(

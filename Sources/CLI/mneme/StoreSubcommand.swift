@@ -9,7 +9,7 @@ import LegacyCLI
 struct StoreSubcommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "store",
-        abstract: "Store a memory.",
+        abstract: "Store a memory with a title, tags or an expiry.",
         discussion: """
             mneme store "We deploy on Tuesdays"
             mneme store -T "Deploy day" -c "We deploy on Tuesdays" --tier long --tags ops
@@ -114,9 +114,36 @@ struct StoreSubcommand: AsyncParsableCommand {
             } else {
                 MemoryOutput.stored(
                     id: receipt.id, tier: receipt.tier, namespace: receipt.namespace,
-                    similarCount: receipt.potentialContradictions.count)
+                    similarCount: receipt.potentialContradictions.count { $0 != receipt.id })
+                for note in await Self.notes(on: receipt, cluster) { Console.error("note: \(note)") }
             }
         }
+    }
+
+    /// Says whether the store replaced a text, and when the memory expires.
+    private static func notes(on receipt: StoreReceipt, _ cluster: MemoryClient) async -> [String] {
+        let version = receipt.entityTag.flatMap { Int($0.filter(\.isNumber)) }
+        let keeping = "'mneme promote \(receipt.id)' keeps it"
+        var versions: [VersionRecord] = []
+        do throws(ClientError) {
+            let page = try await cluster.history(id: receipt.id, before: version.map { $0 + 1 }, limit: 2)
+            versions = page?.versions ?? []
+        } catch {
+            // The write was acknowledged. The key may not read, or the cluster does not keep history yet.
+        }
+        guard let stored = versions.first?.memory else {
+            let isMerged = receipt.potentialContradictions.contains(receipt.id)
+            return (isMerged ? ["this overwrote the memory with the same title"] : [])
+                + (receipt.tier == "long" ? [] : ["a new \(receipt.tier) memory expires; \(keeping)"])
+        }
+        var notes: [String] = []
+        if let earlier = versions.dropFirst().first, earlier.memory.content != stored.content {
+            notes.append("this replaced another text with the same title; 'mneme revert \(receipt.id)' brings it back")
+        }
+        if let expiry = stored.fields["expires_at"]?.stringValue {
+            notes.append("this memory expires at \(expiry.replacing(/\.\d+/, with: "")); \(keeping)")
+        }
+        return notes
     }
 
     /// Returns the stored row. Fields that may have been merged with those of an existing memory of the same title show

@@ -83,7 +83,8 @@ public final class MCPHandler: Sendable {
             let tool = try capabilities.tool(of: request)
             let arguments = try tool.arguments(of: request)
             let call = ToolCall(
-                arguments: arguments, caller: caller, operations: operations, featureTier: capabilities.tier)
+                arguments: arguments, caller: caller, operations: operations, featureTier: capabilities.tier,
+                project: capabilities.project)
             return ServerCapabilities.toolResult(try await tool.run(call))
         case "resources/list": return try await resources.list(after: request.parameters["cursor"]?.stringValue)
         case "resources/read": return try await resources.read(request)
@@ -104,15 +105,16 @@ public final class MCPHandler: Sendable {
     }
 
     private static func parseCapabilities(_ query: QueryParameters) throws(RPCError) -> ServerCapabilities {
-        let (name, tier): (String?, String?)
-        do { (name, tier) = try (query.text("profile"), query.text("tier")) } catch {
+        let (name, tier, project): (String?, String?, String?)
+        do { (name, tier, project) = try (query.text("profile"), query.text("tier"), query.text("namespace")) } catch {
             throw RPCError(.invalidRequest, error.shapeReason)
         }
         guard let profile = ServerCapabilities.Profile(rawValue: name ?? "full") else {
-            throw RPCError(.invalidRequest, "profile must be core, full, team or all")
+            throw RPCError(.invalidRequest, "profile must be agent, core, full, team or all")
         }
         var capabilities = ServerCapabilities()
         capabilities.profile = profile
+        capabilities.project = project?.isEmpty == false ? project : nil
         capabilities.tier = tier.flatMap(ServerCapabilities.FeatureTier.init)
         return capabilities
     }

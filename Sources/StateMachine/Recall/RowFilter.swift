@@ -81,6 +81,8 @@ struct RowFilter {
             for level in NamespacePath.ancestors(namespace) { allow(level) }
         case .ancestors, .exact:
             allow(namespace)
+        case .project:
+            for name in NamespacePath.visible(fromProject: namespace) { allow(name) }
         case .subtree:
             allow(namespace)
             let prefix = Array((namespace + "/").utf8)

@@ -39,6 +39,24 @@ test_mneme_usage_errors() {
     has '^\{"models":' mneme model --json list
 }
 
+test_mneme_remember_and_the_notes_of_store() {
+    serve ai-memory.db
+    export MNEME_ENDPOINTS=$url
+    has '^remembered: .* \(ns=notes\)$' mneme remember -n notes 'We deploy on Tuesdays'
+    echo 'We deploy on Tuesdays' | has '^already remembered: ' mneme remember -n notes -
+    holds '[.memories[] | [.tier, .expires_at]] == [["long", null]]' list -n notes
+    ends 2 'put a text of several words in quotes' mneme remember run head -n 5 file
+
+    id=$(mneme store -T day -c Monday 2> said | cut -d' ' -f2)
+    has "^note: this memory expires at .*'mneme promote $id'" cat said
+    mneme store -T day -c Friday --tier long 2> said
+    is "note: this replaced another text with the same title; 'mneme revert $id' brings it back" cat said
+    mneme revert "$id"
+    has Monday mneme get "$id"
+    mneme store -T day -c Monday --tier long 2> said
+    is '' cat said
+}
+
 test_mneme_unquoted_text() {
     serve ai-memory.db
     export MNEME_ENDPOINTS=$url

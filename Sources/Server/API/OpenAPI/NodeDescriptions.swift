@@ -114,7 +114,9 @@ enum NodeDescriptions {
         RouteDescription(
             "POST /mcp", "callMCP",
             "Send one MCP message; a notification gets 202, and `subscriptions/listen` gets an event stream",
-            query: ["profile?": .choice(["core", "full", "team", "all"]), "tier?": .text], body: call,
+            query: [
+                "profile?": .choice(["core", "full", "team", "all", "agent"]), "tier?": .text, "namespace?": .text,
+            ], body: call,
             responses: [200: reply]),
     ]
 }

@@ -20,7 +20,7 @@ enum Prompts {
         switch request.parameters["name"]?.stringValue ?? "" {
         case "": throw RPCError(.invalidParameters, "missing or empty prompt name")
         case "recall-first":
-            text = rules
+            text = profile == .agent ? ProjectTools.instructions : rules
             if !profile.isShort { text += "\n- Call memory_capabilities once, to learn what this server can do." }
             if let namespace = arguments["namespace"], !namespace.isNull {
                 guard namespace.stringValue != nil else {
@@ -29,7 +29,7 @@ enum Prompts {
                 text += "\nScope every recall to the namespace \(namespace.text)."
             }
         case "memory-workflow":
-            text = workflow.compactMap { Tool.named["memory_" + $0] }.filter { $0.isIn(profile) }
+            text = (workflow.compactMap { Tool.named["memory_" + $0] } + ProjectTools.all).filter { $0.isIn(profile) }
                 .map { "- \($0.name): \($0.summary)" }.joined(separator: "\n")
         case let name: throw RPCError(.invalidParameters, "unknown prompt: \(name.prefix(128))")
         }

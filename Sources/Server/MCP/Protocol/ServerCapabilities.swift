@@ -16,8 +16,10 @@ public struct ServerCapabilities: Sendable {
         case team
         /// `full` with leases.
         case all
+        /// Six tools that keep texts without an expiry, in the namespace of the project.
+        case agent
 
-        var isShort: Bool { self == .core || self == .team }
+        var isShort: Bool { self == .core || self == .team || self == .agent }
         /// Whether the lease tools and the `lease` argument of writes are listed.
         public var hasLeases: Bool { self == .team || self == .all }
     }
@@ -28,6 +30,8 @@ public struct ServerCapabilities: Sendable {
     public var profile = Profile.full
     /// The feature tier, or nil to use every feature that the node has.
     public var tier: FeatureTier?
+    /// The default namespace of the `agent` profile, or nil for `global`.
+    public var project: String?
     public var server = (name: "mneme", version: productVersion)
     /// Whether the transport has a session, which `resources/subscribe` requires. Only stdio has one.
     public var hasSession = false
@@ -59,7 +63,7 @@ public struct ServerCapabilities: Sendable {
             return introduction(subscribes: true).adding("supportedVersions", [.string(ProtocolVersion.stateless)])
         case "ping", "notifications/initialized": return [:]
         case "tools/list":
-            let tools = (Tool.all + LeaseTools.all).filter { $0.isIn(profile) }.map { $0.json(profile) }
+            let tools = Tool.ofAllProfiles.filter { $0.isIn(profile) }.map { $0.json(profile) }
             return ["tools": .array(tools), "toolsVersion": "2026-04-26"]
         case "prompts/list": return Prompts.list
         case "prompts/get": return try Prompts.prompt(request, profile)
@@ -114,7 +118,7 @@ public struct ServerCapabilities: Sendable {
             throw RPCError(.invalidParameters, "missing or empty tool name")
         }
         if let tool = Tool.named[name], tool.isIn(profile) { return tool }
-        let wider = Tool.named[name].map { $0.isIn(.full) ? "`full`" : "`team` or `all`" }
+        let wider = Tool.named[name].map { $0.isPlain ? "`agent`" : $0.isIn(.full) ? "`full`" : "`team` or `all`" }
         let hint = wider.map { " (it is available only with the tool profile \($0))" } ?? ""
         // v0.6.3 clients expect a different error code than the specification defines.
         throw RPCError(
@@ -134,6 +138,7 @@ public struct ServerCapabilities: Sendable {
     private func introduction(subscribes: Bool) -> JSONValue {
         let resources: JSONValue = ["subscribe": .bool(subscribes)]
         let capabilities: JSONValue = ["completions": [:], "prompts": [:], "resources": resources, "tools": [:]]
-        return ["capabilities": capabilities, "instructions": .string(Self.instructions)]
+        let instructions = profile == .agent ? ProjectTools.instructions : Self.instructions
+        return ["capabilities": capabilities, "instructions": .string(instructions)]
     }
 }

@@ -20,7 +20,7 @@ struct Tool: Sendable {
         case removesMatching
     }
 
-    let name: String
+    private(set) var name: String
     let effect: Effect
     let summary: String
     let properties: [Property]
@@ -28,6 +28,8 @@ struct Tool: Sendable {
     let isGuardable: Bool
     /// Whether the tool makes the node contact an address outside the store.
     let isOpenWorld: Bool
+    /// Whether the tool belongs to the `agent` profile. It then refuses unknown arguments.
+    private(set) var isPlain = false
     let handler: @Sendable (ToolCall) async throws -> JSONValue
 
     init(
@@ -43,6 +45,14 @@ struct Tool: Sendable {
         self.handler = handler
     }
 
+    /// This tool for the `agent` profile. Its name has no prefix, which sets it apart from the tools of v0.6.3.
+    var plain: Tool {
+        var tool = self
+        tool.name = String(name.trimmingPrefix("memory_"))
+        tool.isPlain = true
+        return tool
+    }
+
     /// The tools of v0.6.3, in the order in which it lists them.
     static let all: [Tool] = [
         MemoryTools.store, SearchTools.recall, SearchTools.search, SearchTools.list, NamespaceTools.taxonomy,
@@ -56,7 +66,8 @@ struct Tool: Sendable {
         NamespaceTools.reject, AgentTools.register, AgentTools.agents, AgentTools.notify, AgentTools.inbox,
         AgentTools.subscribe, AgentTools.unsubscribe, AgentTools.subscriptions,
     ]
-    static let named = Dictionary(uniqueKeysWithValues: (all + LeaseTools.all).map { ($0.name, $0) })
+    static let ofAllProfiles = all + LeaseTools.all + ProjectTools.all
+    static let named = Dictionary(uniqueKeysWithValues: ofAllProfiles.map { ($0.name, $0) })
     private static let core: [Tool] = [
         MemoryTools.store, SearchTools.recall, SearchTools.search, SearchTools.list, MemoryTools.get,
         MemoryTools.update, MemoryTools.delete,
@@ -73,6 +84,7 @@ struct Tool: Sendable {
     }
 
     func isIn(_ profile: ServerCapabilities.Profile) -> Bool {
+        if isPlain || profile == .agent { return isPlain && profile == .agent }
         if LeaseTools.all.contains(where: { $0.name == name }) { return profile.hasLeases }
         return !profile.isShort || Self.core.contains { $0.name == name }
     }
@@ -148,7 +160,7 @@ struct Tool: Sendable {
         if takes("offset"), result["truncated"] == true, let count = result["count"]?.integerValue {
             result = result.adding("next_offset", .count((call.integer("offset") ?? 0) + count))
         }
-        return table?.text(of: result) ?? result.pretty
+        return table?.text(of: result) ?? result.stringValue ?? result.pretty
     }
 
     /// Moves the `lease` argument to the caller. Every profile accepts it, also under the name of the HTTP header,

@@ -30,7 +30,7 @@ public struct ToolArguments: Sendable {
                     if tool.effect == .removesMatching { try property.checked(member.value) } else {
                         try property.converted(member.value)
                     }
-            } else if tool.effect == .removesMatching {
+            } else if tool.effect == .removesMatching || (tool.isPlain && !member.value.isNull) {
                 throw CallFailure("unknown argument '\(Validation.shortened(member.key))'; \(tool.usage)")
             } else if !member.value.isNull {
                 unknown.append(member.key)

@@ -13,6 +13,8 @@ struct ToolCall: Sendable {
     var caller: Caller
     let operations: MemoryOperations
     var featureTier: ServerCapabilities.FeatureTier?
+    /// The default namespace of the `agent` profile.
+    var project: String?
 
     /// The caller, claiming the agent id in the `agent_id` argument.
     var claimant: Caller { caller.claiming(name("agent_id")) }

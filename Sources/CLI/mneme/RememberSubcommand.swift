@@ -1,0 +1,52 @@
+import ArgumentParser
+import Client
+import ClusterTools
+import JSON
+import LegacyCLI
+
+/// `mneme remember` stores a bare text, as the agent tool of that name does.
+struct RememberSubcommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "remember", abstract: "Keep a text until you remove it.",
+        discussion: """
+            mneme remember "We deploy on Tuesdays"
+            mneme remember -n global "I prefer short answers"
+            git log -1 | mneme remember -
+
+            The text replaces no other, and the same text twice is one memory. Agents see the memories of their \
+            project and those in the namespace global. For a title, tags or an expiry, use 'mneme store'.
+            """)
+
+    @Argument(help: ArgumentHelp("The text, in quotes; - reads standard input.", valueName: "text"))
+    var words: [String]
+    @Option(name: .shortAndLong, help: "Namespace. (default: name of the project; global in your home directory)")
+    var namespace: String?
+    @Option(name: .long, help: ClientArguments.agentHelp)
+    var agentId: String?
+    @Option(name: .long, help: "Idempotency key that makes it safe to repeat this command. (default: a random key)")
+    var idempotencyKey: String?
+    @OptionGroup var client: ClientArguments
+
+    func validate() throws {
+        // Unquoted words are not joined, because those that look like options would silently be missing from the text.
+        if let word = words.dropFirst().first {
+            throw ValidationError("unexpected argument '\(word)'; put a text of several words in quotes")
+        }
+    }
+
+    func run() async throws {
+        let content = try Input.content(words.joined())
+        let namespace = namespace ?? CallerIdentity.projectNamespace()
+        let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
+        switch try await cluster.remember(
+            content: content, namespace: namespace, source: "cli", idempotencyKey: idempotencyKey)
+        {
+        case .queued(let action):
+            let text = "queued for approval: pending_id=\(action.pendingID) ns=\(namespace)"
+            print(client.json ? action.document.text : text)
+        case .remembered(let id, let isNew):
+            let document: JSONValue = ["created": .bool(isNew), "id": .string(id), "namespace": .string(namespace)]
+            print(client.json ? document.text : "\(isNew ? "" : "already ")remembered: \(id) (ns=\(namespace))")
+        }
+    }
+}

@@ -1,0 +1,56 @@
+import JSON
+import Operations
+
+/// Memories as text for a language model: a short id, a date and the text of each, within a token budget.
+struct MemoryLines {
+    static let shortIDLength = 8
+    /// A low estimate, because code and most languages need more tokens than English.
+    private static let bytesPerToken = 3
+    /// An id and a date take about twice as many tokens as other text of their length.
+    private static let headingWeight = 2
+    /// The space that is reserved for the line that says how to get more.
+    private static let footerBytes = 60
+    private static let cutMark = "… (cut; call get)"
+    /// A text of up to this size is shown completely or left out, unless it is the first.
+    private static let shortBytesMax = 300
+
+    private(set) var lines: [String] = []
+
+    /// Takes memories in order while they fit. A long text gets at most half of the remaining budget.
+    /// - Parameter project: Memories from other namespaces are marked.
+    init(_ hits: [RecallHit], project: String, budgetTokens: Int) {
+        var remaining = budgetTokens * Self.bytesPerToken - Self.footerBytes
+        for hit in hits {
+            let heading = Self.heading(hit.memory, project: project) + " "
+            let space = remaining - Self.headingWeight * heading.utf8.count
+            let share = lines.count == hits.count - 1 ? space : min(space, max(space / 2, Self.shortBytesMax))
+            var text = Self.indented(Self.text(of: hit.memory, hit.memory.content))
+            if text.utf8.count > share {
+                guard lines.isEmpty || share >= Self.shortBytesMax else { break }
+                text = Self.indented(Self.text(of: hit.memory, hit.snippet))
+                text = text.cut(toBytes: share - Self.cutMark.utf8.count) + Self.cutMark
+            }
+            lines.append(heading + text)
+            remaining = space - text.utf8.count
+        }
+    }
+
+    /// Returns the id and the date of a memory, and its namespace unless that is `project`.
+    static func heading(_ memory: Memory, project: String?) -> String {
+        let place = memory.namespace == project ? "" : " (\(memory.namespace))"
+        return "\(shortID(memory.id)) \(memory.updatedAt.prefix(10))\(place)".escapedLine
+    }
+
+    /// Shortens only generated ids, because imported ones often begin alike.
+    static func shortID(_ id: String) -> String {
+        id.wholeMatch(of: /[0-9a-f]{8}-[0-9a-f-]{27}/) == nil ? id.escapedLine : String(id.prefix(shortIDLength))
+    }
+
+    /// Returns `content`, after the memory's title if that says something else.
+    static func text(of memory: Memory, _ content: String) -> String {
+        DerivedTitle(of: memory.content).matches(memory.title) ? content : "\(memory.title): \(content)"
+    }
+
+    /// Indents all lines but the first, so that no text can pass for another memory.
+    private static func indented(_ text: String) -> String { text.escapedBlock.replacing("\n", with: "\n  ") }
+}

@@ -1,0 +1,175 @@
+import JSON
+import Operations
+
+/// The six tools of the `agent` profile. They work in the agent's project, and answer in plain text.
+enum ProjectTools {
+    static let all = [remember, recall, get, correct, forget, list].map(\.plain)
+
+    static let instructions =
+        "Long-term memory for this project and user. Call recall before you start a task or answer about earlier "
+        + "work. Call remember for lasting facts, decisions and preferences, and correct when one has changed."
+
+    /// Programs detect an empty result by the word `Nothing`. Other results begin with an id and a date.
+    private static let nothingRelevant = "Nothing relevant found."
+    private static let nothingListed = "Nothing to list."
+    private static let limitMax = 50
+    private static let budgets = 100...20_000
+    private static let budgetDefault = 1_000
+
+    private static let idArgument = Property.text("id", "From recall or list.").required
+    private static let namespaceArgument = Property.text("namespace", "Only to read another project.")
+    private static let budgetArgument = Property.integer("budget_tokens", "Size limit of the result.").or(
+        .count(budgetDefault))
+
+    private static func limitArgument(_ fallback: Int) -> Property {
+        Property.integer("limit", "Most memories to return.").or(.count(fallback))
+    }
+
+    private static let remember = Tool(
+        "remember", .ensures, "Keep a fact, decision or preference for later conversations. It never expires.",
+        [
+            .text("text", "One statement that makes sense on its own.").required,
+            .text("namespace", "Omit for this project; global for what holds in all projects."),
+        ]
+    ) { call in
+        let project = try namespace(of: call)
+        switch try await call.operations.remember(call.requiredText("text"), in: project, source: "claude", call.caller)
+            .value
+        {
+        case .waitsForApproval(let id, _):
+            return .string("Not done yet: this needs approval. The user can give it with: mneme pending approve \(id)")
+        case .done(let memory):
+            let verb = memory.isNew ? "Remembered" : "Already remembered"
+            return .string("\(verb) as \(MemoryLines.shortID(memory.id)) in \(project).")
+        }
+    }
+
+    private static let recall = Tool(
+        "recall", .reads, "Find relevant memories of this project and global ones. Returns id, date and text.",
+        [
+            .text("query", "A question or topic in plain words.").required, limitArgument(10), budgetArgument,
+            namespaceArgument,
+            .optionalFlag("rerank", "Whether to use the reranker.").unlisted,
+        ]
+    ) { call in
+        let (project, limit, text) = try (namespace(of: call), count(of: call, or: 10), call.requiredName("query"))
+        if text.isEmpty { throw CallFailure("query is empty; give a question, or call list") }
+        // Each hit can be followed by the memory that it supersedes, which is not shown.
+        var query = RecallQuery(context: text, namespace: project, limit: 2 * limit, asAgent: call.caller.asAgent)
+        (query.reach, query.requiresRelevance, query.wantsPassages) = (.project, true, true)
+        if call.featureTier == .keyword { query.ranking = .keyword }
+        let found = try await call.operations.recall(
+            query, touches: true, reranks: call.arguments["rerank"]?.boolValue, call.caller
+        ).value
+        let hits = Array(found.hits.filter { $0.supersededBy == nil }.prefix(limit))
+        let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call)).lines
+        if lines.isEmpty { return joined([nothingRelevant], call.operations.hint(for: query, found)) }
+        return joined(lines, lines.count < hits.count ? "\(hits.count - lines.count) more; raise budget_tokens." : nil)
+    }
+
+    private static let list = Tool(
+        "list", .reads, "Browse the memories of this project and global ones, important and new ones first.",
+        [limitArgument(20), .integer("offset", "Memories to skip."), budgetArgument, namespaceArgument]
+    ) { call in
+        let (project, limit, offset) = try (namespace(of: call), count(of: call, or: 20), call.integer("offset") ?? 0)
+        let found = try await call.operations.current(inProject: project, offset: offset, limit: limit + 1, call.caller)
+            .value
+        let hits = found.prefix(limit).map { RecallHit(memory: $0, score: 0) }
+        let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call)).lines
+        if lines.isEmpty { return .string(nothingListed) }
+        return joined(lines, lines.count < found.count ? "More with offset \(offset + lines.count)." : nil)
+    }
+
+    private static let get = Tool("get", .reads, "Read the whole text of one memory.", [idArgument]) { call in
+        let memory = try await call.operations.memory(id: memoryID(of: call), call.caller).value.memory
+        var heading = MemoryLines.heading(memory, project: nil)
+        if let expiry = memory.expiresAt { heading += ", expires \(expiry.prefix(10))" }
+        if let current = try await call.operations.successor(of: memory, call.caller.afterBarrier) {
+            heading += ", outdated: corrected by \(MemoryLines.shortID(current))"
+        }
+        return joined([heading], MemoryLines.text(of: memory, memory.content))
+    }
+
+    private static let correct = Tool(
+        "correct", .adds, "Replace a wrong or outdated memory. Recall then returns the new text; the old one is kept.",
+        [idArgument, .text("text", "The complete new statement.").required]
+    ) { call in
+        var correction = CorrectionInput(content: try call.requiredText("text"))
+        (correction.tier, correction.source) = (.long, "claude")
+        let memory = try await call.operations.correct(id: memoryID(of: call), correction, call.caller).value
+        return .string("Corrected as \(MemoryLines.shortID(memory.id)) in \(memory.namespace).")
+    }
+
+    private static let forget = Tool(
+        "forget", .replaces, "Remove one memory. The user can undo this.", [idArgument]
+    ) { call in
+        let id = try await memoryID(of: call)
+        let found = try await find(id, call)
+        let corrected = try await correctedMemories(by: found, call)
+        // Unlike a deletion, archiving keeps the links, so that a restored correction is a correction again.
+        let result = try await call.operations.archive(ids: [found?.memory.id ?? id], reason: "forget", call.caller)
+        if result.value.archived.isEmpty { throw CallFailure.memoryNotFound }
+        var lines = ["Forgotten. The user can undo this with: mneme revert \(id)"]
+        for old in corrected where try await call.operations.successor(of: old, call.caller) == nil {
+            lines.append(
+                "It had corrected \(MemoryLines.shortID(old.id)), which is current again; forget that too if it is wrong."
+            )
+        }
+        return joined(lines, nil)
+    }
+
+    /// Returns the memories that a memory supersedes directly.
+    private static func correctedMemories(
+        by correction: (memory: Memory, links: [Link])?, _ call: ToolCall
+    ) async throws -> [Memory] {
+        guard let (memory, links) = correction else { return [] }
+        var found: [Memory] = []
+        for link in links.filter({ $0.sourceID == memory.id && $0.relation == "supersedes" }).prefix(limitMax) {
+            if let old = try await find(link.targetID, call) { found.append(old.memory) }
+        }
+        return found
+    }
+
+    /// Returns nil for a missing memory, because the retry of a removal must still get its first outcome.
+    private static func find(_ id: String, _ call: ToolCall) async throws -> (memory: Memory, links: [Link])? {
+        do throws(OperationError) { return try await call.operations.memory(id: id, call.caller).value } catch {
+            if error.cause == .memoryNotFound { return nil }
+            throw error
+        }
+    }
+
+    /// Refuses a prefix that is shorter than the ids in results, such as the position of a hit. It would select an
+    /// arbitrary memory.
+    private static func memoryID(of call: ToolCall) async throws -> String {
+        let id = try call.requiredName("id")
+        if id.count >= MemoryLines.shortIDLength { return id }
+        guard try await find(id, call)?.memory.id == id else {
+            throw CallFailure("memory not found; give the whole id that recall or list shows")
+        }
+        return id
+    }
+
+    private static func namespace(of call: ToolCall) throws(CallFailure) -> String {
+        let name = call.name("namespace") ?? call.project ?? "global"
+        if let reason = Validation.namespace(name) { throw CallFailure(reason) }
+        return name.lowercased() == "global" ? "global" : name
+    }
+
+    private static func count(of call: ToolCall, or fallback: Int) throws(CallFailure) -> Int {
+        let limit = call.limit(fallback, max: limitMax)
+        guard limit > 0 else { throw CallFailure("limit must be at least 1") }
+        return limit
+    }
+
+    private static func budget(of call: ToolCall) throws(CallFailure) -> Int {
+        let tokens = call.integer("budget_tokens") ?? budgetDefault
+        guard tokens >= budgets.lowerBound else {
+            throw CallFailure("budget_tokens must be at least \(budgets.lowerBound)")
+        }
+        return min(tokens, budgets.upperBound)
+    }
+
+    private static func joined(_ lines: [String], _ last: String?) -> JSONValue {
+        .string((lines + [last].compactMap { $0 }).joined(separator: "\n"))
+    }
+}

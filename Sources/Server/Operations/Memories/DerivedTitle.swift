@@ -1,0 +1,31 @@
+/// The title of a memory that is stored without one.
+///
+/// A title that is not the complete text ends with a hash of the text, so that different texts get different titles.
+public struct DerivedTitle: Sendable {
+    private static let bytesMax = 80
+
+    /// Twelve hexadecimal digits that identify the text.
+    public let hash: String
+    /// The beginning of the text, followed by the hash.
+    public let withHash: String
+    /// The text itself if it is one short line, and otherwise `withHash`.
+    public let text: String
+
+    public init(of content: String) {
+        let words = content.split {
+            $0.isWhitespace || $0.unicodeScalars.contains { $0.properties.generalCategory == .control }
+        }
+        let line = words.joined(separator: " ")
+        let start = WrittenText.trimmed(line.cut(toBytes: Self.bytesMax))
+        hash = hexadecimal(SHA256Digest.of(Array(content.utf8)).prefix(6))
+        withHash = "\(start)\(start == line ? "" : "…") #\(hash)"
+        text = start == content ? content : withHash
+    }
+
+    /// Whether `title` is this title, possibly with a suffix that makes it unique.
+    public func matches(_ title: String) -> Bool {
+        guard title.hasPrefix(text) else { return false }
+        let suffix = title.dropFirst(text.count)
+        return suffix.isEmpty || suffix.wholeMatch(of: /(?: #[0-9a-f]{12})?\+*(?: \((?:\d|[0-9a-f-]{36})\))?/) != nil
+    }
+}

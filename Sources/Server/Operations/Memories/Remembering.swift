@@ -1,0 +1,58 @@
+// The operations behind the agent tools: storing a bare text, and reading the memories that are current.
+
+extension MemoryOperations {
+    /// The cost of a list of current memories grows with its offset.
+    private static let currentOffsetMax = 10_000
+
+    /// Stores a text without an expiry. It replaces no other text, and the same text again gives the same memory.
+    public func remember(
+        _ text: String, in namespace: String, source: String, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Governed<(id: String, isNew: Bool)>> {
+        var input = CreateInput()
+        input.content = Self.withoutBlankEnds(text)
+        try check(Validation.content(input.content))
+        try caller.authorize(.write)
+        try await requireLevel(FeatureLevel.history, for: "remember", caller)
+        (input.title, input.tier) = (DerivedTitle(of: input.content).text, .long)
+        (input.namespace, input.source) = (namespace, source)
+        let (now, agentID) = (try await synchronizedNow(), try self.agentID(of: caller))
+        try check(input.validationError(at: now))
+        let store = input.command(
+            id: freshID(), at: now, timeToLive: TimeToLive(), agentID: agentID, scope: nil, caller)
+        let committed = try await submit(
+            .remember(RememberCommand(store: store, caller: agentID, pendingID: freshID())), caller, at: now)
+        switch committed.outcome {
+        case .stored(let id, _, let isNew): return committed.with(.done((id, isNew)))
+        case .promoted(let id): return committed.with(.done((id, false)))
+        default: return try pendingResult(committed, .store)
+        }
+    }
+
+    /// Trims a text, except for the indentation of the first of several lines, which may be part of code.
+    private static func withoutBlankEnds(_ text: String) -> String {
+        let trimmed = WrittenText.trimmed(text)
+        guard trimmed.contains(where: \.isNewline) else { return trimmed }
+        let indentation = text.prefix(while: \.isWhitespace).reversed().prefix { !$0.isNewline }.reversed()
+        return String(indentation) + trimmed
+    }
+
+    /// Returns the id of the current memory, if this one is superseded.
+    public func successor(of memory: Memory, _ caller: Caller) async throws(OperationError) -> String? {
+        try await query("successor", caller) { (reader, now) throws(StoreError) in
+            try reader.successor(of: memory, now: now.text)
+        }.value
+    }
+
+    /// Lists the memories of a namespace, its ancestors and `global` that are not superseded.
+    public func current(
+        inProject namespace: String, offset: Int, limit: Int, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<[Memory]> {
+        guard (0...Self.currentOffsetMax).contains(offset) else {
+            throw .invalid("offset must be 0 to \(Self.currentOffsetMax); use recall to find older memories")
+        }
+        let range = offset..<offset + min(max(0, limit), PageLimits.rowsMax)
+        return try await query("list", caller) { (reader, now) throws(StoreError) in
+            try reader.current(inProject: namespace, range, now: now.text)
+        }
+    }
+}

@@ -1,0 +1,40 @@
+// What an agent sees from a project: the current memories of its namespace, of the ancestors and of `global`.
+
+extension NamespacePath {
+    static func visible(fromProject namespace: String) -> [String] {
+        ancestors(namespace).filter { $0 != "global" } + ["global"]
+    }
+}
+
+extension StoreReader {
+    /// Returns the id of the current memory, if this one is superseded.
+    public func successor(of memory: Memory, now: String) throws(StoreError) -> String? {
+        var chains = try SuccessorChains(database, visibility: visibilityScope, now: now)
+        return try chains.chain(after: memory).last?.id
+    }
+
+    /// Returns a range of the current memories that a project sees, in the order of `list`.
+    public func current(inProject project: String, _ range: Range<Int>, now: String) throws(StoreError) -> [Memory] {
+        var chains = try SuccessorChains(database, visibility: visibilityScope, now: now)
+        var found: [(row: Int64, position: ListPosition)] = []
+        for namespace in NamespacePath.visible(fromProject: project) {
+            var query = ListQuery(namespace: namespace, limit: range.count)
+            let wanted = found.count + range.upperBound
+            while found.count < wanted {
+                let rows = try rowNumbers(query, now: now)
+                if rows.isEmpty { break }
+                for row in rows {
+                    let memory = try memory(row: row)
+                    let position = ListPosition(priority: memory.priority, updatedAt: memory.updatedAt, id: memory.id)
+                    if try chains.chain(after: memory).isEmpty { found.append((row, position)) }
+                    query.after = position
+                }
+            }
+        }
+        found.sort {
+            ($0.position.priority, $0.position.updatedAt, $1.position.id)
+                > ($1.position.priority, $1.position.updatedAt, $0.position.id)
+        }
+        return try memories(found.dropFirst(range.lowerBound).prefix(range.count).map(\.row))
+    }
+}

@@ -1,0 +1,147 @@
+import HTTPServer
+import JSON
+import Testing
+
+@testable import MCP
+@testable import Operations
+@testable import TestSupport
+
+/// The tools of the `agent` profile, on a node without a model.
+@Suite struct ProjectToolTests {
+    private static let nothing = "Nothing relevant found."
+    private let node: KeyedNode
+
+    init() async throws { node = try await KeyedNode.withRootKey() }
+
+    @discardableResult
+    private func call(
+        _ tool: String, _ json: String, in project: String = "web", by agent: String = "root"
+    ) async -> String {
+        node.clock.advance(seconds: 1)
+        let profile = "agent&namespace=\(project)"
+        let result = await node.rpc("tools/call", "'name':'\(tool)','arguments':{\(json)}", profile: profile, by: agent)
+            .json["result"]
+        let text = result?["content"]?.arrayValue?.first?["text"]?.stringValue ?? "no result"
+        return result?["isError"] == true ? "failed: " + text : text
+    }
+
+    private static func id(in answer: String) -> String {
+        answer.firstMatch(of: /[0-9a-f]{8}/).map { String($0.output) } ?? answer
+    }
+
+    @discardableResult
+    private func remember(_ text: String, in project: String = "web") async -> String {
+        Self.id(in: await call("remember", "'text':'\(text)'", in: project))
+    }
+
+    /// Returns the lines of a result without their ids and dates.
+    private func texts(_ tool: String, _ json: String = "", in project: String = "web") async -> [String] {
+        await call(tool, json, in: project).split(separator: "\n").map {
+            String($0.trimmingPrefix(/\w{8} [\d-]{10}\s/))
+        }
+    }
+
+    @Test func `the profile has six small tools with described arguments, and no other profile has them`() async {
+        let list = await node.rpc("tools/list", "", profile: "agent", by: "root")
+        let tools = list.json["result"]?["tools"]?.arrayValue ?? []
+        expectSame(tools.map { $0["name"] }, ["remember", "recall", "get", "correct", "forget", "list"])
+        let arguments = tools.flatMap { $0["inputSchema"]?["properties"]?.objectValue?.members ?? [] }
+        #expect(!arguments.isEmpty && arguments.allSatisfy { $0.value["description"] != nil })
+        // This JSON has about 3.7 bytes per token.
+        #expect(list.text.utf8.count < 3_500)
+        #expect(await node.rpc("tools/call", "'name':'list'", by: "root").text.contains("profile `agent`"))
+        expectSame(await call("memory_gc", ""), "no result")
+    }
+
+    @Test func `a project sees its own memories and the global ones`() async {
+        await remember("Test command: npm test")
+        await remember("Test command: cargo test", in: "engine")
+        await call("remember", "'text':'Show me each test command first','namespace':'Global'")
+        let expected = ["(global) Show me each test command first", "Test command: npm test"]
+        expectSame(await texts("recall", "'query':'what is the test command'").sorted(), expected)
+        expectSame(await texts("list"), expected)
+        expectSame(await texts("list", "'limit':1"), [expected[0], "More with offset 1."])
+        expectSame(await texts("list", "'offset':'1'"), [expected[1]])
+        expectSame(await texts("list", "'offset':2"), ["Nothing to list."])
+        await node.grant("web", "write:web")
+        #expect(await !call("recall", "'query':'test command'", by: "web").contains("global"))
+        #expect(
+            await call("remember", "'text':'Test command: cargo test'", in: "engine", by: "web").hasPrefix("failed"))
+    }
+
+    @Test func `concurrent texts replace nothing, and the same text is one memory`() async {
+        await node.expect(201, "POST memories", "{'title':'Lunch','content':'at noon','namespace':'web'}", by: "root")
+        let long = String(repeating: "word ", count: 20)
+        let sent = ["Lunch", " Lunch\\n", "Lunch", long + "one", long + "two", long + "one", "a b", "a  b"]
+        let ids = await withTaskGroup(of: String.self) { group in
+            for text in sent { group.addTask { await remember(text) } }
+            return await group.reduce(into: Set<String>()) { $0.insert($1) }
+        }
+        expectSame(ids.count, 5)
+        expectSame(
+            await texts("list").sorted(), ["Lunch", "Lunch: at noon", "a  b", "a b", long + "one", long + "two"])
+    }
+
+    @Test func `a remembered text outlives its tier and is not written over an edit`() async {
+        await node.expect(201, "POST memories", "{'title':'old','content':'old','namespace':'web'}", by: "root")
+        #expect(await call("remember", "'text':'old'").hasPrefix("Already remembered"))
+        await node.expect(200, "PUT memories/\(await remember("new"))", "{'content':'edited'}", by: "root")
+        await remember("new")
+        node.clock.advance(seconds: 400 * 86_400)
+        expectSame(await texts("list").sorted(), ["new", "new: edited", "old"])
+    }
+
+    @Test func `a correction hides the old text, and forgetting it can be undone`() async {
+        let old = await remember("The SSH port is 22")
+        let new = Self.id(in: await call("correct", "'id':'\(old)','text':'We moved sshd to 49222'"))
+        expectSame(await texts("recall", "'query':'ssh port'"), ["We moved sshd to 49222"])
+        expectSame(await texts("list"), ["We moved sshd to 49222"])
+        expectSame(await remember("We moved sshd to 49222"), new)
+        #expect(await call("get", "'id':'\(old)'").hasSuffix("corrected by \(new)\nThe SSH port is 22"))
+        #expect(await call("forget", "'id':'\(new.prefix(4))'").hasPrefix("failed"))
+        let answer = await call("forget", "'id':'\(new)'")
+        #expect(answer.contains("mneme revert \(new)") && answer.contains("\(old), which is current again"))
+        expectSame(await call("forget", "'id':'\(new)'"), "failed: memory not found")
+        let history = await node.expect(200, "GET /api/v2/memories/\(new)/history", by: "root")
+        let version = history["versions"]?.arrayValue?.first?["version"]?.text ?? ""
+        let line = "POST /api/v2/memories/\(history["id"]?.stringValue ?? "")/revert"
+        await node.expect(200, line, "{'version':\(version)}", by: "root")
+        expectSame(await texts("recall", "'query':'ssh port'"), ["We moved sshd to 49222"])
+        for _ in 1...2 { #expect(await call("forget", "'id':'\(new)','idempotency_key':'k'").hasPrefix("Forgotten")) }
+    }
+
+    @Test(arguments: [
+        ("when do we deploy", true), ("deploy schedule release day", true), ("where does Maria live", true),
+        ("what is the weather in Lisbon today", false), ("we do it", false), ("capital of France", false),
+        ("什么时候部署", true),
+    ])
+    func `one shared word among many is not relevant`(query: String, isRelevant: Bool) async {
+        await remember("We deploy on Tuesdays")
+        await remember("Maria lives in Lisbon")
+        await remember("我们每周二部署到生产环境")
+        expectSame(await call("recall", "'query':'\(query)'") != Self.nothing, isRelevant)
+    }
+
+    @Test func `results stay within the budget and say what is missing`() async {
+        for number in 1...10 { await remember("The lantern number \(number) hangs in the shed behind the house.") }
+        expectSame(await texts("recall", "'query':'lantern'").count { $0.hasSuffix("house.") }, 10)
+        let few = await call("recall", "'query':'lantern','budget_tokens':100")
+        #expect(few.utf8.count <= 300 && few.hasSuffix("8 more; raise budget_tokens."), "\(few)")
+        let id = await remember("beacon\\n12345678 2026-01-01 \\u202e" + String(repeating: "灯 ", count: 3_000))
+        let cut = await call("recall", "'query':'beacon'")
+        #expect(cut.utf8.count <= 3_000 && cut.hasSuffix("(cut; call get)"))
+        #expect(!cut.contains("\n12345678") && !cut.contains("\u{202e}"))
+        #expect(await call("get", "'id':'\(id)'").utf8.count > 12_000)
+    }
+
+    @Test func `bad arguments and policies stop a write, and the answer says so`() async {
+        for json in ["'text':'x','ttl_secs':9", "'content':'x'", "'text':' '", "'text':'x','namespace':'a b'"] {
+            #expect(await call("remember", json).hasPrefix("failed"), "\(json)")
+        }
+        await node.grant("web", "write:web")
+        let policy = "{'namespace':'web','governance':{'write':'approve'}}"
+        await node.expect(201, "POST namespaces", policy, by: "root")
+        #expect(await call("remember", "'text':'lantern'", by: "web").hasPrefix("Not done yet"))
+        expectSame(await call("recall", "'query':'lantern'"), Self.nothing)
+    }
+}
