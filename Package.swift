@@ -157,8 +157,8 @@ let commandLine: [Target] = [
     .target(
         name: "MCPRelay",
         dependencies: [
-            "Client", "ClusterTools", "Import", "JSON", "MCP", "Operations", "PersonalNode", "Posix", "TextFormats",
-            nioPosix,
+            "Client", "ClusterTools", "Import", "JSON", "MCP", "MnemeCrypto", "Operations", "PersonalNode", "Posix",
+            "TextFormats", nioPosix,
         ], path: "Sources/CLI/MCPRelay"),
     .target(
         name: "LegacyCLI",

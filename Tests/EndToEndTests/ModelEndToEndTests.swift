@@ -10,7 +10,7 @@ import Testing
     @Test func `mcp install downloads the model only on request, and otherwise names the command`() async throws {
         try await ProcessFixture.run { fixture in
             let install = "mcp install --client cursor --file mcp.json --yes"
-            let empty = "\(Self.folders) export HF_ENDPOINT=ftp://localhost; exec"
+            let empty = "\(Self.folders) export HF_ENDPOINT=ftp://localhost MNEME_CONNECTION=personal; exec"
             try await fixture.expect(0, install, before: empty, says: "run: mneme model fetch")
             try await fixture.expect(1, "\(install) --fetch-model", before: empty, says: "HF_ENDPOINT must be")
             for flag in ["--no-fetch-model", "--fetch-model --dry-run", "--endpoints \(fixture.http(1))"] {

@@ -13,7 +13,7 @@ struct MCPInstallTests {
         executable: #"/opt/my "tools"/mneme"#, ["XDG_DATA_HOME": "/data", "TOKEN": "/secret"])
 
     private func edited(_ client: AgentClient, _ text: String, _ entry: ServerEntry?) throws -> String {
-        String(decoding: try ClientFile(client, path: "/file").edited(Array(text.utf8), entry), as: UTF8.self)
+        String(decoding: try ClientFile(client, path: "/file").edited(Array(text.utf8), .entry(entry)), as: UTF8.self)
     }
 
     @Test func `installing is idempotent, and uninstalling restores every byte`() throws {
@@ -75,8 +75,45 @@ struct MCPInstallTests {
                 with: random.pick(["", ",", "}", "\"", "//\n", "/*", "\\", ",,", "[", "'"]))
             let (client, wanted) = (random.pick(AgentClient.allCases), random.pick([entry, nil]))
             let once: String
-            do { once = try edited(client, String(text), wanted) } catch is ToolError { continue }
+            do {
+                _ = try ClientFile(client, path: "/file").entry(in: Array(String(text).utf8))
+                once = try edited(client, String(text), wanted)
+            } catch { continue }
             #expect(try edited(client, once, wanted) == once)
+        }
+    }
+
+    @Test(arguments: [AgentClient.claude, .codex, .cursor, .gemini])
+    func `hooks are added once after the user's own, and removing them restores every byte`(client: AgentClient) throws
+    {
+        let (file, event) = (ClientFile(client, path: "/file"), client.hookEvents[0].name)
+        let hooks = HookSet([.list, .recall, .capture], executable: "/my tools/mneme", entryPath: "/e")
+        let moved = HookSet([.list], executable: "/bin/mneme", entryPath: "/e")
+        let lists = [#"[{"hooks": [{"command": "mine"}]}]"#, "[ // why\r\n {\"command\": \"mine\"}, ]"]
+        for text in lists.map({ #"{"version": 1, "hooks": {"\#(event)": \#($0)}}"# }) + [#"{"version": 1}"#] {
+            let installed = try file.edited(Array(text.utf8), .hooks(hooks))
+            let shown = String(decoding: installed, as: UTF8.self)
+            #expect(shown.ranges(of: "'/my tools/mneme' mcp hook").count == client.hookEvents.count)
+            #expect(try file.edited(installed, .hooks(hooks)) == installed)
+            #expect(try file.edited(installed, .hooks(nil)) == Array(text.utf8))
+            let fewer = String(decoding: try file.edited(installed, .hooks(moved)), as: UTF8.self)
+            #expect(fewer.ranges(of: "mcp hook").count == 1 && !fewer.contains("my tools"))
+            #expect(fewer.split(separator: "mcp hook").last?.contains("mine") == false)
+        }
+    }
+
+    @Test func `a damaged file of hooks is either rejected or edited into one that parses again`() throws {
+        var random = SeededRNG(seed: 8)
+        let file = ClientFile(.claude, path: "/file")
+        let hooks = HookSet([.list, .recall], executable: "mneme", entryPath: "/e")
+        for _ in 0..<500 {
+            var text = Array(
+                #"{"hooks":{"Stop":[{"hooks":[{"command":"m mcp hook --client c"},{}]}],"SessionStart":[]}}"#)
+            text.replaceSubrange(
+                random.pick(text.indices.map { $0..<$0 + 1 }), with: random.pick(["", ",", "}", "]", "\"", "[", "1"]))
+            let once: [UInt8]
+            do { once = try file.edited(Array(String(text).utf8), .hooks(hooks)) } catch { continue }
+            #expect(try file.edited(once, .hooks(hooks)) == once)
         }
     }
 
@@ -85,7 +122,7 @@ struct MCPInstallTests {
         let (real, link) = (directory.path + "/real", directory.path + "/link")
         #expect(files.createFile(atPath: real, contents: Data(), attributes: [.posixPermissions: 0o640]))
         try files.createSymbolicLink(atPath: link, withDestinationPath: real)
-        try ClientFile(.cursor, path: link).write(setting: entry)
+        try ClientFile(.cursor, path: link).write(.entry(entry))
         #expect(
             try JSONValue.parse(String(contentsOfFile: real, encoding: .utf8))["mcpServers"]?["mneme"]?["args"] == [
                 "mcp"

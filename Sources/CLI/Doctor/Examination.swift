@@ -11,6 +11,8 @@ public struct Examination: Sendable {
     public var certificates: String?
     /// Whether a node that starts on this machine would find no embedding model.
     public var lacksModel = false
+    /// The stores that the user's agents use in place of the one that the user's commands use.
+    public var otherStores: [(text: String, advice: String)] = []
 
     private let client: MemoryClient
     private let expectsNodes: Bool
@@ -53,6 +55,7 @@ public struct Examination: Sendable {
         if let first = reports.first {
             diagnosis.add("cluster \(first.clusterID)", MemberChecks.findings(reports, ownVersion: version))
         }
+        diagnosis.add("your agents", otherStores.map { .warning(.store, $0.text, $0.advice) })
         return diagnosis
     }
 }

@@ -52,6 +52,7 @@ public enum Program {
     /// The connection options, which are passed on to the client of `mneme`.
     static let connection: [Parameter] = [
         .option("endpoints", help: "Comma-separated nodes of a cluster [env: MNEME_ENDPOINTS]"),
+        .option("connection", help: "A connection that `mneme connection add` saved"),
         .option("certs", nil, .path, help: "Directory of certificates for those nodes [env: MNEME_CERTS]"),
         .option("api-key", help: "API key for those nodes [env: MNEME_API_KEY]"),
         .option("timeout", nil, .unsigned, help: "Timeout of one request to a node, in seconds"),

@@ -4,8 +4,8 @@ import JSON
 import NIOPosix
 import WebConsole
 
-/// Gives a browser access to a node that listens only on a Unix socket. It serves the console on loopback and forwards
-/// the console's API calls.
+/// Gives a browser access to a node that listens only on a Unix socket or needs saved credentials. It serves the
+/// console on loopback and forwards the console's API calls.
 ///
 /// Only its owner can use the socket, but every user of the machine can reach loopback. The bridge therefore generates
 /// a secret, includes it in the URL that it prints, and forwards no request without it.

@@ -15,6 +15,9 @@ struct ClientArguments: ParsableArguments {
             valueName: "a,b,c"))
     var endpoints: String?
 
+    @Option(help: ArgumentHelp("A saved connection, or personal. (env MNEME_CONNECTION)", valueName: "name"))
+    var connection: String?
+
     @Option(
         help: ArgumentHelp(
             "Use TLS with ca.crt, tls.crt and tls.key from this directory. (env MNEME_CERTS)", valueName: "dir"))
@@ -33,6 +36,7 @@ struct ClientArguments: ParsableArguments {
     var ifLease: String?
 
     mutating func validate() throws {
+        try ActiveConnection.choose(connection, endpoints: endpoints)
         // Some commands create further clients, which read the key and the lease from the environment.
         if let apiKey { setenv(ClientOptions.keyVariable, apiKey, 1) }
         if let ifLease {

@@ -7,7 +7,7 @@ import ClusterTools
 /// `mneme --json model list`, and a mistyped command gets a suggestion.
 struct CommandRoute {
     private static let commonOptions = [
-        "--endpoints", "--agent-id", "--timeout", "--api-key", "--db", "--certs", "--if-lease",
+        "--endpoints", "--agent-id", "--timeout", "--api-key", "--db", "--certs", "--if-lease", "--connection",
     ]
 
     private var command: any ParsableCommand.Type = Mneme.self

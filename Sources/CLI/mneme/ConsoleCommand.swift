@@ -14,26 +14,29 @@ struct ConsoleCommand: AsyncParsableCommand {
         commandName: "console", abstract: "Print the URL of the web console.",
         discussion: """
             A server has the console built in. Your personal node has no TCP port, so for it this command serves the \
-            console on 127.0.0.1 until Ctrl-C.
+            console on 127.0.0.1 until Ctrl-C. It does the same for a saved connection with a key or certificates, so \
+            that the browser needs neither.
             """)
 
     @OptionGroup var client: ClientArguments
-    @Option(help: "Port to listen on for your personal node; 0 picks a free one.")
+    @Option(help: "Port to listen on for your personal node or a saved connection; 0 picks a free one.")
     var port: UInt16 = 0
 
     func run() async throws {
         let endpoints = try await client.memoryEndpoints()
-        guard let socket = endpoints.first, socket.socketPath != nil else {
+        let key = ClientOptions().apiKey
+        let hasCredentials = ActiveConnection.name != nil && (key != nil || ClientTrust.ofEnvironment != nil)
+        guard let first = endpoints.first, first.socketPath != nil || hasCredentials else {
             for endpoint in endpoints.prefix(1) { Self.show(endpoint.url + ConsolePage.path, isJSON: client.json) }
             return
         }
         let node = PersonalCommand.node
         let timeout = client.timeout
-        let key = ProcessInfo.processInfo.environment[ClientOptions.keyVariable]
         let bridge = ConsoleBridge(apiKey: key) {
             // The node exits when idle, so it may have to be restarted while the page is open.
-            if socket == node.directory.endpoint { try await node.ensureRunning(until: .now + .seconds(timeout)) }
-            return socket
+            if first == node.directory.endpoint { try await node.ensureRunning(until: .now + .seconds(timeout)) }
+            for endpoint in endpoints.dropLast() where await PersonalNode.isServed(at: endpoint) { return endpoint }
+            return endpoints.last ?? first
         }
         let (port, isJSON) = (Int(port), client.json)
         let (failure, signal) = await SignalTrap.run { () -> String? in

@@ -3,6 +3,7 @@ import Client
 import ClusterTools
 import Doctor
 import Foundation
+import MCPRelay
 import PersonalNode
 import Posix
 import Version
@@ -52,6 +53,9 @@ struct DoctorCommand: AsyncParsableCommand {
         examination.directories = dataDirectory.map { [$0] } ?? (areNamed ? [] : Self.defaultDirectories)
         examination.lacksModel = !areNamed && ModelOffer.isModelMissing
         if case .directory(let path) = trust { examination.certificates = path }
+        if client.endpoints == nil, client.connection == nil, dataDirectory == nil {
+            examination.otherStores = await Self.otherStores(orServerAt: local)
+        }
 
         let progress = ProgressLine()
         progress.show("checking")
@@ -66,6 +70,29 @@ struct DoctorCommand: AsyncParsableCommand {
         if diagnosis.count(.problem) > 0 || (strict && diagnosis.count(.warning) > 0) {
             throw ExitCode(ExitStatus.failure)
         }
+    }
+
+    /// Finds the agents whose store is not that of the user's commands, and a personal node that a server hides.
+    private static func otherStores(orServerAt server: Endpoint) async -> [(text: String, advice: String)] {
+        let (environment, own) = (ProcessInfo.processInfo.environment, await ActiveConnection.store(orServerAt: server))
+        var found = [(text: String, advice: String)]()
+        for client in AgentClient.allCases {
+            do {
+                guard let entry = try ClientFile(client, path: client.paths(environment)[0]).entry() else { continue }
+                let store = try StoreLocation(of: entry, environment)
+                guard store.isApart(from: own) else { continue }
+                let advice = ActiveConnection.advice(toShare: own, with: client, entry)
+                found.append(("\(client) uses \(store), but your commands use \(own)", advice))
+            } catch {
+                found.append(("cannot tell which store \(client) uses: \(error)", "correct that file"))
+            }
+        }
+        let personal = PersonalCommand.node.directory.path
+        if found.isEmpty, !ClientArguments.areNamed(nil), case .nodes = own, access(personal + "/data", F_OK) == 0 {
+            let text = "`mneme mcp` uses your personal node in \(personal), but your commands use \(own)"
+            found.append((text, ActiveConnection.commands(toUse: own)))
+        }
+        return found
     }
 
     /// The default data directories that exist, or else the one that `mneme serve` would create.

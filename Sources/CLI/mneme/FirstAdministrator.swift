@@ -37,14 +37,17 @@ enum FirstAdministrator {
             """
         )
         Console.error("  export \(ClientOptions.keyVariable)=$(cat '\(quoted)')")
+        let nodes = SavedConnection(try client.parsedEndpoints(), apiKey: nil)
+        let certificates = nodes.certificates.map { " --certs \($0.shellWord)" } ?? ""
+        Console.error("or save it for `--connection admin`:")
+        Console.error(
+            "  mneme connection add admin --endpoints \(nodes.endpoints.shellWord)\(certificates) --api-key-file '\(quoted)'"
+        )
     }
 
     private static func save(_ secret: String, as name: String) throws -> String {
-        let environment = ProcessInfo.processInfo.environment
-        let named: String? = environment["XDG_CONFIG_HOME"].flatMap { $0.hasPrefix("/") ? $0 : nil }
-        let base: String = named ?? "\(PersonalDirectory.home(environment))/.config"
-        let directory = "\(base)/mneme"
-        let path = "\(base)/mneme/\(name)"
+        let directory = SavedConnections.directory(ProcessInfo.processInfo.environment)
+        let path = "\(directory)/\(name)"
         try HomeOwnershipCheck.check(creating: directory)
         do { try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true) } catch {
             throw ToolError("cannot create \(directory): \(error.localizedDescription)")

@@ -123,15 +123,15 @@ extension ModelChoice {
 }
 
 extension ClientArguments {
-    /// The endpoints for memory commands: those given, else a server on this machine, else the personal node. Cluster
-    /// commands never fall back to the personal node, because that would hide a server that is down.
+    /// The endpoints for memory commands: those given or saved, else a server on this machine, else the personal node.
+    /// Cluster commands never fall back to the personal node, because that would hide a server that is down.
     func memoryEndpoints() async throws -> [Endpoint] {
-        guard !Self.areNamed(endpoints), await !PersonalNode.isServed(at: .default) else {
-            return try parsedEndpoints()
-        }
+        if Self.areNamed(endpoints) { return try parsedEndpoints() }
+        let isChosen = ActiveConnection.name == SavedConnections.personal
+        if !isChosen, await PersonalNode.isServed(at: .default) { return try parsedEndpoints() }
         let node = PersonalCommand.node
         let deadline = ContinuousClock.now + .seconds(timeout)
-        if try await node.report(until: deadline) == nil {
+        if !isChosen, try await node.report(until: deadline) == nil {
             Console.error(
                 "note: no server at \(Endpoint.default); starting your personal node in \(node.directory.path)")
         }

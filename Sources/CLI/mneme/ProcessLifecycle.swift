@@ -2,6 +2,7 @@ import ClusterTools
 import Foundation
 import JSON
 import LegacyCLI
+import PersonalNode
 import Posix
 import Server
 
@@ -14,6 +15,7 @@ enum ProcessLifecycle {
     private static let drainSeconds = 2
 
     static func begin() {
+        SandboxDirectories.ignore()
         if isNode {
             TerminationSignal.exitOnSignal()
         } else if getpid() == 1 {

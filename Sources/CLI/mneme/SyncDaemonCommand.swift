@@ -63,6 +63,7 @@ struct SyncDaemonCommand: AsyncParsableCommand {
     }
 
     private func options() throws -> SyncDaemon.Options {
+        try ActiveConnection.choose(nil, endpoints: endpoints)
         let environment = ProcessInfo.processInfo.environment
         var options = SyncDaemon.Options(
             peers: try SyncPeer.list(parsing: peers), endpoints: try ClientArguments.endpoints(endpoints),

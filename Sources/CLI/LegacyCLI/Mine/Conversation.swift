@@ -78,6 +78,13 @@ struct Conversation {
 
     mutating func omit(_ reason: Omission, count: Int = 1) { if count > 0 { omitted[reason, default: 0] += count } }
 
+    /// Replaces the credentials in the name and the messages, and returns their number.
+    mutating func redact(with filter: CredentialFilter) -> Int {
+        var count = filter.redact(&name)
+        for index in messages.indices { count += filter.redact(&messages[index].text) }
+        return count
+    }
+
     var title: String {
         let names = [name, messages.first { $0.label == "user" }?.text ?? "", messages.first?.text ?? ""]
         return names.lazy.map(Self.line).first { !$0.isEmpty } ?? "Conversation"

@@ -14,7 +14,8 @@ enum MineCommand {
             .option("format", "f", help: "Read only this format: \(formats); detected by default"),
             .option("namespace", "n", help: "Namespace; by default <format>-export, or notes"),
             .option("tier", "t", help: "Tier: short, mid or long; by default long, or mid when run as ai-memory"),
-            .option("min-messages", nil, .unsigned, or: "3", help: "Skip conversations with fewer messages"), .dryRun,
+            .option("min-messages", nil, .unsigned, or: "3", help: "Skip conversations with fewer messages"),
+            .flag("redact", help: "Leave out text that looks like a credential"), .dryRun,
         ]
     ) { call in
         let format = try call["format"].map { name in
@@ -24,7 +25,7 @@ enum MineCommand {
             return format
         }
         let tier = try MemoryInput.validTier(call["tier"] ?? (call.host.isCalledAsAIMemory ? "mid" : "long"))
-        let miner = Miner(call, tier: tier)
+        let miner = try Miner(call, tier: tier)
         let reader = ExportReader(format: format, messagesMin: call.count("min-messages"), into: miner)
         try await miner.run { try await reader.read(call.arguments.all("path")) }
         let summary = miner.summary
@@ -42,6 +43,7 @@ struct MineSummary {
     var conversations = 0
     var messagesKept = 0
     var errors = 0
+    var credentials = 0
     // Numbers of memories.
     var created = 0
     var updated = 0
@@ -112,6 +114,7 @@ struct MineSummary {
             "total_conversations": .count(conversations), "too_short": .count(skipped[.tooShort, default: 0]),
             "total_messages": .count(messagesRead), "messages_kept": .count(messagesKept), "messages_left_out": leftOut,
             "errors": .count(errors), "expires_at": .nullable(firstExpiry), "other_files": .strings(otherFiles),
+            "credentials_left_out": .count(credentials),
         ]
     }
 
@@ -120,6 +123,7 @@ struct MineSummary {
         for reason in Omission.allCases where omitted[reason, default: 0] > 0 {
             lines.append("  \(omitted[reason, default: 0]) \(explanation(of: reason, messagesMin: messagesMin))")
         }
+        if credentials > 0 { lines.append("Texts left out because they look like credentials: \(credentials)") }
         if archived > 0 { lines.append("Archived parts that their conversations no longer have: \(archived)") }
         if edited > 0 { lines.append("Memories that were edited after their import, and keep their text: \(edited)") }
         if undated > 0 { lines.append("Memories that are dated today, for lack of a readable date: \(undated)") }

@@ -15,13 +15,15 @@ final class Miner {
     var summary = MineSummary()
     private let call: Invocation
     private let tier: String
+    private let filter: CredentialFilter?
     private let progress = ProgressLine()
     private var connection: (store: StoreClient, importer: Importer)?
     private var namespaces: [String: MinedNamespace] = [:]
     /// The new memories that have not been sent yet.
     private var batch: [(memory: JSONValue, messages: Int)] = []
 
-    init(_ call: Invocation, tier: String) {
+    init(_ call: Invocation, tier: String) throws {
+        filter = call.flag("redact") ? try CredentialFilter() : nil
         self.call = call
         self.tier = tier
     }
@@ -39,6 +41,8 @@ final class Miner {
     }
 
     func add(_ conversation: Conversation) async throws {
+        var conversation = conversation
+        if let filter { summary.credentials += conversation.redact(with: filter) }
         summary.conversations += 1
         progress.show("importing conversations")
         for (reason, count) in conversation.omitted { summary.omit(reason, count) }

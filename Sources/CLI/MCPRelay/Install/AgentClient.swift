@@ -1,62 +1,61 @@
 import Foundation
-import JSON
+import PersonalNode
 
-/// The MCP clients that Mneme can add itself to, and the location of each one's configuration file.
+/// The MCP clients that Mneme can add itself to, and the locations of their configuration files.
 public enum AgentClient: String, CaseIterable, Sendable {
-    case claude, codex, cursor, vscode
+    case claude, codex, cursor, gemini, vscode
 
-    /// Returns the path of the user-wide configuration file, which applies to all projects.
-    public func path(home: String, _ environment: [String: String]) -> String {
-        let named = environment.filter { !$0.value.isEmpty }
+    /// Returns the user-wide files that list MCP servers. The first is the one that the client reads; VS Code has a
+    /// second if it runs both on this machine and remotely.
+    public func paths(_ environment: [String: String]) -> [String] {
+        let (named, home) = (environment.filter { !$0.value.isEmpty }, PersonalDirectory.home(environment))
         switch self {
-        case .claude: return (named["CLAUDE_CONFIG_DIR"] ?? home) + "/.claude.json"
-        case .codex: return (named["CODEX_HOME"] ?? home + "/.codex") + "/config.toml"
-        case .cursor: return home + "/.cursor/mcp.json"
-        case .vscode: return (named["XDG_CONFIG_HOME"] ?? home + "/.config") + "/Code/User/mcp.json"
+        case .claude: return [(named["CLAUDE_CONFIG_DIR"] ?? home) + "/.claude.json"]
+        case .codex: return [(named["CODEX_HOME"] ?? home + "/.codex") + "/config.toml"]
+        case .cursor: return [home + "/.cursor/mcp.json"]
+        case .gemini: return [(named["GEMINI_CLI_HOME"] ?? home) + "/.gemini/settings.json"]
+        case .vscode:
+            let (local, server) = ((named["XDG_CONFIG_HOME"] ?? home + "/.config") + "/Code", home + "/.vscode-server")
+            let paths = [local + "/User/mcp.json", server + "/data/User/mcp.json"]
+            guard access(server, F_OK) == 0 else { return [paths[0]] }
+            guard access(local, F_OK) == 0 else { return [paths[1]] }
+            let isRemote = ["SSH_CONNECTION", "WSL_DISTRO_NAME", "VSCODE_IPC_HOOK_CLI"].contains { named[$0] != nil }
+            return isRemote ? paths.reversed() : paths
+        }
+    }
+
+    /// Returns the user-wide file that lists hooks, or nil if Mneme has no hooks for this client.
+    public func hooksPath(_ environment: [String: String]) -> String? {
+        let (named, home) = (environment.filter { !$0.value.isEmpty }, PersonalDirectory.home(environment))
+        switch self {
+        case .claude: return (named["CLAUDE_CONFIG_DIR"] ?? home + "/.claude") + "/settings.json"
+        case .codex: return (named["CODEX_HOME"] ?? home + "/.codex") + "/hooks.json"
+        case .cursor: return home + "/.cursor/hooks.json"
+        case .gemini: return paths(environment)[0]
+        case .vscode: return nil
+        }
+    }
+
+    /// The client's events on which Mneme acts. Cursor documents no way to add context to a prompt, and `mine` reads
+    /// only the transcripts of Claude Code and Codex.
+    public var hookEvents: [(name: String, action: HookAction)] {
+        switch self {
+        case .claude:
+            [("SessionStart", .list), ("UserPromptSubmit", .recall), ("Stop", .capture), ("SessionEnd", .capture)]
+        case .codex: [("SessionStart", .list), ("UserPromptSubmit", .recall), ("Stop", .capture)]
+        case .cursor: [("sessionStart", .list)]
+        case .gemini: [("SessionStart", .list), ("BeforeAgent", .recall)]
+        case .vscode: []
         }
     }
 }
 
-/// Mneme's entry in a client's list of MCP servers: the command, its arguments and its environment.
-public struct ServerEntry: Sendable {
-    static let name = "mneme"
-    /// Path variables that are copied into the entry. Clients drop most variables, and without these an agent would use
-    /// a different store or model than the user's shell.
-    private static let pathVariables = ["XDG_DATA_HOME", "XDG_CACHE_HOME", "MNEME_MODEL_DIR"]
-    /// Variables that are also copied into the entry, but are not paths.
-    private static let optionVariables = ["MNEME_MODEL", "MNEME_RERANK"]
-
-    var command: String
-    public var arguments = ["mcp"]
-    public var environment: [String: String]
-
-    /// Creates an entry whose command is an absolute path, because editors have a different `PATH` than shells. A
-    /// symlink in `PATH` is preferred to its target, because the link survives upgrades.
-    public init(executable: String, _ environment: [String: String]) {
-        let candidates = (environment["PATH"] ?? "").split(separator: ":").map { "\($0)/\(Self.name)" }
-        let link = candidates.first {
-            $0.hasPrefix("/") && URL(fileURLWithPath: $0).resolvingSymlinksInPath().path == executable
-        }
-        command = link ?? executable
-        self.environment = environment.filter {
-            Self.pathVariables.contains($0.key)
-                ? $0.value.hasPrefix("/") : Self.optionVariables.contains($0.key) && !$0.value.isEmpty
-        }
-    }
-
-    var json: String {
-        let variables = JSONObject(environment.map { ($0.key, JSONValue.string($0.value)) })
-        let rest = variables.isEmpty ? "" : #", "env": \#(variables.text)"#
-        return #"{"type": "stdio", "command": \#(Self.quoted(command)), "args": \#(argumentList)\#(rest)}"#
-    }
-
-    /// A key and its encoded value. The encoding is valid in both JSON and TOML.
-    typealias Setting = (key: String, value: String)
-    var settings: [Setting] { [("command", Self.quoted(command)), ("args", argumentList)] }
-    var variables: [Setting] { environment.sorted { $0.key < $1.key }.map { ($0.key, Self.quoted($0.value)) } }
-
-    private var argumentList: String { "[\(arguments.map(Self.quoted).joined(separator: ", "))]" }
-
-    /// Quotes text as a JSON string, which is also a valid TOML string.
-    private static func quoted(_ text: String) -> String { JSONValue.string(text).text }
+/// What a hook does.
+public enum HookAction: Sendable {
+    /// Gives the agent the project's latest memories.
+    case list
+    /// Gives the agent the memories that are relevant to a prompt.
+    case recall
+    /// Stores the conversation so far.
+    case capture
 }

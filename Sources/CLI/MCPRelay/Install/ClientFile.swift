@@ -1,91 +1,122 @@
 import ClusterTools
-import Foundation
+import JSON
+import MnemeCrypto
 import Posix
+import TextFormats
 
-/// Edits an MCP client's configuration file. Only Mneme's entry changes; comments, order and line endings are
+/// Edits an MCP client's configuration file. Only Mneme's entry and hooks change; comments, order and line endings are
 /// preserved.
 public struct ClientFile {
-    private let client: AgentClient
-    private let path: String
-
-    /// Resolves symlinks, so that writing replaces the target and not the link. Users often link such files into a
-    /// repository.
-    public init(_ client: AgentClient, path: String) {
-        self.client = client
-        self.path = URL(fileURLWithPath: path).resolvingSymlinksInPath().path
+    /// A change to the file. Nil removes the entry or the hooks.
+    public enum Change: Sendable {
+        case entry(ServerEntry?)
+        case hooks(HookSet?)
     }
 
-    /// Returns the lines that would be removed and added, or nil if nothing would change.
-    /// - Parameter entry: The new entry, or nil to remove Mneme's entry.
-    public func difference(setting entry: ServerEntry?) throws(ToolError) -> String? {
-        let before = try read()
-        let after = try edited(before, entry)
-        guard before != after else { return nil }
-        let lines = [before, after].map { String(decoding: $0, as: UTF8.self).split(whereSeparator: \.isNewline) }
-        return lines[1].difference(from: lines[0]).sorted { $0.sortKey < $1.sortKey }.map { change in
+    private let client: AgentClient
+    private let file: SettingsFile
+
+    public init(_ client: AgentClient, path: String) {
+        self.client = client
+        file = SettingsFile(path: path)
+    }
+
+    public var path: String { file.path }
+
+    /// Returns Mneme's entry, or nil if the file has none.
+    public func entry() throws(ToolError) -> ServerEntry? { try entry(in: file.read()) }
+
+    /// Returns what Mneme's hooks in this file do.
+    public func hookActions() throws(ToolError) -> Set<HookAction> {
+        let editor = json(Self.text(of: try file.read()), section: HookSet.section)
+        return Set(client.hookEvents.filter { editor.hasHook(for: $0.name) }.map(\.action))
+    }
+
+    /// Returns the lines that would be removed and added, with keys replaced by their ids, or nil if nothing would
+    /// change.
+    public func difference(_ change: Change) throws(ToolError) -> String? {
+        let before = try file.read()
+        let after = try edited(before, change)
+        let closes = change.writesKey && file.isReadableByOthers
+        guard before != after || closes else { return nil }
+        var keys = [String]()
+        if case .entry(let new) = change { keys = [try entry(in: before), new].compactMap { $0?[.apiKey] } }
+        let lines = [before, after].map { bytes in
+            keys.sorted { $0.count > $1.count }.reduce(String(decoding: bytes, as: UTF8.self), Self.hiding)
+                .split(whereSeparator: \.isNewline)
+        }
+        let changes: [String] = lines[1].difference(from: lines[0]).sorted { $0.sortKey < $1.sortKey }.map { change in
             switch change {
             case .remove(_, let line, _): "- " + line.prefix(600)
             case .insert(_, let line, _): "+ " + line.prefix(600)
             }
-        }.joined(separator: "\n")
+        }
+        return (changes + (closes ? ["The entry has a key, so other users lose access to this file."] : []))
+            .joined(separator: "\n")
     }
 
-    /// Sets or removes the entry and replaces the file. The file is read again first, because a running client may have
+    /// Applies the change and replaces the file. The file is read again first, because a running client may have
     /// changed it while the user was being prompted.
-    public func write(setting entry: ServerEntry?) throws(ToolError) {
-        let bytes = try edited(read(), entry)
-        try HomeOwnershipCheck.check(creating: path)
-        var status = stat()
-        let exists = lstat(path, &status) == 0
-        if exists, access(path, W_OK) != 0 { throw ToolError("write \(path)", errno: errno) }
-        let temporary = "\(path).mneme-\(getpid())"
-        defer { unlink(temporary) }
-        do {
-            try FileManager.default.createDirectory(
-                at: URL(fileURLWithPath: path).deletingLastPathComponent(), withIntermediateDirectories: true)
-            let descriptor = open(temporary, O_WRONLY | O_CREAT | O_EXCL, 0o600)
-            guard descriptor >= 0 else { throw ToolError("create \(temporary)", errno: errno) }
-            let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-            if exists {
-                fchmod(descriptor, status.st_mode & 0o777)
-                // Only root can change a file's owner. It must do so here, or the new file would belong to root.
-                _ = fchown(descriptor, status.st_uid, status.st_gid)
-            }
-            try file.write(contentsOf: bytes)
-            try file.synchronize()
-        } catch {
-            throw error as? ToolError ?? ToolError("cannot write \(path): \(error.localizedDescription)")
-        }
-        if rename(temporary, path) == 0 { return }
-        guard errno == EBUSY else { throw ToolError("replace \(path)", errno: errno) }
-        // A file that is bind-mounted into a container cannot be replaced, so write it in place.
-        do { try Data(bytes).write(to: URL(fileURLWithPath: path)) } catch {
-            rename(temporary, path + ".new")
-            throw ToolError("cannot write \(path) (its new content is in \(path).new): \(error.localizedDescription)")
-        }
+    public func write(_ change: Change) throws(ToolError) {
+        try file.write(edited(file.read(), change), isPrivate: change.writesKey)
     }
 
-    private func read() throws(ToolError) -> [UInt8] {
-        if access(path, F_OK) != 0, errno == ENOENT { return [] }
-        do { return Array(try Data(contentsOf: URL(fileURLWithPath: path))) } catch {
-            throw ToolError("cannot read \(path): \(error.localizedDescription)")
-        }
+    /// Returns the id under which `mneme keys list` shows the key with this secret.
+    public static func keyID(of secret: String) -> String {
+        hexadecimal(SHA256Digest.of(Array(secret.utf8)).prefix(8))
     }
 
-    func edited(_ content: [UInt8], _ entry: ServerEntry?) throws(ToolError) -> [UInt8] {
-        let byteOrderMark = content.prefix(content.starts(with: [0xef, 0xbb, 0xbf]) ? 3 : 0)
-        let bytes = Array(content.dropFirst(byteOrderMark.count))
-        let lineEnd = content.contains(0x0d) ? "\r\n" : "\n"
+    private static func hiding(in text: String, _ key: String) -> String {
+        let forms = [ServerEntry.quoted(key), "'\(key)'", ServerEntry.quoted("--api-key=\(key)"), "'--api-key=\(key)'"]
+        return forms.reduce(text) { $0.replacing($1, with: "<key \(keyID(of: key))>") }
+    }
+
+    func entry(in content: [UInt8]) throws(ToolError) -> ServerEntry? {
+        let bytes = Self.text(of: content)
         do throws(ToolError) {
             guard !bytes.contains(0) else { throw ToolError("it is not UTF-8") }
-            if client == .codex { return try byteOrderMark + TOMLConfigEditor(bytes, lineEnd: lineEnd).setting(entry) }
-            let servers = JSONConfigEditor(
-                bytes, section: client == .vscode ? "servers" : "mcpServers", lineEnd: lineEnd)
-            return try byteOrderMark + servers.setting(entry)
+            let value =
+                try client == .codex
+                ? TOMLConfigEditor(bytes, lineEnd: "\n").entry() : json(bytes, section: serversSection).entry()
+            return value.map { ServerEntry($0) }
         } catch {
             throw ToolError("\(path) was not changed: \(error)")
         }
     }
+
+    func edited(_ content: [UInt8], _ change: Change) throws(ToolError) -> [UInt8] {
+        let bytes = Self.text(of: content)
+        let byteOrderMark = Array(content.dropLast(bytes.count))
+        do throws(ToolError) {
+            guard !bytes.contains(0) else { throw ToolError("it is not UTF-8") }
+            switch change {
+            case .entry(let entry) where client == .codex:
+                return try byteOrderMark + TOMLConfigEditor(bytes, lineEnd: Self.lineEnd(of: bytes)).setting(entry)
+            case .entry(let entry): return try byteOrderMark + json(bytes, section: serversSection).setting(entry)
+            case .hooks(let hooks):
+                return try byteOrderMark + json(bytes, section: HookSet.section).setting(hooks, of: client)
+            }
+        } catch {
+            throw ToolError("\(path) was not changed: \(error)")
+        }
+    }
+
+    private var serversSection: String { client == .vscode ? "servers" : "mcpServers" }
+
+    private func json(_ bytes: [UInt8], section: String) -> JSONConfigEditor {
+        JSONConfigEditor(bytes, section: section, lineEnd: Self.lineEnd(of: bytes))
+    }
+
+    private static func lineEnd(of bytes: [UInt8]) -> String { bytes.contains(0x0d) ? "\r\n" : "\n" }
+
+    /// Returns the content without its byte order mark.
+    private static func text(of content: [UInt8]) -> [UInt8] {
+        content.starts(with: [0xef, 0xbb, 0xbf]) ? Array(content.dropFirst(3)) : content
+    }
+}
+
+extension ClientFile.Change {
+    fileprivate var writesKey: Bool { if case .entry(let entry) = self { entry?[.apiKey] != nil } else { false } }
 }
 
 extension CollectionDifference.Change {

@@ -1,4 +1,5 @@
 import ClusterTools
+import JSON
 import Posix
 import TextFormats
 
@@ -15,7 +16,48 @@ struct TOMLConfigEditor {
         self.lineEnd = lineEnd
     }
 
-    func setting(_ entry: ServerEntry?) throws(ToolError) -> [UInt8] {
+    /// Returns the strings of Mneme's entry in the form that JSON files have, or nil if there is no entry.
+    func entry() throws(ToolError) -> JSONValue? {
+        let (_, offset, existing) = try split()
+        guard offset != nil else { return nil }
+        var (entry, variables) = (JSONObject(), JSONObject())
+        for statement in existing.settings {
+            let (name, values) = (Self.name(in: statement), try strings(in: statement))
+            entry[name] = name == "args" ? .array(values) : values.first
+        }
+        for statement in existing.variables { variables[Self.name(in: statement)] = try strings(in: statement).first }
+        entry["env"] = .object(variables)
+        return .object(entry)
+    }
+
+    /// Returns the strings in the value of a statement.
+    private func strings(in statement: ArraySlice<UInt8>) throws(ToolError) -> [JSONValue] {
+        var strings = [JSONValue]()
+        var offset = statement.firstIndex(of: UInt8(ascii: "=")) ?? statement.endIndex
+        while offset < statement.endIndex {
+            switch Unicode.Scalar(bytes[offset]) {
+            case "#": offset = statement[offset...].firstIndex(of: 0x0a) ?? statement.endIndex
+            case "\"", "'":
+                let written = bytes[offset..<(try endOfString(at: offset))]
+                let quotes = written.count >= 6 && written[offset + 1] == written[offset] ? 3 : 1
+                let inner = WrittenText.trimmed(
+                    String(decoding: written.dropFirst(quotes).dropLast(quotes), as: UTF8.self))
+                // JSON has the common escapes of a basic string. A literal string has none.
+                do {
+                    strings.append(
+                        written.first == 0x27 || quotes == 3 ? .string(inner) : try JSONValue.parse(Array(written)))
+                } catch {
+                    throw ToolError("line \(line(at: offset)) has an unusual escape; write the character itself")
+                }
+                offset = written.endIndex
+            default: offset += 1
+            }
+        }
+        return strings
+    }
+
+    /// Separates Mneme's entry from the rest of the file. `offset` is the entry's place in `kept`.
+    private func split() throws(ToolError) -> (kept: [UInt8], offset: Int?, existing: ExistingEntry) {
         var kept = [UInt8]()
         var table = ""
         var start = 0
@@ -39,6 +81,12 @@ struct TOMLConfigEditor {
             }
             kept += statement
         }
+        return (kept, offset, existing)
+    }
+
+    func setting(_ entry: ServerEntry?) throws(ToolError) -> [UInt8] {
+        let (rest, offset, existing) = try split()
+        var kept = rest
         guard let entry else {
             let hasOwnGap = offset == kept.count && kept.reversed().starts(with: (lineEnd + lineEnd).utf8.reversed())
             return hasOwnGap ? kept.dropLast(lineEnd.utf8.count) : kept
@@ -93,7 +141,8 @@ struct TOMLConfigEditor {
             return own.map { "\($0.key) = \($0.value)" } + texts.filter { !$0.isEmpty }
         }
         var lines = ["[\(Self.path.dropLast())]"] + merged(entry.settings, existing.settings)
-        let variables = merged(entry.variables, existing.variables)
+        let inherited = existing.variables.filter { !entry.removedVariables.contains(Self.name(in: $0)) }
+        let variables = merged(entry.variables, inherited)
         if !variables.isEmpty { lines += ["[\(Self.path)env]"] + variables }
         return lines + merged([], existing.tables)
     }

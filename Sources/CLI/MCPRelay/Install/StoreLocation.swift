@@ -1,0 +1,61 @@
+import Client
+import ClusterTools
+import PersonalNode
+import Posix
+
+/// Where a command or an agent keeps its memories, so that two of them can be compared.
+public enum StoreLocation: Equatable, Sendable, CustomStringConvertible {
+    case personal(directory: String)
+    /// A comma-separated list of endpoints.
+    case nodes(String)
+    /// A store behind a URL or another program, or a connection that is not saved.
+    case unknown(String)
+
+    /// Finds the store of an agent. Clients pass on little of the user's environment, so only its home is used.
+    public init(of entry: ServerEntry, _ environment: [String: String]) throws(ToolError) {
+        let environment = entry.environment.merging(["HOME": PersonalDirectory.home(environment)]) { own, _ in own }
+        if let intermediary = entry.intermediary {
+            self = .unknown("the store behind \(intermediary)")
+        } else if let endpoints = entry[.endpoints] {
+            self = .nodes(endpoints)
+        } else {
+            let saved = try SavedConnections(environment)
+            guard let name = saved.resolving(entry[.connection]), name != SavedConnections.personal else {
+                self = .personal(directory: PersonalDirectory.standard(environment).path)
+                return
+            }
+            self = saved.byName[name].map { .nodes($0.endpoints) } ?? .unknown("the missing connection '\(name)'")
+        }
+    }
+
+    public var description: String {
+        switch self {
+        case .personal(let directory): "your personal node in \(directory)"
+        case .nodes(let endpoints): "the nodes at \(endpoints)"
+        case .unknown(let text): text
+        }
+    }
+
+    /// The addresses of the nodes, without the differences of spelling.
+    public var addresses: Set<String> {
+        switch self {
+        case .personal(let directory): return [PersonalDirectory(path: directory).endpoint.description]
+        case .nodes(let text):
+            do {
+                let names = try Endpoint.list(parsing: text, trust: nil).map { endpoint in
+                    endpoint.socketPath == nil ? endpoint.authority + endpoint.pathPrefix : endpoint.description
+                }
+                return Set(names.map { $0.replacing("localhost:", with: "127.0.0.1:") })
+            } catch {
+                return [text]
+            }
+        case .unknown(let text): return [text]
+        }
+    }
+
+    /// Whether the two have no node in common. Nothing is known about a store behind an intermediary.
+    public func isApart(from other: StoreLocation) -> Bool {
+        if case .unknown = self { return false }
+        return addresses.isDisjoint(with: other.addresses)
+    }
+}
