@@ -144,6 +144,8 @@ import Testing
         await node.expect(403, "PUT /api/v2/retention", "{'namespace_bytes':0}", by: "red")
         await node.expect(400, "PUT /api/v2/retention", "{'audit_secs':1}", by: "root")
         await node.expect(200, "PUT /api/v2/retention", "{'namespace_bytes':2000}", by: "root")
+        let limits = await node.expect(200, "PUT /api/v2/retention", "{'history_secs':600}", by: "root")
+        expectSame([limits["namespace_bytes"], limits["history_secs"]], [2000, 600])
         let blue = await store("t", "first", in: "blue", by: "blue")
         _ = await store("t", "second", in: "blue", by: "blue")
         var red = ""

@@ -8,7 +8,7 @@ import Posix
 struct EraseSubcommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "erase",
-        abstract: "Remove a memory and its history from the files of all nodes.",
+        abstract: "Remove a memory from the files of all nodes.",
         discussion: """
             mneme erase 3f2a91c0
             mneme erase 3f2a91c0 77b0e2d4 --yes --no-wait

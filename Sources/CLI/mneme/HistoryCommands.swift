@@ -7,7 +7,7 @@ import Posix
 /// `mneme history`: prints the versions of a memory.
 struct HistoryCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "history", abstract: "Show the versions of a memory, also after it was deleted.",
+        commandName: "history", abstract: "Show the versions of a memory, even a deleted one.",
         discussion: "mneme history 3f2a91c0")
 
     @Argument(help: "Id of the memory, or a unique prefix.")
@@ -44,12 +44,12 @@ struct HistoryCommand: AsyncParsableCommand {
 /// `mneme revert`: gives a memory an earlier state.
 struct RevertSubcommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "revert", abstract: "Take back the last change of a memory, or go back to a given version.",
+        commandName: "revert", abstract: "Give a memory an earlier version again.",
         discussion: """
             mneme revert 3f2a91c0
             mneme revert 3f2a91c0 --to 812
 
-            A deleted or archived memory comes back under its id. A revert is a new version, so it can be reverted too.
+            Without --to, it takes back the last change. A deleted or archived memory comes back under its id.
             """)
 
     @Argument(help: "Id of the memory, or a unique prefix.")
@@ -83,7 +83,7 @@ struct RevertSubcommand: AsyncParsableCommand {
 /// `mneme retention`: shows or changes the limits on history.
 struct RetentionSubcommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "retention", abstract: "Show or change how long earlier texts and the audit log are kept.",
+        commandName: "retention", abstract: "Show or change how long history is kept.",
         discussion: "mneme retention --history 30d --audit 365d")
 
     @Option(help: "How long a replaced or deleted text is kept, such as 7d.", transform: TimeSpan.seconds)
@@ -92,7 +92,7 @@ struct RetentionSubcommand: AsyncParsableCommand {
     var audit: Int64?
     @Option(help: "The total size of the earlier texts of one namespace, in bytes.")
     var namespaceBytes: Int64?
-    @Option(help: "How many changes a namespace keeps, however much others write.")
+    @Option(help: "Audit log entries that each namespace keeps beyond the change stream.")
     var namespaceChanges: Int64?
     @OptionGroup var client: ClientArguments
 

@@ -38,7 +38,7 @@ struct GetCommand: AsyncParsableCommand {
 struct DeleteSubcommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "delete",
-        abstract: "Delete a memory. 'mneme revert' brings it back while its history is kept.",
+        abstract: "Delete a memory ('mneme revert' undoes it).",
         discussion: """
             mneme delete 3f2a91c0
             mneme delete 3f2a91c0-4b1d-4c9e-9a52-7f3c0f1f2e11 --json

@@ -68,8 +68,8 @@ struct LeaseSubcommand: ParsableCommand {
                 MNEME_LEASE, which guards the writes of mneme, and its token in MNEME_LEASE_TOKEN. If the lease cannot \
                 be renewed, the command gets SIGTERM, and SIGKILL before the lease can have expired.
 
-                The exit status is that of the command, 75 if the lease was taken or lost, and 127 if the command could \
-                not be started.
+                The exit status is that of the command, 75 if another holder kept the lease or it was lost, and 127 \
+                if the command could not be started.
                 """)
         /// `EX_TEMPFAIL` of sysexits.h.
         private static let notHeldStatus: Int32 = 75

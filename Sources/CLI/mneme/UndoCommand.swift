@@ -7,7 +7,7 @@ import Posix
 /// `mneme undo`: shows the node's plan for undoing an agent's changes, and executes it with conditional writes.
 struct UndoCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "undo", abstract: "Take back what an agent has changed since a given time.",
+        commandName: "undo", abstract: "Take back an agent's changes since a given time.",
         discussion: """
             mneme undo --agent ai:planner --since 2h
             mneme undo --agent ai:planner --since "2026-01-05 14:00" --yes
@@ -63,7 +63,8 @@ struct UndoCommand: AsyncParsableCommand {
             }
             let page = try await cluster.document("GET", "/api/v2/undo" + query.text)
             if let count = page["other_changes"]?.integerValue, count > 0 {
-                Console.error("note: \(count) changes of links, aliases, standards, requests or the archive stay")
+                Console.error(
+                    "note: \(count) changes to links, aliases, standards, approvals or the archive are not undone")
             }
             if let time = page["complete_since"]?.stringValue {
                 Console.error("note: changes before \(time) may no longer be kept, and are then not in the plan")

@@ -5,7 +5,7 @@
 // another namespace.
 
 /// The replicated limits on history and on the audit log.
-public struct Retention: CommandBody {
+public struct Retention: Hashable, Sendable {
     /// How long a text is kept after it was replaced or deleted.
     public var historySeconds: Int64 = 7 * 86_400
     /// How long changes and decided approval requests are kept. A change that still has a text is kept longer.
@@ -14,26 +14,6 @@ public struct Retention: CommandBody {
     public var textBytesPerNamespace: Int64 = 64 << 20
     /// How many changes of a namespace stay in the audit log after newer ones have displaced them from the stream.
     public var changesPerNamespace: Int64 = 10_000
-
-    /// Webhooks, peers and watchers read the changes, and must be able to be offline for at least this long.
-    public static let auditSecondsMin: Int64 = 3_600
-    public static let secondsMax: Int64 = 100 * 365 * 86_400
-
-    public init() {}
-
-    func write(to writer: inout ByteWriter) {
-        for value in [historySeconds, auditSeconds, textBytesPerNamespace, changesPerNamespace] { writer.signed(value) }
-    }
-
-    init(from reader: inout ByteReader) throws(CodecError) {
-        historySeconds = try reader.signed("history seconds")
-        auditSeconds = try reader.signed("audit seconds")
-        textBytesPerNamespace = try reader.signed("text bytes")
-        changesPerNamespace = try reader.signed("changes")
-        guard (0...Self.secondsMax).contains(historySeconds), min(textBytesPerNamespace, changesPerNamespace) >= 0,
-            (Self.auditSecondsMin...Self.secondsMax).contains(auditSeconds)
-        else { throw reader.failure("retention: a limit is out of range") }
-    }
 }
 
 /// The row of `retention`.

@@ -1,11 +1,13 @@
-// Removes erased text from the store's files by replacing the generation with a clean copy of itself (`CleanCopy`).
+// Removes erased text from the store's files by replacing the generation, which is the directory of the current
+// database, with a clean copy (`CleanCopy`).
 //
 // Reads and writes continue while the copy is made. The entries that are applied meanwhile are then replayed on it, and
 // the store switches to it as it does to a received snapshot. Deleting the old generation also deletes its WAL and its
 // vector index files.
 //
-// A generation contains no text that was erased at or before its installed position, because a store with a later
-// erasure sends only clean copies as snapshots. That position is therefore all that a restart needs to know.
+// A generation's installed position is the log position of the snapshot or copy that it started from. It contains no
+// text that was erased up to there, because a store with a later erasure sends only clean copies as snapshots. That
+// position is therefore all that a restart needs to know.
 
 /// A rewrite of the database that is in progress.
 struct Rewrite {

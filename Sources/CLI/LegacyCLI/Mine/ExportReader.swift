@@ -142,7 +142,7 @@ final class ExportReader {
         }
         for problem in problems { miner.fail(problem.description) }
         if problems.count == Miner.shownErrorsMax {
-            miner.fail("\(file.path) has too many errors, so its rest was not read: export it again")
+            miner.fail("\(file.path) has too many errors, so the rest of it was not read: export it again")
         }
     }
 

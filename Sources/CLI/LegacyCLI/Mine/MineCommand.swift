@@ -8,7 +8,7 @@ enum MineCommand {
     private static let formats = MineFormat.allCases.map(\.rawValue).joined(separator: ", ")
 
     static let command = Subcommand(
-        "mine", "Import conversations, agent transcripts or Markdown notes",
+        "mine", "Import conversations, transcripts or notes",
         [
             .argument("path", .path, help: "ZIP archives, folders or files; - is standard input").repeatable,
             .option("format", "f", help: "Read only this format: \(formats); detected by default"),

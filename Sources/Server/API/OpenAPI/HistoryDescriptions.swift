@@ -26,7 +26,7 @@ enum HistoryDescriptions {
         "history_secs": .count.described("How long a replaced or deleted text is kept."),
         "audit_secs": .count.described("How long changes and decided approval requests are kept."),
         "namespace_bytes": .count.described("The total size of the earlier texts of one namespace."),
-        "namespace_changes": .count.described("How many changes a namespace keeps, however much others write."),
+        "namespace_changes": .count.described("Audit log entries that each namespace keeps beyond the change stream."),
     ]
     private static func retention(suffix: String = "") -> Shape {
         limits.reduce([:]) { $0.adding([$1.key + suffix: $1.value]) }

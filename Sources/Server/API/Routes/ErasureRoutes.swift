@@ -40,7 +40,7 @@ enum ErasureRoutes {
 
     private static func document(_ progress: ErasureProgress) -> JSONValue {
         let nodes = progress.nodes.map { node -> JSONValue in
-            let detail = node.stage?.text ?? "has not started yet; if that lasts, it is down or behind"
+            let detail = node.stage?.text ?? "has not started yet; it may be down or lagging"
             return [
                 "id": .number(node.id),
                 "state": node.stage == nil ? "not started" : node.stage == .done ? "done" : "under way",

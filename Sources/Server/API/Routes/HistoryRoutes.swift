@@ -79,7 +79,7 @@ enum HistoryRoutes {
         let fields = try call.strictFields(
             body: ["history_secs", "audit_secs", "namespace_bytes", "namespace_changes"], needsBody: true,
             refusesNull: true)
-        var input = RetentionInput()
+        var input = RetentionCommand()
         input.historySeconds = try fields.optionalInteger64("history_secs")
         input.auditSeconds = try fields.optionalInteger64("audit_secs")
         input.textBytesPerNamespace = try fields.optionalInteger64("namespace_bytes")

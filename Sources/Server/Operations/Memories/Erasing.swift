@@ -76,8 +76,7 @@ extension MemoryOperations {
         if found.value.contains(id) { return id }
         let matches = Set(found.value.filter(IDGenerator.isFullID)).sorted()
         guard matches.count > 1 else { return matches.first ?? id }
-        let text = "ambiguous ID prefix '\(id)': \(matches.count) matches\n\(matches.joined(separator: "\n"))"
-        throw OperationError(.invalid(text), at: found.stamp)
+        throw Self.ambiguous(id, matches, at: found.stamp)
     }
 
     private func progress(of index: UInt64, _ caller: Caller) async throws(OperationError) -> Stamped<ErasureProgress> {

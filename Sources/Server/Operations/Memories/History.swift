@@ -1,13 +1,3 @@
-/// The retention limits to change. A limit that is nil stays as it is.
-public struct RetentionInput: Sendable {
-    public var historySeconds: Int64?
-    public var auditSeconds: Int64?
-    public var textBytesPerNamespace: Int64?
-    public var changesPerNamespace: Int64?
-
-    public init() {}
-}
-
 /// Operations on the earlier versions of memories: reading them, going back to one, and limiting how long they are kept.
 extension MemoryOperations {
     private static let versionsDefault = 100
@@ -83,21 +73,11 @@ extension MemoryOperations {
 
     /// Changes the cluster's limits on history, and returns all of them.
     public func setRetention(
-        _ input: RetentionInput, _ caller: Caller
+        _ change: RetentionCommand, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Retention> {
-        try caller.authorize(.admin)
-        var limits = try await retention(caller).value
-        func set(_ limit: inout Int64, to value: Int64?, _ name: String, _ range: ClosedRange<Int64>) -> String? {
-            limit = value ?? limit
-            return range.contains(limit) ? nil : "\(name) must be \(range.lowerBound) to \(range.upperBound)"
-        }
-        let (seconds, size) = (Retention.secondsMax, Int64(1) << 50)
-        try check(set(&limits.historySeconds, to: input.historySeconds, "history_secs", 0...seconds))
-        try check(set(&limits.auditSeconds, to: input.auditSeconds, "audit_secs", Retention.auditSecondsMin...seconds))
-        try check(set(&limits.textBytesPerNamespace, to: input.textBytesPerNamespace, "namespace_bytes", 0...size))
-        try check(set(&limits.changesPerNamespace, to: input.changesPerNamespace, "namespace_changes", 0...size))
-        return try await submitCounting(.retention(RetentionCommand(limits)), caller, needs: .admin, at: now())
-            .with(limits)
+        try check(change.validationError)
+        _ = try await submitCounting(.retention(change), caller, needs: .admin, at: now())
+        return try await read("retention", caller) { (reader) throws(StoreError) in try reader.retention() }
     }
 
     /// Removes an approval request that has been decided.
