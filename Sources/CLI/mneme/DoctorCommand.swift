@@ -80,6 +80,10 @@ struct DoctorCommand: AsyncParsableCommand {
             do {
                 guard let entry = try ClientFile(client, path: client.paths(environment)[0]).entry() else { continue }
                 let store = try StoreLocation(of: entry, environment)
+                if case .unknown = store, entry.intermediary == nil {
+                    found.append(
+                        ("\(client) uses \(store)", "mneme mcp install --client \(client) --connection default"))
+                }
                 guard store.isApart(from: own) else { continue }
                 let advice = ActiveConnection.advice(toShare: own, with: client, entry)
                 found.append(("\(client) uses \(store), but your commands use \(own)", advice))

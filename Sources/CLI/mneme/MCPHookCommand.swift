@@ -58,8 +58,10 @@ extension MCPCommand {
 
         /// Takes on the environment of the client's entry, and returns its arguments.
         private func adoptEntry() throws -> Serve {
-            let file = ClientFile(client, path: file ?? client.paths(ProcessInfo.processInfo.environment)[0])
-            if let entry = try file.entry(), entry.intermediary == nil {
+            let environment = ProcessInfo.processInfo.environment
+            let file = ClientFile(client, path: file ?? client.paths(environment)[0])
+            if let (entry, withheld) = try file.startedEntry(environment), entry.intermediary == nil {
+                for variable in withheld { unsetenv(variable) }
                 for (variable, value) in entry.environment { setenv(variable, value, 1) }
                 if let server = try CommandRoute(entry.arguments).parse() as? Serve { return server }
             }

@@ -107,8 +107,11 @@ extension MCPCommand {
                 return print("\(target.entries.path): \(text)")
             }
             var notes = [String]()
-            let entry = try entry(replacing: old, &notes)
+            var entry = try entry(replacing: old, &notes)
+            // Codex does not pass the shell's variables on to its servers.
+            if target.client != .codex { entry.maskInheritedStore() }
             let store = try StoreLocation(of: entry, environment)
+            if case .unknown = store { notes.append("The agent uses \(store). Choose another with --connection.") }
             var changes: [(ClientFile, ClientFile.Change)] = [(target.entries, .entry(entry))]
             if let file = target.hooks, let change = try hookChange(in: file, entry, &notes) {
                 changes.append((file, change))

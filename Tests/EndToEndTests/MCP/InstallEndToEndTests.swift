@@ -121,11 +121,38 @@ import Testing
         }
     }
 
+    @Test func `hooks use the agent's store whatever the shell names, and a removed connection is reported`()
+        async throws
+    {
+        try await ProcessFixture.run { fixture in
+            try await shell(
+                #"""
+                mneme remember 'The staging database listens on port 6543'
+                hook() { echo '{"hook_event_name":"SessionStart"}' | mneme mcp hook --timeout 60 --client "$@"; }
+                mneme mcp install --client claude --connection personal; mneme mcp install --client codex
+                for form in '${STORE}' '${env:STORE}' '${UNSET:-personal}' '$STORE'; do
+                  echo '{"mcpServers":{"mneme":{"args":["mcp"],"env":{"MNEME_CONNECTION":"'$form'"}}}}' > entry
+                  (export STORE=personal; says 6543 hook gemini --file entry)
+                done
+                (export MNEME_ENDPOINTS=not:valid; says 6543 hook claude; says 6543 hook codex
+                  echo 'env_vars = ["OTHER", "MNEME_ENDPOINTS"]' >> .codex/config.toml; says 'did nothing' hook codex)
+                mneme connection add work --endpoints \#(fixture.http(1))
+                mneme mcp install --client claude --connection work; mneme connection remove work
+                says "missing connection 'work'" mneme mcp install --client claude
+                says "claude uses the missing connection 'work'" mneme doctor --port \#(fixture.port(1))
+                mneme mcp install --client claude --connection default; lacks MNEME_ .claude.json
+                """#, in: fixture)
+        }
+    }
+
     @Test func `the filter replaces credentials and keeps ordinary text`() throws {
         let (filter, secret) = (try CredentialFilter(), "q7Zk2Lw9Xv4Tn8Rb3Yc6")
         let forms = [
             "DB_PASSWORD=%", #"{"api_key": "%"}"#, "postgres://me:%@db/x", "Authorization: Bearer %", "use ghp_% now",
             "sk-ant-%", "mneme_%", "--token %", "my password is %", "curl -u me:% x", "%%", "eyJ%.%.%",
+            "**Password:** %", "**API key**: %", "'password' => '%',", #"password := "%""#, #"password: str = "%""#,
+            #"{\"password\": \"%\"}"#, "<password>%</password>", "PASS=%", "mysql -u root -p% db", "sshpass -p % ssh x",
+            "CREATE USER a WITH PASSWORD '%';", "https://hooks.slack.com/services/T0/B0/%",
             "-----BEGIN RSA PRIVATE KEY-----\n%\n-----END RSA PRIVATE KEY-----",
         ]
         for form in forms {
@@ -135,6 +162,7 @@ import Testing
         var plain = """
             The token expires, so reset the password. See mneme_vectors_pending_total, http://db:5432/x, commit \
             3f786850e387550fdab836ed7e6dc881de23001b and AbstractSingletonProxyFactoryBeanDefinition.
+            Second pass: tokenize, with primary_key: user_id and mysql --port=3306 -p shop.
             """
         #expect(filter.redact(&plain) == 0, "\(plain)")
     }

@@ -36,6 +36,16 @@ public enum AgentClient: String, CaseIterable, Sendable {
         }
     }
 
+    /// Expands `${NAME}`, `${NAME:-DEFAULT}`, Cursor's `${env:NAME}` and Gemini's `$NAME`. A placeholder without a value
+    /// stays as it is.
+    func expanding(_ text: String, _ environment: [String: String]) -> String {
+        text.replacing(#/\$\{(?:env:)?(\w+)(?::-([^{}]*))?\}|\$(\w+)/#) { match -> String in
+            let (whole, braced, fallback, bare) = match.output
+            let name: Substring? = braced ?? (self == .gemini ? bare : nil)
+            return name.flatMap { environment[String($0)] } ?? String(fallback ?? whole)
+        }
+    }
+
     /// The client's events on which Mneme acts. Cursor documents no way to add context to a prompt, and `mine` reads
     /// only the transcripts of Claude Code and Codex.
     public var hookEvents: [(name: String, action: HookAction)] {

@@ -1,6 +1,7 @@
 import ClusterTools
 import JSON
 import MnemeCrypto
+import PersonalNode
 import Posix
 import TextFormats
 
@@ -25,6 +26,25 @@ public struct ClientFile {
 
     /// Returns Mneme's entry, or nil if the file has none.
     public func entry() throws(ToolError) -> ServerEntry? { try entry(in: file.read()) }
+
+    /// Returns Mneme's entry as the client starts it, with its placeholders expanded.
+    /// - Parameter environment: The client's environment.
+    /// - Returns: The entry, and the variables that the client does not pass on to it; or nil if the file has no entry.
+    public func startedEntry(
+        _ environment: [String: String]
+    ) throws(ToolError) -> (entry: ServerEntry, withheld: [String])? {
+        guard let value = try entryValue(in: file.read()) else { return nil }
+        var entry = ServerEntry(value)
+        guard client != .codex else {
+            let forwarded = value["env_vars"]?.arrayValue?.compactMap(\.stringValue) ?? []
+            return (
+                entry, (ServerEntry.storeVariables + [SavedConnections.variable]).filter { !forwarded.contains($0) }
+            )
+        }
+        entry.arguments = entry.arguments.map { client.expanding($0, environment) }
+        entry.environment = entry.environment.mapValues { client.expanding($0, environment) }
+        return (entry, [])
+    }
 
     /// Returns what Mneme's hooks in this file do.
     public func hookActions() throws(ToolError) -> Set<HookAction> {
@@ -72,13 +92,15 @@ public struct ClientFile {
     }
 
     func entry(in content: [UInt8]) throws(ToolError) -> ServerEntry? {
+        try entryValue(in: content).map { ServerEntry($0) }
+    }
+
+    private func entryValue(in content: [UInt8]) throws(ToolError) -> JSONValue? {
         let bytes = Self.text(of: content)
         do throws(ToolError) {
             guard !bytes.contains(0) else { throw ToolError("it is not UTF-8") }
-            let value =
-                try client == .codex
+            return try client == .codex
                 ? TOMLConfigEditor(bytes, lineEnd: "\n").entry() : json(bytes, section: serversSection).entry()
-            return value.map { ServerEntry($0) }
         } catch {
             throw ToolError("\(path) was not changed: \(error)")
         }

@@ -24,6 +24,8 @@ public struct ServerEntry: Sendable {
     /// Path variables that are copied into the entry. Clients drop most variables, and without these an agent would use
     /// a different store or model than the user's shell.
     private static let pathVariables = ["XDG_DATA_HOME", "XDG_CACHE_HOME", "XDG_CONFIG_HOME", "MNEME_MODEL_DIR"]
+    /// The variables that describe a store without naming a connection.
+    static let storeVariables = [Option.endpoints, .certificates, .apiKey].compactMap(\.variable)
     /// Variables that are also copied into the entry, but are not paths.
     private static let optionVariables = ["MNEME_MODEL", "MNEME_RERANK"]
 
@@ -106,6 +108,20 @@ public struct ServerEntry: Sendable {
         }
         if !old.arguments.isEmpty { arguments = old.arguments }
         environment.merge(old.environment) { new, _ in new }
+    }
+
+    /// Gives an entry that names a connection empty endpoints, certificates and key, unless it has its own. Otherwise
+    /// those that the client inherits from a shell would override the connection.
+    public mutating func maskInheritedStore() {
+        let namesConnection = environment[SavedConnections.variable]?.isEmpty == false && self[.endpoints] == nil
+        for variable in Self.storeVariables where environment[variable, default: ""].isEmpty {
+            if namesConnection {
+                environment[variable] = ""
+                removedVariables.remove(variable)
+            } else if environment.removeValue(forKey: variable) != nil {
+                removedVariables.insert(variable)
+            }
+        }
     }
 
     var json: String {

@@ -23,7 +23,7 @@ struct TOMLConfigEditor {
         var (entry, variables) = (JSONObject(), JSONObject())
         for statement in existing.settings {
             let (name, values) = (Self.name(in: statement), try strings(in: statement))
-            entry[name] = name == "args" ? .array(values) : values.first
+            entry[name] = name == "args" || name == "env_vars" ? .array(values) : values.first
         }
         for statement in existing.variables { variables[Self.name(in: statement)] = try strings(in: statement).first }
         entry["env"] = .object(variables)
