@@ -110,6 +110,31 @@ import Testing
         for _ in 1...2 { #expect(await call("forget", "'id':'\(new)','idempotency_key':'k'").hasPrefix("Forgotten")) }
     }
 
+    @Test func `a memory with many corrections does not displace the others`() async {
+        let rule = "Each release needs a changelog entry and a review by Ada before the version is tagged"
+        await remember(rule)
+        var id = await remember("Release version 0")
+        for number in 1...12 {
+            id = Self.id(in: await call("correct", "'id':'\(id)','text':'Release version \(number)'"))
+        }
+        expectSame(await texts("recall", "'query':'release version','limit':2"), ["Release version 12", rule])
+    }
+
+    @Test func `a correction is trimmed like a remembered text`() async {
+        let new = Self.id(in: await call("correct", "'id':'\(await remember("tabs"))','text':' spaces\\n'"))
+        expectSame(await remember("spaces"), new)
+    }
+
+    @Test(arguments: [
+        ("project", false), ("Web", false), ("we", false), ("web/api/v2", false), ("web/api", true), ("web", true),
+        ("global", true),
+    ])
+    func `remember warns of a namespace that recall does not see`(namespace: String, isSeen: Bool) async {
+        let answer = await call("remember", "'text':'lantern','namespace':'\(namespace)'", in: "web/api")
+        expectSame(answer.contains("will not find it"), !isSeen)
+        expectSame(await call("recall", "'query':'lantern'", in: "web/api") != Self.nothing, isSeen)
+    }
+
     @Test(arguments: [
         ("when do we deploy", true), ("deploy schedule release day", true), ("where does Maria live", true),
         ("what is the weather in Lisbon today", false), ("we do it", false), ("capital of France", false),

@@ -18,7 +18,7 @@ struct RememberSubcommand: AsyncParsableCommand {
             """)
 
     @Argument(help: ArgumentHelp("The text, in quotes; - reads standard input.", valueName: "text"))
-    var words: [String]
+    var words: [String] = []
     @Option(name: .shortAndLong, help: "Namespace. (default: name of the project; global in your home directory)")
     var namespace: String?
     @Option(name: .long, help: ClientArguments.agentHelp)
@@ -28,6 +28,9 @@ struct RememberSubcommand: AsyncParsableCommand {
     @OptionGroup var client: ClientArguments
 
     func validate() throws {
+        if words.isEmpty {
+            throw ValidationError("give the text to remember; put -- before a text that starts with a dash")
+        }
         // Unquoted words are not joined, because those that look like options would silently be missing from the text.
         if let word = words.dropFirst().first {
             throw ValidationError("unexpected argument '\(word)'; put a text of several words in quotes")

@@ -44,7 +44,8 @@ public struct RecallQuery: Hashable, Sendable {
     public var wantsSequence = false
     /// Whether to return successors in `RecallResult.successors` instead of placing them among the hits.
     public var isForReranking = false
-    /// Whether to omit the hits that are only the best among unrelated memories.
+    /// Whether to omit the hits that are only the best among unrelated memories, and all but the best superseded
+    /// version of each memory.
     public var requiresRelevance = false
     /// The token budget of the result. A token is counted as four bytes of title and content.
     public var budgetTokens: Int?

@@ -38,3 +38,32 @@ struct Relevance {
         return Set(segmenter.words(of: text).map { String(decoding: $0, as: UTF8.self) })
     }
 }
+
+extension StoreReader {
+    private static let relevantCandidatesMax = 500
+
+    /// Returns the relevant hits, with at most one superseded version of each memory. The search is repeated with a
+    /// higher limit if versions were dropped, so that a memory with many corrections does not displace the others.
+    func relevantHits(_ query: RecallQuery, _ view: RecallView, now: String) throws(StoreError) -> [RecallHit] {
+        let relevance = Relevance(of: query.context, segmenter)
+        let visibility = VisibilityScope(viewingNamespace: query.asAgent, namespaces: namespaces)
+        var chains = try SuccessorChains(database, visibility: visibility, now: now)
+        var wide = query
+        while true {
+            let found = try defaultHits(wide, view, now: now)
+            let relevant = found.filter(relevance.accepts)
+            var kept: [RecallHit] = []
+            var successors = Set<String>()
+            for hit in relevant {
+                let current = try chains.chain(after: hit.memory).last
+                if let current, !successors.insert(current.id).inserted { continue }
+                kept.append(hit)
+            }
+            let needed = query.limit + relevant.count - kept.count
+            if found.count >= needed || found.count < wide.limit || wide.limit >= Self.relevantCandidatesMax {
+                return Array(kept.prefix(query.limit))
+            }
+            wide.limit = min(2 * needed, Self.relevantCandidatesMax)
+        }
+    }
+}

@@ -62,11 +62,10 @@ extension StoreReader {
         var hits =
             query.ranking == .compat
             ? try compatHits(query, view, now: now)
-            : try defaultHits(query, view, now: now)
+            : try query.requiresRelevance ? relevantHits(query, view, now: now) : defaultHits(query, view, now: now)
         if query.reach == .ancestors, let namespace = query.namespace, NamespacePath.isHierarchical(namespace) {
             hits = StoreReader.boosted(hits, from: namespace)
         }
-        if query.requiresRelevance { hits = hits.filter(Relevance(of: query.context, segmenter).accepts) }
         var successors = query.ranking == .compat ? [:] : try markSuperseded(&hits, query, now: now)
         if query.wantsPassages {
             let superseded = successors.keys.sorted()

@@ -46,6 +46,7 @@ test_mneme_remember_and_the_notes_of_store() {
     echo 'We deploy on Tuesdays' | has '^already remembered: ' mneme remember -n notes -
     holds '[.memories[] | [.tier, .expires_at]] == [["long", null]]' list -n notes
     ends 2 'put a text of several words in quotes' mneme remember run head -n 5 file
+    ends 2 'put -- before a text that starts with a dash' mneme remember '--force is banned'
 
     id=$(mneme store -T day -c Monday 2> said | cut -d' ' -f2)
     has "^note: this memory expires at .*'mneme promote $id'" cat said

@@ -40,7 +40,12 @@ enum ProjectTools {
             return .string("Not done yet: this needs approval. The user can give it with: mneme pending approve \(id)")
         case .done(let memory):
             let verb = memory.isNew ? "Remembered" : "Already remembered"
-            return .string("\(verb) as \(MemoryLines.shortID(memory.id)) in \(project).")
+            let answer = "\(verb) as \(MemoryLines.shortID(memory.id)) in \(project)."
+            // Models fill in names such as `project` or `user`, and would never see the memory again.
+            let own = call.project ?? "global"
+            let isSeen = project == "global" || (own + "/").hasPrefix(project + "/")
+            let warning = "Recall in this project (\(own)) will not find it. To keep it here, omit namespace."
+            return joined([answer], isSeen ? nil : warning)
         }
     }
 
@@ -94,7 +99,7 @@ enum ProjectTools {
         "correct", .adds, "Replace a wrong or outdated memory. Recall then returns the new text; the old one is kept.",
         [idArgument, .text("text", "The complete new statement.").required]
     ) { call in
-        var correction = CorrectionInput(content: try call.requiredText("text"))
+        var correction = CorrectionInput(content: MemoryOperations.withoutBlankEnds(try call.requiredText("text")))
         (correction.tier, correction.source) = (.long, "claude")
         let memory = try await call.operations.correct(id: memoryID(of: call), correction, call.caller).value
         return .string("Corrected as \(MemoryLines.shortID(memory.id)) in \(memory.namespace).")

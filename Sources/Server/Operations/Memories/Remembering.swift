@@ -29,7 +29,7 @@ extension MemoryOperations {
     }
 
     /// Trims a text, except for the indentation of the first of several lines, which may be part of code.
-    private static func withoutBlankEnds(_ text: String) -> String {
+    public static func withoutBlankEnds(_ text: String) -> String {
         let trimmed = WrittenText.trimmed(text)
         guard trimmed.contains(where: \.isNewline) else { return trimmed }
         let indentation = text.prefix(while: \.isWhitespace).reversed().prefix { !$0.isNewline }.reversed()
