@@ -174,4 +174,50 @@ struct QueryRouteTests {
             #expect(response.headers["x-mneme-applied-index"] == "\(before + 1)", "\(target)")
         }
     }
+
+    @Test(arguments: ["memories?", "search?q=c&", "recall?context=c&"])
+    func `a subtree and the count below a namespace hold only what the caller may see`(route: String) async throws {
+        let node = try await KeyedNode.withRootKey()
+        await node.grant("web", "read:acme read:acme/web/**")
+        for namespace in ["acme/db", "acme/web", "acme/web/ui", "acme-old", "acme0"] {
+            await node.store(in: namespace, by: "root")
+        }
+        for (agent, count) in [("root", 3), ("web", 2)] {
+            let empty = await node.expect(200, "GET \(route)namespace=acme", by: agent)
+            #expect(empty["count"] == 0 && empty["hint"]?.stringValue?.hasPrefix("\(count) memories are below") == true)
+            let all = await node.expect(200, "GET \(route)namespace=acme&subtree=true", by: agent)
+            #expect(all["count"]?.integerValue == count && all["hint"] == nil)
+        }
+        for query in ["namespace=acme/web", "namespace=none", "namespace=acme&limit=0"] {
+            #expect(await node.expect(200, "GET \(route)\(query)", by: "root")["hint"] == nil)
+        }
+        #expect(await node.expect(200, "GET \(route)namespace=acme/web&subtree=true", by: "root")["count"] == 2)
+        await node.expect(400, "GET \(route)subtree=true", by: "root")
+        guard route != "memories?" else { return }
+        #expect(await node.expect(200, "GET \(route)namespace=acme&as_agent=other", by: "root")["hint"] == nil)
+    }
+
+    @Test func `every form of recall takes a UTC offset, and refuses one that no time zone has`() async throws {
+        let node = try await KeyedNode.withRootKey()
+        // The entries are from 03:04 and 11:04 UTC, and the recall is at 06:04 on the next day. Eight hours behind UTC,
+        // only the first is from yesterday. Five hours behind, only the second is.
+        for title in ["evening", "morning"] {
+            await node.store(201, "log \(title)", in: "global", by: "root")
+            node.clock.advance(seconds: 8 * 3_600)
+        }
+        node.clock.advance(seconds: 11 * 3_600)
+        let (words, offset) = ("log of yesterday", "utc_offset_minutes")
+        func rpc(_ profile: String, _ tool: String, _ argument: String, _ minutes: Int) async -> APIResponse {
+            let call = "'name':'\(tool)','arguments':{'\(argument)':'\(words)','limit':1}"
+            return await node.rpc("tools/call", call, profile: "\(profile)&\(offset)=\(minutes)", by: "root")
+        }
+        for (minutes, expected) in [(-480, "log evening"), (900, "must be -840 to 840"), (-300, "log morning")] {
+            let responses = [
+                await node.call("GET recall?context=log+of+yesterday&limit=1&\(offset)=\(minutes)", by: "root"),
+                await node.call("POST recall", "{'context':'\(words)','limit':1,'\(offset)':\(minutes)}", by: "root"),
+                await rpc("full", "memory_recall", "context", minutes), await rpc("agent", "recall", "query", minutes),
+            ]
+            for response in responses { #expect(response.text.contains(expected), "\(minutes): \(response.text)") }
+        }
+    }
 }

@@ -108,6 +108,13 @@ struct MemoryTextTests {
         #expect(MemoryText(now: now, usesColor: true).recallLines(record).hasPrefix("[\u{1b}[92mlong\u{1b}[0m/"))
     }
 
+    @Test(arguments: [("0.01", 1), ("0.34", 3), ("1.0", 10), ("1e300", 10)])
+    func `the bar can show the score`(score: String, cells: Int) throws {
+        let record = try record(
+            #"{"id":"a","tier":"long","namespace":"n","title":"T","content":"c","priority":8,"score":\#(score)}"#)
+        #expect(plain.bar(record, showsScore: true).count { $0 == "█" } == cells)
+    }
+
     @Test func `get prints the fields in their fixed order`() throws {
         let record = try record(
             #"{"content":"c","id":"i","metadata":{"a":[1,{}]},"tags":[],"tier":"mid","title":"T","zeta":1}"#)

@@ -124,4 +124,38 @@ struct MCPToolTests {
             #expect(Resource(uri: Resource.namespace(name).uri) == .namespace(name))
         }
     }
+
+    @Test func `the budget of a recall counts the table or the passage that is sent`() async throws {
+        let fixture = try APIFixture()
+        let content = String(repeating: "The lantern is lit. ", count: 2_700)
+        let large = try await fixture.create(#"{"title":"lantern","content":"\#(content)"}"#)
+        for number in 1...5 { _ = try await fixture.create(#"{"title":"n\#(number)","content":"an old lantern"}"#) }
+        func recall(_ more: String) async throws -> String {
+            try await fixture.tool("recall", #"{"context":"lantern",\#(more)}"#)
+        }
+        for more in ["", #","snippet":true"#, #","format":"toon""#] {
+            let table = try await recall(#""budget_tokens":4000"# + more)
+            #expect(table.hasPrefix("count:6|") && table.contains(large) && table.utf8.count < 16_000, "\(table)")
+        }
+        #expect(try await recall(#""budget_tokens":30,"snippet":true"#).hasPrefix("count:5|"))
+        #expect(try await recall(#""limit":6"#).contains("tokens_used:13521"))
+        let whole = try JSONValue.parse(await recall(#""budget_tokens":4000,"format":"json""#))
+        #expect(whole["count"] == 5 && whole["hint"] != nil)
+        let tool = try JSONValue.parse(await recall(#""budget_tokens":4000,"format":"json","snippet":true"#))
+        let route = await fixture.send("GET", "/api/v1/recall?context=lantern&budget_tokens=4000&snippet=true").json
+        for result in [tool, route] {
+            let cut = result["memories"]?.arrayValue?.filter { $0["content_truncated"] == true } ?? []
+            #expect(result["count"] == 6 && cut.map { $0["id"]?.stringValue } == [large])
+            #expect(cut.first?["content"] == cut.first?["snippet"])
+        }
+    }
+
+    @Test func `the finding tools take a subtree, and an empty result counts the memories below`() async throws {
+        let fixture = try APIFixture()
+        _ = try await fixture.create(#"{"title":"t","content":"lamp","namespace":"acme/web"}"#)
+        for (name, words) in [("list", ""), ("search", #","query":"lamp""#), ("recall", #","context":"lamp""#)] {
+            #expect(try await fixture.tool(name, #"{"namespace":"acme"\#(words)}"#).contains("hint:1 memory is below"))
+            #expect(try await fixture.tool(name, #"{"namespace":"acme","subtree":true\#(words)}"#).hasPrefix("count:1"))
+        }
+    }
 }

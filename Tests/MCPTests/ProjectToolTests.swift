@@ -88,7 +88,7 @@ import Testing
         await node.expect(200, "PUT memories/\(await remember("new"))", "{'content':'edited'}", by: "root")
         await remember("new")
         node.clock.advance(seconds: 400 * 86_400)
-        expectSame(await texts("list").sorted(), ["new", "new: edited", "old"])
+        expectSame(await texts("list").sorted(), ["edited", "new", "old"])
     }
 
     @Test func `a correction hides the old text, and forgetting it can be undone`() async {
@@ -168,5 +168,17 @@ import Testing
         await node.expect(201, "POST namespaces", policy, by: "root")
         #expect(await call("remember", "'text':'lantern'", by: "web").hasPrefix("Not done yet"))
         expectSame(await call("recall", "'query':'lantern'"), Self.nothing)
+    }
+
+    @Test func `an edited text is shown without its derived title, but with a title that was chosen`() async {
+        for old in ["We deploy on Tuesdays", "We deploy on Tuesdays", "Tuesdays\\nat noon", "Tuesdays (2)"] {
+            let id = await remember(old)
+            await node.expect(200, "PUT memories/\(id)", "{'content':'We deploy on Fridays'}", by: "root")
+        }
+        let id = Self.id(in: await call("correct", "'id':'\(await remember("Mondays"))','text':'Sundays'"))
+        await node.expect(200, "PUT memories/\(id)", "{'content':'We deploy on Fridays'}", by: "root")
+        expectSame(await texts("list"), Array(repeating: "We deploy on Fridays", count: 5))
+        await node.expect(200, "PUT memories/\(id)", "{'title':'Deploy day'}", by: "root")
+        expectSame(await texts("list").first, "Deploy day: We deploy on Fridays")
     }
 }

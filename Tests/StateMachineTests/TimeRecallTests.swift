@@ -81,4 +81,22 @@ import Testing
         let test = try Self.store([("a", "we moved the piano", 1), ("b", "we moved last week", 2)])
         #expect(try Self.hits(test, "When did we move?", today: 100).map(\.memory.id) == ["b", "a"])
     }
+
+    @Test(arguments: [-840, -480, -1, 0, 1, 345, 840])
+    func `days begin at the midnight of the caller`(offset: Int) throws {
+        let midnight = try #require(Timestamp.instant(time(10 * Self.day).prefix(10) + "T00:00:00Z")).seconds
+        let start = midnight - Int64(60 * offset) - baseNanoseconds / 1_000_000_000
+        let times = ["before": start - 1, "first": start, "last": start + Self.day - 1, "today": start + Self.day]
+        let test = try Self.store([])
+        try test.apply(times.map { envelope(.store(storing($0, content: "work log", namespace: $0, at: $1))) })
+        for now in [start + Self.day, start + 2 * Self.day - 1] {
+            var query = RecallQuery(context: "work log of yesterday")
+            query.utcOffsetMinutes = offset
+            let found = try test.read { [query] reader throws(StoreError) in try reader.recall(query, now: time(now)) }
+            let best = found.hits.filter { $0.score == found.hits.first?.score }
+            #expect(best.map(\.memory.id) == ["first", "last"])
+        }
+        let packed = SortableTime.start(ofDay: Int(midnight / Self.day), utcOffsetMinutes: offset)
+        #expect(packed == SortableTime.pack(time(start)))
+    }
 }

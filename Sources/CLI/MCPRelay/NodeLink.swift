@@ -4,6 +4,7 @@ import JSON
 import MCP
 import NIOPosix
 import PersonalNode
+import Posix
 
 /// Where the relay sends its calls: to a cluster's endpoints, or to the personal node that starts on demand for this
 /// user.
@@ -40,7 +41,7 @@ actor NodeLink {
 
     private let destination: Destination
     private let options: ClientOptions
-    private let target: String
+    private let query: QueryString
     private let connections: [KeptConnection]
     private var preferred = 0
     private var isReached = false
@@ -58,7 +59,7 @@ actor NodeLink {
             query.add("profile", capabilities.profile.rawValue)
             query.add("namespace", capabilities.project)
         }
-        target = MCPHandler.path + query.text
+        self.query = query
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         connections = destination.endpoints.map {
             KeptConnection(to: $0, security: nil, responseBytesMax: options.limits.responseBytesMax, on: loop)
@@ -83,7 +84,11 @@ actor NodeLink {
     /// Forwards a message and returns the node's reply unchanged.
     func send(_ message: RPCMessage, _ bytes: [UInt8], as agentID: String?) async throws(CallFailure) -> [UInt8] {
         let key = IdempotencyKey.random()
-        var request = ClientRequest(method: "POST", target: target, body: bytes, idempotencyKey: key)
+        var query = query
+        // The offset is read for each message, because a relay may run across a clock change.
+        query.add("utc_offset_minutes", SystemText.utcOffsetMinutes())
+        var request = ClientRequest(
+            method: "POST", target: MCPHandler.path + query.text, body: bytes, idempotencyKey: key)
         request.headers = MCPHeaders.requiredHeaders(for: message).map { .init($0.name, $0.value) }
         if let agentID { request.headers.append(.init("X-Agent-Id", agentID)) }
         if let apiKey = options.apiKey { request.headers.append(.init("X-API-Key", apiKey)) }

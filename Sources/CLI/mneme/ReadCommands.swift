@@ -2,6 +2,7 @@ import ArgumentParser
 import Client
 import ClusterTools
 import JSON
+import Posix
 
 /// `mneme search`: full-text search for memories that contain all given words.
 struct SearchCommand: AsyncParsableCommand {
@@ -24,24 +25,27 @@ struct SearchCommand: AsyncParsableCommand {
     @Option(name: .long, help: "Only memories with this tag.") var tags: String?
     @Option(name: .long, help: "Only memories written by this agent.") var agentId: String?
     @Option(name: .long, help: "Only memories visible to an agent in this namespace.") var asAgent: String?
+    @Flag(name: .long, help: "Include the namespaces below --namespace.") var subtree = false
     @OptionGroup var read: ReadArguments
     @OptionGroup var client: ClientArguments
 
     func run() async throws {
         let query = words.joined(separator: " ")
-        let filter = MemoryFilter(
+        var filter = MemoryFilter(
             namespace: namespace, tier: MemoryInput.knownTier(tier), limit: limit, since: since, until: until,
-            tag: tags,
-            agentID: agentId, asAgent: asAgent)
+            tag: tags, agentID: agentId, asAgent: asAgent)
+        filter.reachesSubtree = subtree
         let page = try await client.memoryClient().search(query, filter, consistency: read.consistency)
         if client.json {
             var document = JSONObject()
             document["count"] = page.document["count"]
+            document["hint"] = page.document["hint"]
             document["results"] = page.document["results"]
             print(document.text)
             return
         }
         MemoryOutput.found(page.memories, query: query)
+        page.printHint()
     }
 }
 
@@ -82,18 +86,19 @@ struct RecallCommand: AsyncParsableCommand {
         let context = words.joined(separator: " ")
         let filter = MemoryFilter(
             namespace: namespace, tier: tier, limit: limit, since: since, until: until, tag: tags, asAgent: asAgent)
+        var manner = RecallManner(
+            ranking: ranking, explains: explain, touches: !noTouch, reachesSubtree: subtree, reranks: rerank,
+            quotes: snippet)
+        manner.utcOffsetMinutes = SystemText.utcOffsetMinutes()
         let page = try await client.memoryClient().recall(
-            context, filter, budgetTokens: budgetTokens,
-            manner: RecallManner(
-                ranking: ranking, explains: explain, touches: !noTouch, reachesSubtree: subtree, reranks: rerank,
-                quotes: snippet),
-            consistency: read.consistency)
+            context, filter, budgetTokens: budgetTokens, manner: manner, consistency: read.consistency)
         if client.json {
             print(page.document.text)
             return
         }
-        MemoryOutput.recalled(page.memories, context: context, mode: page.document["mode"]?.stringValue ?? "keyword")
-        if let hint = page.document["hint"]?.stringValue { Console.error("note: \(hint)") }
+        let mode = page.document["mode"]?.stringValue ?? "keyword"
+        MemoryOutput.recalled(page.memories, context: context, mode: mode, barShowsScore: true)
+        page.printHint()
     }
 }
 
@@ -115,18 +120,27 @@ struct ListCommand: AsyncParsableCommand {
     @Option(name: .long, help: LocalTime.untilHelp, transform: LocalTime.end) var until: String?
     @Option(name: .long, help: "Only memories with this tag.") var tags: String?
     @Option(name: .long, help: "Only memories written by this agent.") var agentId: String?
+    @Flag(name: .long, help: "Include the namespaces below --namespace.") var subtree = false
     @OptionGroup var read: ReadArguments
     @OptionGroup var client: ClientArguments
 
     func run() async throws {
-        let filter = MemoryFilter(
+        var filter = MemoryFilter(
             namespace: namespace, tier: MemoryInput.knownTier(tier), limit: limit, offset: offset, since: since,
             until: until, tag: tags, agentID: agentId)
+        filter.reachesSubtree = subtree
         let page = try await client.memoryClient().list(filter, consistency: read.consistency)
         if client.json {
             print(page.document.text)
             return
         }
         MemoryOutput.listed(page.memories)
+        page.printHint()
+    }
+}
+
+extension MemoryPage {
+    fileprivate func printHint() {
+        if let hint = document["hint"]?.stringValue { Console.error("note: \(hint)") }
     }
 }

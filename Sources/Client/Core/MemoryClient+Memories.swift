@@ -7,6 +7,8 @@ import JSON
 /// The filters of a list, search or recall. A filter that is nil is not applied.
 public struct MemoryFilter: Hashable, Sendable {
     public var namespace: String?
+    /// Whether `namespace` also matches all namespaces below it.
+    public var reachesSubtree = false
     /// `short`, `mid` or `long`.
     public var tier: String?
     /// The maximum number of results.
@@ -39,6 +41,7 @@ public struct MemoryFilter: Hashable, Sendable {
 
     func add(to query: inout QueryString) {
         query.add("namespace", namespace)
+        if reachesSubtree { query.add("subtree", "true") }
         query.add("tier", tier)
         query.add("limit", limit)
         query.add("offset", offset)
@@ -64,6 +67,8 @@ public struct RecallManner: Hashable, Sendable {
     public var reranks: Bool?
     /// Whether each result includes a `snippet`, the passage of its content that matches best.
     public var quotes: Bool
+    /// How far the user's clock is ahead of UTC, for words such as *yesterday*. Without it, days are those of UTC.
+    public var utcOffsetMinutes: Int?
     public init(
         ranking: String? = nil, explains: Bool = false, touches: Bool = true, reachesSubtree: Bool = false,
         reranks: Bool? = nil, quotes: Bool = false
@@ -80,7 +85,7 @@ public struct RecallManner: Hashable, Sendable {
         query.add("ranking", ranking)
         if explains { query.add("explain", "true") }
         if !touches { query.add("touch", "false") }
-        if reachesSubtree { query.add("subtree", "true") }
+        query.add("utc_offset_minutes", utcOffsetMinutes)
         if quotes { query.add("snippet", "true") }
         if let reranks { query.add("rerank", reranks ? "true" : "false") }
     }
@@ -156,8 +161,8 @@ extension MemoryClient {
     ) async throws(ClientError) -> MemoryPage {
         var query = QueryString()
         filter.add(to: &query)
-        return try page(
-            from: try await send(read("/api/v1/memories" + query.text, consistency), first: first), member: "memories")
+        let result = try await send(read("/api/v1/memories" + query.text, consistency), first: first)
+        return try page(from: result, member: "memories", filter)
     }
 
     /// Searches memories by keyword.
@@ -167,7 +172,8 @@ extension MemoryClient {
         var query = QueryString()
         query.add("q", text)
         filter.add(to: &query)
-        return try page(from: try await send(read("/api/v1/search" + query.text, consistency)), member: "results")
+        return try page(
+            from: try await send(read("/api/v1/search" + query.text, consistency)), member: "results", filter)
     }
 
     /// Returns the memories that are most relevant to `context`, best first.
@@ -180,6 +186,8 @@ extension MemoryClient {
         consistency: ReadLevel = .linearizable, first: Int? = nil
     ) async throws(ClientError) -> MemoryPage {
         var query = QueryString()
+        var filter = filter
+        if manner.reachesSubtree { filter.reachesSubtree = true }
         query.add("context", context)
         filter.add(to: &query)
         query.add("budget_tokens", budgetTokens)
@@ -233,6 +241,15 @@ extension MemoryClient {
         let memories = rows.compactMap(MemoryRecord.init)
         guard memories.count == rows.count else { throw unexpectedResponse(result, "a row is not a memory") }
         return MemoryPage(memories: memories, document: document, position: result.response.header("X-Mneme-Position"))
+    }
+
+    /// Refuses the page of a node that has ignored `subtree`, because it lacks the memories below the namespace.
+    private nonisolated func page(
+        from result: Answer, member: String, _ filter: MemoryFilter
+    ) throws(ClientError) -> MemoryPage {
+        let found = try page(from: result, member: member)
+        guard filter.reachesSubtree, found.document["subtree"] == nil else { return found }
+        throw unexpectedResponse(result, "the node is too old to list or search a subtree; upgrade it")
     }
 
     /// Returns the JSON object of a successful response, and throws for any other response.

@@ -28,8 +28,7 @@ extension JSONWriter {
         }
         key("confidence")
         double(memory.confidence)
-        key("content")
-        string(memory.content)
+        content(memory.content, isTruncated: hit?.isContentTruncated == true)
         key("created_at")
         string(memory.createdAt)
         if let expiresAt = memory.expiresAt {
@@ -76,6 +75,14 @@ extension JSONWriter {
         key("updated_at")
         string(memory.updatedAt)
         endObject()
+    }
+
+    private mutating func content(_ text: String, isTruncated: Bool) {
+        key("content")
+        string(text)
+        guard isTruncated else { return }
+        key("content_truncated")
+        bool(true)
     }
 
     private mutating func supersession(of hit: RecallHit) {

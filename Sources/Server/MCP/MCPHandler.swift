@@ -84,7 +84,7 @@ public final class MCPHandler: Sendable {
             let arguments = try tool.arguments(of: request)
             let call = ToolCall(
                 arguments: arguments, caller: caller, operations: operations, featureTier: capabilities.tier,
-                project: capabilities.project)
+                project: capabilities.project, utcOffsetMinutes: capabilities.utcOffsetMinutes)
             return ServerCapabilities.toolResult(try await tool.run(call))
         case "resources/list": return try await resources.list(after: request.parameters["cursor"]?.stringValue)
         case "resources/read": return try await resources.read(request)
@@ -105,14 +105,17 @@ public final class MCPHandler: Sendable {
     }
 
     private static func parseCapabilities(_ query: QueryParameters) throws(RPCError) -> ServerCapabilities {
+        var capabilities = ServerCapabilities()
         let (name, tier, project): (String?, String?, String?)
-        do { (name, tier, project) = try (query.text("profile"), query.text("tier"), query.text("namespace")) } catch {
+        do {
+            (name, tier, project) = try (query.text("profile"), query.text("tier"), query.text("namespace"))
+            capabilities.utcOffsetMinutes = try query.integer("utc_offset_minutes") ?? 0
+        } catch {
             throw RPCError(.invalidRequest, error.shapeReason)
         }
         guard let profile = ServerCapabilities.Profile(rawValue: name ?? "full") else {
             throw RPCError(.invalidRequest, "profile must be agent, core, full, team or all")
         }
-        var capabilities = ServerCapabilities()
         capabilities.profile = profile
         capabilities.project = project?.isEmpty == false ? project : nil
         capabilities.tier = tier.flatMap(ServerCapabilities.FeatureTier.init)

@@ -20,6 +20,8 @@ public struct Page<Row: SizedRow>: Sendable {
     public var rows: Rows<Row>
     /// The row after which the next page starts, or nil if this page is not full.
     public var continuation: Row?
+    /// Why an empty page may lack rows that the caller expects.
+    public var hint: String?
 }
 
 /// The size limits of pages and of streamed chunks.

@@ -25,8 +25,9 @@ public struct ListPosition: Hashable, Sendable {
 
 /// The filters and page of a request to list memories.
 public struct ListQuery: Hashable, Sendable {
-    /// Matches exactly this namespace, not its descendants.
     public var namespace: String?
+    /// Whether `namespace` also matches its descendants.
+    public var reachesSubtree = false
     public var tier: Tier?
     public var limit: Int
     public var offset: Int
@@ -69,6 +70,8 @@ public struct SearchQuery: Hashable, Sendable {
     /// Free text; all words must occur.
     public var text: String
     public var namespace: String?
+    /// Whether `namespace` also matches its descendants.
+    public var reachesSubtree = false
     public var tier: Tier?
     public var limit: Int
     public var minPriority: Int?

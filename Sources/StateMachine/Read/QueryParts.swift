@@ -44,11 +44,18 @@ struct QueryParts {
         require("(memories.expires_at IS NULL OR memories.expires_at > ?)", .text(now))
     }
 
+    mutating func requireNamespace(_ namespace: String?, orBelow: Bool) {
+        guard let namespace else { return }
+        guard orBelow else { return require("memories.namespace = ?", .text(namespace)) }
+        // The descendants of a path sort between "path/" and "path0", because "0" follows "/" in ASCII.
+        require(
+            "(memories.namespace = ? OR (memories.namespace >= ? AND memories.namespace < ?))", .text(namespace),
+            .text(namespace + "/"), .text(namespace + "0"))
+    }
+
     mutating func requireFields(
-        namespace: String?, tier: Tier?, minPriority: Int?, since: String?, until: String?, tag: String?,
-        agentID: String?
+        tier: Tier?, minPriority: Int?, since: String?, until: String?, tag: String?, agentID: String?
     ) {
-        if let namespace { require("memories.namespace = ?", .text(namespace)) }
         if let tier { require("memories.tier = ?", .integer(Int64(tier.rawValue))) }
         if let minPriority { require("memories.priority >= ?", .integer(Int64(minPriority))) }
         if let since { require("memories.created_at >= ?", .text(since)) }

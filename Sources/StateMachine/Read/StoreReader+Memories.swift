@@ -40,9 +40,10 @@ extension StoreReader {
     func conditions(of query: ListQuery, now: String) -> QueryParts {
         var parts = QueryParts()
         parts.requireLive(now: now)
+        parts.requireNamespace(query.namespace.map(storedSpelling), orBelow: query.reachesSubtree)
         parts.requireFields(
-            namespace: query.namespace.map(storedSpelling), tier: query.tier, minPriority: query.minPriority,
-            since: query.since, until: query.until, tag: query.tag, agentID: query.agentID)
+            tier: query.tier, minPriority: query.minPriority, since: query.since, until: query.until, tag: query.tag,
+            agentID: query.agentID)
         parts.requireVisible(from: visibilityScope)
         if query.isUnreadOnly { parts.require("access_count = 0") }
         if let inbox = query.onlyInbox {

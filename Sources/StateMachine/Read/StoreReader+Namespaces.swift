@@ -36,6 +36,13 @@ extension StoreReader {
         try liveCounts(prefix: nil, now: now)
     }
 
+    /// Returns the number of live, visible memories in the descendants of a namespace, or 0 without a namespace.
+    public func count(below namespace: String?, asAgent: String? = nil, now: String) throws(StoreError) -> Int {
+        guard let namespace = namespace.map(storedSpelling) else { return 0 }
+        return try viewed(from: viewingNamespace ?? asAgent).liveCounts(prefix: namespace, now: now)
+            .filter { !$0.namespace.hasSameBytes(as: namespace) }.reduce(0) { $0 + $1.count }
+    }
+
     /// Counts all rows and subtracts the expired ones. Both counts come from indexes, so the table itself is not
     /// scanned.
     private func liveCounts(prefix: String?, now: String) throws(StoreError) -> [StoreStats.NamespaceCount] {
@@ -72,12 +79,7 @@ extension StoreReader {
         var parts = QueryParts()
         parts.requireVisible(from: visibilityScope)
         if let expiredAt { parts.require("expires_at <= ?", .text(expiredAt)) }
-        if let prefix {
-            // The descendants of a path sort between "path/" and "path0", because "0" follows "/" in ASCII.
-            parts.require(
-                "(namespace = ? OR (namespace >= ? AND namespace < ?))", .text(prefix), .text(prefix + "/"),
-                .text(prefix + "0"))
-        }
+        parts.requireNamespace(prefix, orBelow: true)
         let index = expiredAt == nil ? "memories_namespace_order" : "memories_expiry"
         let few: String? = expiredAt == nil ? try restrictToFewRows(&parts) : nil
         let table = few ?? "memories INDEXED BY \(index)"

@@ -49,6 +49,10 @@ public struct RecallQuery: Hashable, Sendable {
     public var requiresRelevance = false
     /// The token budget of the result. A token is counted as four bytes of title and content.
     public var budgetTokens: Int?
+    /// Whether the hits are sent as a table without their contents, which then do not count toward the budget.
+    public var isForTable = false
+    /// How far the caller's clock is ahead of UTC. It determines the days that the query and the memories refer to.
+    public var utcOffsetMinutes = 0
     public var ranking = Ranking.default
     /// The unit-length embedding of `context`, or nil for a purely lexical recall.
     public var vector: [Float]?
@@ -106,6 +110,8 @@ public struct RecallHit: Hashable, Sendable {
     public var parts: Parts
     /// The passage of a long memory that best matches the query. Set only for `wantsPassages`.
     public var passage: String?
+    /// Whether `memory.content` is only the passage, because the whole content did not fit the token budget.
+    public var isContentTruncated = false
     /// The best passage, or the whole content if there is none.
     public var snippet: String { passage ?? memory.content }
     public init(memory: Memory, score: Double, parts: Parts = Parts()) {
@@ -128,6 +134,8 @@ public struct RecallResult: Hashable, Sendable {
     public var successors: [String: RecallHit] = [:]
     /// The number of hits that were skipped because each alone exceeds the token budget.
     public var oversizedCount = 0
+    /// If there are no hits, the number of memories below the namespace that the query did not reach.
+    public var countBelow = 0
     public init(hits: [RecallHit], tokensUsed: Int) {
         self.hits = hits
         self.tokensUsed = tokensUsed

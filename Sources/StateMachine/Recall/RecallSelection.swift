@@ -27,6 +27,18 @@ extension StoreReader {
     }
 }
 
+extension RecallHit {
+    /// The approximate size of the cells that every row of a table has, such as the id, the score and the author.
+    private static let tableRowBytes = 100
+
+    fileprivate var tokens: Int { (memory.title.utf8.count + memory.content.utf8.count) / 4 }
+
+    fileprivate func tableTokens(withSnippet: Bool) -> Int {
+        let cells = [memory.title, memory.namespace, withSnippet ? snippet : ""] + memory.tags
+        return cells.reduce(Self.tableRowBytes) { $0 + $1.utf8.count } / 4
+    }
+}
+
 extension RecallResult {
     /// The fraction of its score that a hit keeps when a successor takes its place.
     private static let supersededFactor = 0.5
@@ -36,7 +48,15 @@ extension RecallResult {
     public init(selecting ranked: [RecallHit], successors: [String: RecallHit], for query: RecallQuery) {
         self.init(hits: [], tokensUsed: 0)
         for var hit in Self.placing(successors, in: ranked).prefix(Int(StoreReader.limit(query.limit))) {
-            let cost = (hit.memory.title.utf8.count + hit.memory.content.utf8.count) / 4
+            var cost = hit.tokens
+            if let budget = query.budgetTokens, query.ranking != .compat {
+                if query.isForTable {
+                    cost = min(cost, hit.tableTokens(withSnippet: query.wantsPassages))
+                } else if query.wantsPassages, tokensUsed + cost > budget, let passage = hit.passage {
+                    (hit.memory.content, hit.isContentTruncated) = (passage, true)
+                    cost = hit.tokens
+                }
+            }
             if let budget = query.budgetTokens, tokensUsed + cost > budget {
                 guard cost > budget, query.ranking != .compat else { break }
                 oversizedCount += 1

@@ -39,13 +39,12 @@ struct RowFilter {
         scopesByNamespace = scopes
     }
 
-    /// Returns a filter that also requires a row to have been created in one of these ranges of days since 1970.
-    func created(in days: [ClosedRange<Int>]) -> RowFilter {
+    /// Returns a filter that also requires a row to have been created in one of these ranges of local days since 1970.
+    func created(in days: [ClosedRange<Int>], utcOffsetMinutes: Int = 0) -> RowFilter {
+        func start(_ day: Int) -> UInt64 { SortableTime.start(ofDay: day, utcOffsetMinutes: utcOffsetMinutes) }
         var filter = self
         filter.isSelective = true
-        filter.periods = days.map {
-            CalendarDate(number: $0.lowerBound).packed..<CalendarDate(number: $0.upperBound + 1).packed
-        }
+        filter.periods = days.map { start($0.lowerBound)..<start($0.upperBound + 1) }
         return filter
     }
 

@@ -34,4 +34,20 @@ enum SortableTime {
         let given = Array(text.utf8.prefix(earliest.count))
         return pack(String(decoding: given + earliest.dropFirst(given.count), as: UTF8.self))
     }
+
+    private static let minutesPerDay = 1_440
+
+    /// Returns the local day of a packed time, in days since 1970.
+    static func day(of packed: UInt64, utcOffsetMinutes: Int) -> Int {
+        let minute = Int(packed / 10_000 % 100 * 60 + packed / 100 % 100) + utcOffsetMinutes
+        let days = (minute - CalendarDate.remainder(minute, minutesPerDay)) / minutesPerDay
+        return CalendarDate(packed: packed).number + days
+    }
+
+    /// Returns the packed time at which a local day begins.
+    static func start(ofDay day: Int, utcOffsetMinutes: Int) -> UInt64 {
+        let minute = CalendarDate.remainder(-utcOffsetMinutes, minutesPerDay)
+        let date = CalendarDate(number: day - (utcOffsetMinutes + minute) / minutesPerDay)
+        return date.packed + UInt64(minute / 60 * 10_000 + minute % 60 * 100)
+    }
 }

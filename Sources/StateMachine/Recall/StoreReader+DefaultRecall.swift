@@ -125,7 +125,7 @@ extension StoreReader {
             try isReply(reply, to: turn, query, now: now)
         }
         guard let constraint else { return ranked }
-        return try applyingTimeBonus(ranked, by: constraint, in: query.context, view, filter)
+        return try applyingTimeBonus(ranked, by: constraint, for: query, view, filter)
     }
 
     /// Whether `reply` is a likely reply to `turn`. The turn must pass the SQL conditions, so that a row hidden from

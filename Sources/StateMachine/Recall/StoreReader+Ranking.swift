@@ -29,15 +29,15 @@ extension StoreReader {
     func rowNumbers(_ query: SearchQuery, now: String) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
         parts.requireLive(now: now)
+        parts.requireNamespace(query.namespace.map(storedSpelling), orBelow: query.reachesSubtree)
         parts.requireFields(
-            namespace: query.namespace.map(storedSpelling), tier: query.tier, minPriority: query.minPriority,
-            since: query.since,
-            until: query.until, tag: query.tag, agentID: query.agentID)
+            tier: query.tier, minPriority: query.minPriority, since: query.since, until: query.until, tag: query.tag,
+            agentID: query.agentID)
         var wanted = RecallQuery(
             context: query.text, namespace: query.namespace.map(storedSpelling), limit: query.limit,
             tags: query.tag.map { [$0] } ?? [], since: query.since, until: query.until,
             asAgent: viewingNamespace ?? query.asAgent.map(storedSpelling))
-        wanted.reach = .exact
+        wanted.reach = query.reachesSubtree ? .subtree : .exact
         wanted.namespaces = namespaces
         parts.requireVisible(from: VisibilityScope(viewingNamespace: wanted.asAgent, namespaces: namespaces))
         let match = fullTextQuery(query.text, join: .all)
@@ -76,6 +76,9 @@ extension StoreReader {
         var result = RecallResult(selecting: hits, successors: query.isForReranking ? [:] : successors, for: query)
         if query.isForReranking { result.successors = successors }
         result.isHybrid = query.vector != nil
+        if hits.isEmpty, query.limit > 0, query.reach == .ancestors {
+            result.countBelow = try count(below: query.namespace, asAgent: query.asAgent, now: now)
+        }
         return result
     }
 
@@ -88,21 +91,15 @@ extension StoreReader {
             case .ancestors where NamespacePath.isHierarchical(namespace):
                 let levels = TagsText.encode(NamespacePath.ancestors(namespace))
                 parts.require("memories.namespace IN (SELECT value FROM json_each(?))", .text(levels))
-            case .ancestors, .exact:
-                parts.require("memories.namespace = ?", .text(namespace))
+            case .ancestors, .exact, .subtree:
+                parts.requireNamespace(namespace, orBelow: query.reach == .subtree)
             case .project:
                 let visible = TagsText.encode(NamespacePath.visible(fromProject: namespace))
                 parts.require("memories.namespace IN (SELECT value FROM json_each(?))", .text(visible))
-            case .subtree:
-                // The descendants of a path sort between "path/" and "path0", because "0" follows "/" in ASCII.
-                parts.require(
-                    "(memories.namespace = ? OR (memories.namespace >= ? AND memories.namespace < ?))",
-                    .text(namespace), .text(namespace + "/"), .text(namespace + "0"))
             }
         }
         parts.requireFields(
-            namespace: nil, tier: query.tier, minPriority: nil, since: query.since, until: query.until, tag: nil,
-            agentID: nil)
+            tier: query.tier, minPriority: nil, since: query.since, until: query.until, tag: nil, agentID: nil)
         for tag in query.tags {
             parts.requireTag(tag)
         }

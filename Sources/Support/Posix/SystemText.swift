@@ -21,6 +21,15 @@ public enum SystemText {
     /// Whether the file descriptor refers to a terminal.
     public static func isTerminal(_ descriptor: CInt) -> Bool { isatty(descriptor) == 1 }
 
+    /// Returns how far local time is ahead of UTC at this moment.
+    public static func utcOffsetMinutes() -> Int {
+        var (now, local) = (time(nil), tm())
+        // `localtime_r` alone would not notice that the time zone has changed.
+        tzset()
+        localtime_r(&now, &local)
+        return local.tm_gmtoff / 60
+    }
+
     /// Returns this machine's host name, or "localhost" if it cannot be read.
     public static func hostName() -> String {
         var buffer = [CChar](repeating: 0, count: 256)

@@ -131,6 +131,10 @@ class Looking(Visit):
         page.get_by_role("searchbox").fill("orders refunded")
         expect(page.locator(".row .title")).to_have_text(["Refunds"])
 
+    def test_the_list_of_a_namespace_has_the_memories_below_it(self):
+        page = self.open(self.node.url, "memories?namespace=acme")
+        expect(page.locator(".row .meta", has_text="acme/").first).to_be_visible()
+
     def test_the_slider_shows_links_as_they_stood(self):
         page = self.open(self.node.url, "graph?id=" + sample.id_of("day"))
         freeze, slider = page.get_by_role("row", name="Freeze during"), page.get_by_role("slider")

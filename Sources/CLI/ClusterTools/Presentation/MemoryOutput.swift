@@ -1,7 +1,7 @@
 import Client
 import JSON
 
-/// Prints the text results of the memory commands, which are the same for `mneme` and `ai-memory`.
+/// Prints the text results of the memory commands, which have the same format for `mneme` and `ai-memory`.
 ///
 /// Scripts parse these lines, so their format is that of v0.6.3. "Nothing found" goes to standard error.
 public enum MemoryOutput {
@@ -36,11 +36,11 @@ public enum MemoryOutput {
     }
 
     /// Prints the result of `recall`, with the score breakdown of each hit that has one.
-    public static func recalled(_ memories: [MemoryRecord], context: String, mode: String) {
+    public static func recalled(_ memories: [MemoryRecord], context: String, mode: String, barShowsScore: Bool) {
         guard !memories.isEmpty else { return Console.error("no memories found for: \(context)") }
         let text = MemoryText.current
         for memory in memories {
-            Console.write(styled: text.recallLines(memory) + "\n")
+            Console.write(styled: text.recallLines(memory, barShowsScore: barShowsScore) + "\n")
             write((memory.fields["explain"].map { ["  " + $0.text] } ?? []) + [""])
         }
         write(["\(memories.count) memory(ies) recalled [\(mode)]"])

@@ -30,7 +30,7 @@ public struct MemoryText: Sendable {
     }
 
     /// The two lines of a recall hit.
-    public func recallLines(_ memory: MemoryRecord) -> String {
+    public func recallLines(_ memory: MemoryRecord, barShowsScore: Bool = false) -> String {
         let tier = color(memory.tier, code: MemoryText.tierColors[memory.tier])
         var details = "ns=\(color(memory.namespace, code: 96)), \(memory.accessCount)x, \(age(memory.updatedAt))"
         if memory.confidence < 1 {
@@ -47,16 +47,17 @@ public struct MemoryText: Sendable {
         let lines = content.escapedBlock.split(separator: "\n", omittingEmptySubsequences: false)
         let excerpt = usesColor ? content.escapedLine : lines.joined(separator: "\n  ")
         return "[\(tier)/\(color(MemoryText.shortID(memory.id), code: 2))] \(color(memory.title, code: 1)) "
-            + "\(bar(memory.priority)) score=\(score) (\(details))\n  \(excerpt)"
+            + "\(bar(memory, showsScore: barShowsScore)) score=\(score) (\(details))\n  \(excerpt)"
     }
 
     package static let tierColors = ["short": 91, "mid": 93, "long": 92]
 
-    /// Draws a priority as a bar of ten cells.
-    package func bar(_ priority: Int) -> String {
-        let filled = min(10, max(1, priority))
+    /// Draws a bar of ten cells for the score, which fills it at 1, or as in v0.6.3 for the priority.
+    package func bar(_ memory: MemoryRecord, showsScore: Bool) -> String {
+        let tenths = showsScore ? (10 * (memory.score ?? 0)).rounded() : Double(memory.priority)
+        let filled = Int(min(10, max(1, tenths)))
         let cells = String(repeating: "█", count: filled) + String(repeating: "░", count: 10 - filled)
-        return color(cells, code: priority >= 8 ? 92 : priority >= 5 ? 93 : 91)
+        return color(cells, code: filled >= 8 ? 92 : filled >= 5 ? 93 : 91)
     }
 
     /// Escapes the text, and colours it on a terminal.

@@ -28,7 +28,7 @@ enum QueryCommands {
         guard !call.wantsJSON else { return call.print(found.text) }
         MemoryOutput.recalled(
             found.rows("memories").compactMap(MemoryRecord.init), context: call.text("context"),
-            mode: found.string("mode"))
+            mode: found.string("mode"), barShowsScore: false)
     }
 
     private static func recalled(_ call: Invocation) async throws -> JSONValue {

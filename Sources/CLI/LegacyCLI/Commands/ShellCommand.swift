@@ -50,7 +50,8 @@ struct ShellCommand {
             let request: JSONValue = ["context": .string(try argument("recall <context>")), "ranking": "keyword"]
             show(try await store.send("POST", "/api/v1/recall", request).rows("memories"), "result(s)") {
                 let content = String($0.content.prefix(100)).escapedLine
-                return "\(text.bar($0.priority)) score=\(Console.fixed($0.score ?? 0, decimals: 2))\n    \(content)"
+                let bar = text.bar($0, showsScore: !call.host.isCalledAsAIMemory)
+                return "\(bar) score=\(Console.fixed($0.score ?? 0, decimals: 2))\n    \(content)"
             }
         case "search", "s":
             let found = try await store.get("/api/v1/search", [("q", try argument("search <query>"))])

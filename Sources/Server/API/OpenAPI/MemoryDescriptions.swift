@@ -39,14 +39,21 @@ enum MemoryDescriptions {
     private static let filter: Shape = [
         "namespace?": .text, "tier?": .tier, "limit?": .count.described("The default is \(MemoryRoutes.pageDefault)."),
         "min_priority?": .integer, "since?": .writtenTime, "until?": .writtenTime, "tags?": .text.described("One tag."),
-        "agent_id?": .text.described("The author."),
+        "agent_id?": .text.described("The author."), "subtree?": subtree,
+    ]
+
+    private static let subtree = Shape.flag.described("Include the descendants of `namespace`.")
+    private static let page: Shape = [
+        "memories": .list(.memory), "count": .count,
+        "subtree?": .flag.described("Confirms the parameter, which an older node ignores."),
+        "hint?": .text.described("If nothing was found, how many memories are below `namespace`."),
     ]
 
     static let memories: [RouteDescription] = [
         RouteDescription(
             "GET /api/v1/memories", "listMemories", "List memories by priority, then newest first",
             query: filter.adding(["offset?": .count, "cursor?": .cursor]),
-            responses: [200: ["memories": .list(.memory), "count": .count, "next?": .next]]),
+            responses: [200: page.adding(["next?": .next])]),
         RouteDescription(
             "POST /api/v1/memories", "storeMemory", "Store a memory, or merge it into the memory with the same title",
             body: creation, responses: [201: receipt, 202: queued]
@@ -81,7 +88,7 @@ enum MemoryDescriptions {
 
     private static let question: Shape = [
         "context": .text.described("The query, in free text."), "namespace?": .text,
-        "subtree?": .flag.described("Include the descendants of `namespace`."),
+        "subtree?": subtree,
         "limit?": .count.described("10 by default, at most 50."),
         "tags?": .text.described("One tag."), "tier?": .tier, "since?": .writtenTime, "until?": .writtenTime,
         "budget_tokens?": .count.described("The most tokens that the titles and contents may have together."),
@@ -90,13 +97,15 @@ enum MemoryDescriptions {
         "touch?": .flag.described("If false, the recall does not count as an access."),
         "rerank?": .flag.described("Whether to rerank the best candidates. The default depends on the node."),
         "snippet?": .flag.described("Include the best-matching passage of each memory."),
+        "utc_offset_minutes?": .integer.range(MemoryOperations.utcOffsetsMinutes)
+            .described("How far the caller's clock is ahead of UTC, for words such as yesterday."),
     ]
 
     private static let recalled = Shape.object([
         "memories": .list(.scoredMemory), "count": .count,
         "mode": .text.described("`hybrid` or `keyword`, followed by `+rerank` if reranked."),
         "tokens_used": .count, "budget_tokens?": .count, "reranked?": .count,
-        "hint?": .text.described("Why hits may be missing: a small token budget, or no embedding model."),
+        "hint?": .text.described("Why hits may be missing: the token budget, the namespace, or no embedding model."),
     ]).named("Recalled")
 
     private static let duplicate: Shape = [
@@ -108,7 +117,7 @@ enum MemoryDescriptions {
         RouteDescription(
             "GET /api/v1/search", "searchMemories", "Find the memories that contain all given words",
             query: Shape.object(["q": .text]).adding(filter),
-            responses: [200: ["results": .list(.memory), "memories": .list(.memory), "count": .count, "query": .text]]),
+            responses: [200: page.adding(["results": .list(.memory), "query": .text])]),
         RouteDescription(
             "GET /api/v1/recall", "recall", "Rank memories by relevance to a query", query: question,
             responses: [200: recalled]),

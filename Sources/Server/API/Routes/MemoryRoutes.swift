@@ -19,15 +19,18 @@ enum MemoryRoutes {
     private static func list(_ call: RouteCall) async throws -> APIResponse {
         let query = call.query
         let cursor = try PageCursor.read(call.query)
-        let list = try ListQuery(
+        var list = try ListQuery(
             namespace: query.text("namespace"), tier: query.tier("tier"), limit: query.unsigned("limit") ?? pageDefault,
             offset: query.unsigned("offset") ?? 0, minPriority: query.integer("min_priority"),
             since: query.time("since"),
             until: query.time("until", isEnd: true), tag: query.text("tags"), agentID: query.text("agent_id"),
             after: cursor??.memoryPosition())
+        list.reachesSubtree = try query.bool("subtree") ?? false
         let page = try await call.operations.list(list, call.caller)
         return try await call.response(
-            page.value.fields(hasCursor: cursor != nil, PageCursor.init),
+            page.value.fields(hasCursor: cursor != nil, PageCursor.init)
+                .adding("hint", page.value.hint.map(JSONValue.string))
+                .adding("subtree", list.reachesSubtree ? true : nil),
             lists: ["memories": ListMember(page.value.rows)], at: page.stamp)
     }
 

@@ -14,16 +14,19 @@ enum SearchRoutes {
 
     private static func search(_ call: RouteCall) async throws -> APIResponse {
         let query = call.query
-        let search = try SearchQuery(
+        var search = try SearchQuery(
             text: query.requiredText("q"), namespace: query.text("namespace"), tier: query.tier("tier"),
             limit: query.unsigned("limit") ?? MemoryRoutes.pageDefault, minPriority: query.integer("min_priority"),
             since: query.time("since"), until: query.time("until", isEnd: true), tag: query.text("tags"),
             agentID: query.text("agent_id"), asAgent: query.text("as_agent"))
+        search.reachesSubtree = try query.bool("subtree") ?? false
         let page = try await call.operations.search(search, call.caller)
+        let fields: JSONValue = ["count": .count(page.value.count), "query": .string(search.text)]
         let rows = ListMember(page.value.rows)
         // The rows are repeated under `memories`, because one v0.6.3 SDK reads them there.
         return try await call.response(
-            ["count": .count(page.value.count), "query": .string(search.text)],
+            fields.adding("hint", page.value.hint.map(JSONValue.string))
+                .adding("subtree", search.reachesSubtree ? true : nil),
             lists: ["memories": rows, "results": rows], at: page.stamp)
     }
 
@@ -40,6 +43,7 @@ enum SearchRoutes {
         recallQuery.ranking = try query.text("ranking").map(ranking) ?? recallQuery.ranking
         recallQuery.tier = try query.tier("tier")
         recallQuery.wantsPassages = try query.bool("snippet") ?? false
+        recallQuery.utcOffsetMinutes = try query.integer("utc_offset_minutes") ?? 0
         if try query.bool("subtree") == true { recallQuery.reach = .subtree }
         return try await recall(
             recallQuery, explains: query.bool("explain"), touches: query.bool("touch"), reranks: query.bool("rerank"),
@@ -63,6 +67,7 @@ enum SearchRoutes {
         recallQuery.ranking = try fields.optionalText("ranking").map(ranking) ?? recallQuery.ranking
         recallQuery.tier = try fields.optionalTier("tier")
         recallQuery.wantsPassages = try fields.optionalBool("snippet") ?? false
+        recallQuery.utcOffsetMinutes = try fields.optionalInteger32("utc_offset_minutes") ?? 0
         if try fields.optionalBool("subtree") == true { recallQuery.reach = .subtree }
         return try await recall(
             recallQuery, explains: fields.optionalBool("explain"), touches: fields.optionalBool("touch"),

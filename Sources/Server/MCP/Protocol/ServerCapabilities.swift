@@ -32,6 +32,8 @@ public struct ServerCapabilities: Sendable {
     public var tier: FeatureTier?
     /// The default namespace of the `agent` profile, or nil for `global`.
     public var project: String?
+    /// How far the client's clock is ahead of UTC.
+    var utcOffsetMinutes = 0
     public var server = (name: "mneme", version: productVersion)
     /// Whether the transport has a session, which `resources/subscribe` requires. Only stdio has one.
     public var hasSession = false

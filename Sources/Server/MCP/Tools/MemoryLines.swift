@@ -48,7 +48,7 @@ struct MemoryLines {
 
     /// Returns `content`, after the memory's title if that says something else.
     static func text(of memory: Memory, _ content: String) -> String {
-        DerivedTitle(of: memory.content).matches(memory.title) ? content : "\(memory.title): \(content)"
+        DerivedTitle.isTitle(of: memory) ? content : "\(memory.title): \(content)"
     }
 
     /// Indents all lines but the first, so that no text can pass for another memory.

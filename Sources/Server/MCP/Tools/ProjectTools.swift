@@ -62,6 +62,7 @@ enum ProjectTools {
         // Each hit can be followed by the memory that it supersedes, which is not shown.
         var query = RecallQuery(context: text, namespace: project, limit: 2 * limit, asAgent: call.caller.asAgent)
         (query.reach, query.requiresRelevance, query.wantsPassages) = (.project, true, true)
+        query.utcOffsetMinutes = call.utcOffsetMinutes
         if call.featureTier == .keyword { query.ranking = .keyword }
         let found = try await call.operations.recall(
             query, touches: true, reranks: call.arguments["rerank"]?.boolValue, call.caller

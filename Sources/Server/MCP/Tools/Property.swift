@@ -68,6 +68,7 @@ struct Property: Sendable {
     static let tagFilter = text("tags", "One tag.").advanced.changed { $0.acceptsList = true }
     static let since = text("since", "Created at or after; RFC 3339.").advanced
     static let until = text("until", "Created at or before.").advanced
+    static let subtree = flag("subtree", "Include the namespaces below.").advanced
     static let fullContent = flag("full_content", "Do not cut long texts.").advanced
     static let viewingNamespace = text("as_agent", "Only memories visible to this namespace.").advanced
     static let version = integer("expected_version", "From memory_get; fails if changed since.")

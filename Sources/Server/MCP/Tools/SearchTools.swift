@@ -5,7 +5,7 @@ import Operations
 enum SearchTools {
     private static let pageDefault = 20
     private static let pageMax = 200
-    private static let filters: [Property] = [.tagFilter, .since, .until, .integer("min_priority").advanced]
+    private static let filters: [Property] = [.tagFilter, .since, .until, .integer("min_priority").advanced, .subtree]
 
     static let recall = Tool(
         "recall", .reads,
@@ -18,8 +18,7 @@ enum SearchTools {
             .texts("context_tokens", "Recent conversation words, to bias the ranking.").advanced, .format,
             .flag("explain", "Return JSON with each score's components.").advanced,
             .optionalFlag("rerank", "Rerank the best hits with a model: slower, more exact.").advanced,
-            .flag("snippet", "Quote the best passage of each hit.").advanced,
-            .flag("subtree", "Include the namespaces below.").advanced,
+            .flag("snippet", "Quote the best passage of each hit.").advanced, .subtree,
         ]
     ) { call in
         var query = try RecallQuery(
@@ -30,6 +29,8 @@ enum SearchTools {
         if call.featureTier == .keyword { query.ranking = .keyword }
         query.tier = call.tier
         query.wantsPassages = call.flag("snippet")
+        query.isForTable = call.table != nil
+        query.utcOffsetMinutes = call.utcOffsetMinutes
         if call.flag("subtree") { query.reach = .subtree }
         let found = try await call.operations.recall(
             query, touches: true, recentContext: call.names("context_tokens")?.joined(separator: " "),
@@ -42,6 +43,7 @@ enum SearchTools {
         let rows = hits.map {
             scored($0.memory, $0.score).adding("explain", call.flag("explain") ? found.explanation(of: $0) : nil)
                 .adding("snippet", call.flag("snippet") ? .string($0.snippet) : nil)
+                .adding("content_truncated", $0.isContentTruncated ? true : nil)
                 .adding("superseded_by", $0.supersededBy.map(JSONValue.string))
                 .adding("supersedes", $0.supersedes.map(JSONValue.string))
         }
@@ -60,11 +62,12 @@ enum SearchTools {
         ] + filters
     ) { call in
         let limit = call.limit(pageDefault, max: pageMax)
-        let query = try SearchQuery(
+        var query = try SearchQuery(
             text: call.requiredText("query"), namespace: call.name("namespace"), tier: call.tier, limit: limit + 1,
             minPriority: call.integer("min_priority"), since: call.time("since"),
             until: call.time("until", isEnd: true), tag: call.singleTag(), agentID: call.name("agent_id"),
             asAgent: call.caller.asAgent)
+        query.reachesSubtree = call.flag("subtree")
         return try await memories("results", call.operations.search(query, call.caller).value, limit: limit, call)
     }
 
@@ -76,10 +79,11 @@ enum SearchTools {
         ] + filters
     ) { call in
         let limit = call.limit(pageDefault, max: pageMax)
-        let query = try ListQuery(
+        var query = try ListQuery(
             namespace: call.name("namespace"), tier: call.tier, limit: limit + 1, offset: call.integer("offset") ?? 0,
             minPriority: call.integer("min_priority"), since: call.time("since"),
             until: call.time("until", isEnd: true), tag: call.singleTag(), agentID: call.name("agent_id"))
+        query.reachesSubtree = call.flag("subtree")
         return try await memories("memories", call.operations.list(query, call.caller).value, limit: limit, call)
     }
 
@@ -137,7 +141,7 @@ enum SearchTools {
             var memory = row
             if isTable { memory.content = "" }
             writer.memory(memory)
-        }
+        }.adding("hint", page.hint.map(JSONValue.string))
     }
 
     private static func scored(_ memory: Memory, _ score: Double) -> JSONValue {

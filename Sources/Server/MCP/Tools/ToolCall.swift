@@ -15,6 +15,7 @@ struct ToolCall: Sendable {
     var featureTier: ServerCapabilities.FeatureTier?
     /// The default namespace of the `agent` profile.
     var project: String?
+    var utcOffsetMinutes = 0
 
     /// The caller, claiming the agent id in the `agent_id` argument.
     var claimant: Caller { caller.claiming(name("agent_id")) }

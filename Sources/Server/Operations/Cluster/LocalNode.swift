@@ -8,14 +8,15 @@ extension MemoryOperations {
     /// Names the command that installs the missing embedding model. Nil if the node has one, or is not meant to.
     public var modelHint: String? { options.modelHint() }
 
-    /// Explains a recall that lacks hits because of the token budget, or is empty on a node without an embedding model.
+    /// Explains a recall that lacks hits because of the token budget, its namespace or a missing embedding model.
     public func hint(for query: RecallQuery, _ found: RecallResponse) -> String? {
         if found.oversizedCount > 0 {
             let subject =
                 found.oversizedCount == 1 ? "1 matching memory is" : "\(found.oversizedCount) matching memories are"
             return "\(subject) larger than the whole token budget and left out; raise the budget to see more"
         }
-        return found.hits.isEmpty && query.ranking == .default ? modelHint : nil
+        return Self.hint(countBelow: found.countBelow)
+            ?? (found.hits.isEmpty && query.ranking == .default ? modelHint : nil)
     }
 
     /// The repository of the active embedding model, or its tag if it is not a known model. Nil without a model.

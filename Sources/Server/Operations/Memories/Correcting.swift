@@ -20,7 +20,6 @@ public struct CorrectionInput: Sendable {
     fileprivate func creation(correcting old: Memory) -> CreateInput {
         var input = CreateInput()
         input.content = content
-        input.title = title?.nonBlank ?? DerivedTitle(of: content).text
         input.namespace = old.namespace
         input.tier = tier ?? old.tier
         input.tags = tags ?? old.tags
@@ -28,6 +27,7 @@ public struct CorrectionInput: Sendable {
         input.source = source ?? input.source
         input.metadata = metadata ?? input.metadata
         input.signature = signature
+        if let title = title?.nonBlank { input.title = title } else { DerivedTitle.assign(to: &input) }
         return input
     }
 }

@@ -1,8 +1,12 @@
+import JSON
+
 /// The title of a memory that is stored without one.
 ///
 /// A title that is not the complete text ends with a hash of the text, so that different texts get different titles.
 public struct DerivedTitle: Sendable {
     private static let bytesMax = 80
+    /// The metadata member that holds `hash`. It identifies a derived title after the content has been edited.
+    private static let metadataKey = "derived_title"
 
     /// Twelve hexadecimal digits that identify the text.
     public let hash: String
@@ -22,8 +26,24 @@ public struct DerivedTitle: Sendable {
         text = start == content ? content : withHash
     }
 
+    /// Whether a memory's title was derived from its content, or from an earlier version of its content.
+    public static func isTitle(of memory: Memory) -> Bool {
+        if DerivedTitle(of: memory.content).matches(memory.title) { return true }
+        guard let hash = memory.metadataObject[metadataKey]?.stringValue else { return false }
+        let unnumbered = memory.title.replacing(/\s\((?:\d|[0-9a-f-]{36})\)$/, with: "")
+        return unnumbered.hasSuffix(" #" + hash)
+            || [memory.title, unnumbered].contains { DerivedTitle(of: $0).hash == hash }
+    }
+
+    /// Gives a new memory the title of its content, and records that in its metadata.
+    static func assign(to input: inout CreateInput) {
+        let title = DerivedTitle(of: input.content)
+        input.title = title.text
+        input.metadata = input.metadata.adding(metadataKey, .string(title.hash))
+    }
+
     /// Whether `title` is this title, possibly with a suffix that makes it unique.
-    public func matches(_ title: String) -> Bool {
+    private func matches(_ title: String) -> Bool {
         guard title.hasPrefix(text) else { return false }
         let suffix = title.dropFirst(text.count)
         return suffix.isEmpty || suffix.wholeMatch(of: /(?: #[0-9a-f]{12})?\+*(?: \((?:\d|[0-9a-f-]{36})\))?/) != nil

@@ -13,8 +13,8 @@ extension MemoryOperations {
         try check(Validation.content(input.content))
         try caller.authorize(.write)
         try await requireLevel(FeatureLevel.history, for: "remember", caller)
-        (input.title, input.tier) = (DerivedTitle(of: input.content).text, .long)
-        (input.namespace, input.source) = (namespace, source)
+        DerivedTitle.assign(to: &input)
+        (input.namespace, input.source, input.tier) = (namespace, source, .long)
         let (now, agentID) = (try await synchronizedNow(), try self.agentID(of: caller))
         try check(input.validationError(at: now))
         let store = input.command(

@@ -21,6 +21,8 @@ public struct RecallResponse: Sendable {
     public var tokensUsed = 0
     /// The number of hits that were skipped because each alone exceeds the token budget.
     public var oversizedCount = 0
+    /// If there are no hits, the number of memories below the namespace that the query did not reach.
+    var countBelow = 0
     /// Whether vector search contributed to the result.
     public var isHybrid: Bool
     /// The number of candidates that the reranker scored, or nil if it was not used.
@@ -32,6 +34,7 @@ public struct RecallResponse: Sendable {
         hits = found.hits
         tokensUsed = found.tokensUsed
         oversizedCount = found.oversizedCount
+        countBelow = found.countBelow
         isHybrid = found.isHybrid
     }
 
@@ -57,6 +60,7 @@ public struct RecallResponse: Sendable {
         }
         self.init(RecallResult(selecting: ranked, successors: candidates.successors, for: query))
         isHybrid = candidates.isHybrid
+        countBelow = candidates.countBelow
         rerankedCount = logits.count
         for index in chosen {
             reranked[candidates.hits[index].memory.id] = Reranked(

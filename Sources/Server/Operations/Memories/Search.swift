@@ -9,17 +9,25 @@ public struct DuplicateCheck: Sendable {
 }
 
 extension MemoryOperations {
+    /// The UTC offsets that a recall accepts. All time zones are within 14 hours of UTC.
+    public static let utcOffsetsMinutes = -840...840
     private static let recallLimitMax = 50
+    private static let subtreeWithoutNamespace = "subtree requires a namespace"
     private static let duplicateThresholdDefault = 0.85
     private static let duplicateThresholdMin = 0.5
 
     /// Returns one page of the memories that match the filters. The page size is capped at `PageLimits.rowsMax`.
     public func list(_ requested: ListQuery, _ caller: Caller) async throws(OperationError) -> Stamped<Page<Memory>> {
         try check(requested.agentID.flatMap(Validation.agentID), of: "agent_id filter")
+        if requested.reachesSubtree, requested.namespace == nil { throw .invalid(Self.subtreeWithoutNamespace) }
         var query = requested
         query.limit = min(query.limit, PageLimits.rowsMax)
         return try await pagedQuery("list", caller) { [query] (reader, now) throws(StoreError) in
-            try reader.page(reader.select(query, now: now.text), limit: query.limit)
+            var page = try reader.page(reader.select(query, now: now.text), limit: query.limit)
+            if page?.count == 0, query.limit > 0, query.offset == 0, query.after == nil, !query.reachesSubtree {
+                page?.hint = Self.hint(countBelow: try reader.count(below: query.namespace, now: now.text))
+            }
+            return page
         }
     }
 
@@ -29,11 +37,24 @@ extension MemoryOperations {
         if Validation.isBlank(requested.text) { throw .invalid("query is required") }
         try check(requested.agentID.flatMap(Validation.agentID), of: "agent_id filter")
         try check(requested.asAgent.flatMap(Validation.namespace), of: "as_agent")
+        if requested.reachesSubtree, requested.namespace == nil { throw .invalid(Self.subtreeWithoutNamespace) }
         var query = requested
         query.limit = min(query.limit, PageLimits.rowsMax)
         return try await pagedQuery("search", caller) { [query] (reader, now) throws(StoreError) in
-            try reader.page(reader.select(query, now: now.text), limit: query.limit)
+            var page = try reader.page(reader.select(query, now: now.text), limit: query.limit)
+            if page?.count == 0, query.limit > 0, !query.reachesSubtree {
+                let count = try reader.count(below: query.namespace, asAgent: query.asAgent, now: now.text)
+                page?.hint = Self.hint(countBelow: count)
+            }
+            return page
         }
+    }
+
+    /// Tells a caller with an empty result that there are memories below its namespace. Nil if there are none.
+    static func hint(countBelow count: Int) -> String? {
+        guard count > 0 else { return nil }
+        return "\(count) \(count == 1 ? "memory is" : "memories are") below this namespace; "
+            + "use the option subtree to look there too"
     }
 
     /// Returns the memories most relevant to a query.
@@ -50,7 +71,11 @@ extension MemoryOperations {
         try check(requested.asAgent.flatMap(Validation.namespace), of: "as_agent")
         if requested.budgetTokens == 0 { throw .invalid("budget_tokens must be >= 1") }
         if requested.tags.count > Validation.tagsMax { throw .invalid("tags are limited to \(Validation.tagsMax)") }
-        if requested.reach == .subtree, requested.namespace == nil { throw .invalid("subtree requires a namespace") }
+        if requested.reach == .subtree, requested.namespace == nil { throw .invalid(Self.subtreeWithoutNamespace) }
+        guard Self.utcOffsetsMinutes.contains(requested.utcOffsetMinutes) else {
+            let (first, last) = (Self.utcOffsetsMinutes.lowerBound, Self.utcOffsetsMinutes.upperBound)
+            throw .invalid("utc_offset_minutes must be \(first) to \(last), such as -480 for 8 hours behind UTC")
+        }
         var query = requested
         query.limit = min(query.limit, Self.recallLimitMax)
         let reranker = try reranker(for: query, requested: reranks)

@@ -30,7 +30,8 @@ extension StoreReader {
     /// - Returns: nil if the query does not refer to a time, or its ranking ignores time.
     func timeConstraint(_ query: RecallQuery, now: String) -> TimeConstraint? {
         guard query.ranking == .default, let packed = SortableTime.pack(now) else { return nil }
-        return TimeConstraint(query.context, today: CalendarDate(packed: packed).number)
+        return TimeConstraint(
+            query.context, today: SortableTime.day(of: packed, utcOffsetMinutes: query.utcOffsetMinutes))
     }
 
     /// Retrieves candidates among the rows created in the periods or shortly after. Without this step, they could be
@@ -39,8 +40,9 @@ extension StoreReader {
         createdIn periods: [ClosedRange<Int>], _ query: RecallQuery, _ view: RecallView, _ filter: RowFilter,
         downweighted: Set<String>
     ) throws(StoreError) -> [Int64: RecallCandidate] {
-        let late = filter.created(in: periods.map { $0.lowerBound...($0.upperBound + MemoryTimes.daysLate) })
-        let exact = filter.created(in: periods)
+        let extended = periods.map { $0.lowerBound...($0.upperBound + MemoryTimes.daysLate) }
+        let late = filter.created(in: extended, utcOffsetMinutes: query.utcOffsetMinutes)
+        let exact = filter.created(in: periods, utcOffsetMinutes: query.utcOffsetMinutes)
         var newest: [Int64] = []
         view.eachPassing(late) { newest.append($0) }
         if newest.isEmpty { return [:] }
@@ -70,16 +72,16 @@ extension StoreReader {
     /// Adds the time bonus to each candidate's score and sorts them again.
     /// - Parameter ranked: the candidates, best first.
     func applyingTimeBonus(
-        _ ranked: [RecallCandidate], by constraint: TimeConstraint, in question: String, _ view: RecallView,
+        _ ranked: [RecallCandidate], by constraint: TimeConstraint, for query: RecallQuery, _ view: RecallView,
         _ filter: RowFilter
     ) throws(StoreError) -> [RecallCandidate] {
         let bonus: (MemoryTimes, _ score: Double) -> Double
         switch constraint {
         case .within(let periods):
-            let flat = TimeConstraint.mayMeanNowadays(question) ? TimeWeights.flatOfNowadays : TimeWeights.flat
+            let flat = TimeConstraint.mayMeanNowadays(query.context) ? TimeWeights.flatOfNowadays : TimeWeights.flat
             bonus = { times, score in times.fit(periods) * (flat + TimeWeights.share * score) }
         case .relativeToEvent(let event, let isBefore):
-            guard let days = try days(of: event, view, filter) else { return ranked }
+            guard let days = try days(of: event, for: query, view, filter) else { return ranked }
             // The event's own days count as both before and after, because its causes and consequences are often
             // recorded with it.
             let isOnSide = { (day: Int) in isBefore ? day <= days.upperBound : day >= days.lowerBound }
@@ -92,7 +94,7 @@ extension StoreReader {
         var weighed = ranked
         for (offset, candidate) in ranked.enumerated() {
             weighed[offset].parts.time = 0
-            guard let created = view.day(of: candidate.row) else { continue }
+            guard let created = view.day(of: candidate.row, for: query) else { continue }
             var title = ""
             var content = ""
             if offset < TimeBounds.read {
@@ -113,14 +115,14 @@ extension StoreReader {
     /// Dates an event by the creation days of the rows that mention it. Returns nil unless those rows are few, match
     /// well and are close in time.
     private func days(
-        of event: String, _ view: RecallView, _ filter: RowFilter
+        of event: String, for query: RecallQuery, _ view: RecallView, _ filter: RowFilter
     ) throws(StoreError) -> ClosedRange<Int>? {
         let words = try wordScores(
             RecallQuery(context: event, limit: 1), view, filter, wanted: TimeBounds.pool, rareOnesSuffice: true,
             near: [])
         let best = words.ranks.values.max() ?? 0
         let least = max(TimeBounds.eventRankShare * best, Weights.goodMatch * words.allTermsScore, Weights.rankMin)
-        let days = words.ranks.filter { $0.value >= least }.compactMap { view.day(of: $0.key) }
+        let days = words.ranks.filter { $0.value >= least }.compactMap { view.day(of: $0.key, for: query) }
         guard let first = days.min(), let last = days.max(), days.count <= TimeBounds.eventRows,
             last - first <= TimeBounds.eventDays
         else { return nil }
@@ -129,9 +131,9 @@ extension StoreReader {
 }
 
 extension RecallView {
-    /// Returns the row's creation day in days since 1970, or nil if `created_at` is not a timestamp.
-    fileprivate func day(of row: Int64) -> Int? {
+    /// Returns the row's local creation day in days since 1970, or nil if `created_at` is not a timestamp.
+    fileprivate func day(of row: Int64, for query: RecallQuery) -> Int? {
         guard let created = directory.packed(row)?.created, created != RowDirectory.unknown else { return nil }
-        return CalendarDate(packed: created).number
+        return SortableTime.day(of: created, utcOffsetMinutes: query.utcOffsetMinutes)
     }
 }

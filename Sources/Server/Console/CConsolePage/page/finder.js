@@ -18,14 +18,15 @@ const tiers = [['', 'Any tier'], ['short', 'Short'], ['mid', 'Mid'], ['long', 'L
  */
 async function ask(state, cursor, searched, rerank, signal) {
   const text = state.q.trim();
-  const filters = { namespace: state.namespace.trim() || undefined, tier: state.tier || undefined, limit: pageRows };
+  const namespace = state.namespace.trim() || undefined;
+  const filters = { namespace, subtree: namespace && true, tier: state.tier || undefined, limit: pageRows };
   if (!text) {
     const page = await get('/api/v1/memories', { ...filters, cursor }, signal);
     return { ...page, summary: 'By priority, then by last change' };
   }
   const found = (count) => (count === pageRows ? `The best ${count}` : counted(count, 'result'));
   if (state.mode === 'recall') {
-    const fields = { ...filters, context: text, subtree: Boolean(filters.namespace), rerank };
+    const fields = { ...filters, context: text, rerank, utc_offset_minutes: -new Date().getTimezoneOffset() };
     const { memories, mode, reranked } = await recall(fields, signal);
     const by = (mode.startsWith('hybrid') ? 'words and meaning' : 'words') + (mode.endsWith('+rerank') ? ', reranked' : '');
     return { memories, summary: `${found(memories.length)} by ${by}`, isReranked: reranked !== undefined };
@@ -74,7 +75,7 @@ function row(memory, pattern, href, onclick) {
 function nothing(state, isFirstPage) {
   if (state.q.trim()) return empty('Nothing found', 'Words are matched whole. Finish the word, or try another.');
   if (!isFirstPage) return empty('No more memories');
-  if (state.namespace || state.tier) return empty('No memories here', 'A list shows exactly the named namespace.');
+  if (state.namespace || state.tier) return empty('No memories here', 'A list shows the named namespace and all below it.');
   return empty('No memories yet', 'Ask your agent to remember something, or run ',
     h('code', {}, 'mneme store -T Title -c Text'));
 }

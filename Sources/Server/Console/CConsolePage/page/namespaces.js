@@ -110,8 +110,8 @@ async function namespaceDetail(node, mark, signal, reload) {
     memoryLink(found.standard_id, found.title ?? found.warning),
     h('p.note', { dir: 'auto' }, shortened(found.content ?? '', 300)));
   return card(namespace,
-    h('p.note', {}, h('a', { href: place('memories', { namespace }) }, counted(node.count, 'memory', 'memories')),
-      ` here, and ${number(node.subtree_count - node.count)} below`),
+    h('p.note', {}, h('a', { href: place('memories', { namespace }) }, counted(node.count, 'memory', 'memories'),
+      ` here, and ${number(node.subtree_count - node.count)} below`)),
     h('section.part-of', {}, h('h3', {}, 'Policy'),
       policy ? policyFacts(policy) : h('p', {}, 'None for this namespace alone.'),
       button(policy ? 'Change the policy' : 'Set a policy', () => editPolicy(namespace, policy, reload))),
