@@ -104,7 +104,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Committed {
         try caller.authorize(.write)
         try caller.authorize(.write, in: name)
-        // An invalid name is an error, and does not make the caller anonymous.
+        // An invalid agent id is an error, and does not make the caller anonymous.
         _ = try agentID(of: caller)
         try await endExpiredLeases()
         return try await submit(.lease(LeaseCommand(name: name, action)), caller, at: synchronizedNow())
