@@ -85,6 +85,9 @@ public struct PromiseChecker {
         let outcome = try OutcomeCodec.decode(bytes)
         // A request that fails authentication neither consumes an idempotency key nor receives the key's outcome.
         if case .refused(.notAdmitted, _) = outcome { return }
+        // A request that waits for a lease, or names an ended one, has had no effect and may be sent again.
+        let mayRepeat: [Refusal] = [.leaseAwaited, .tooManyLeases, .leaseEnded]
+        if case .refused(let refusal, _) = outcome, mayRepeat.contains(refusal) { return }
         if try !isFirst(envelope, bytes, truth: trueTime) { return }
         switch envelope.command {
         case .touch(let command): check(recallOf: command.ids, after)
@@ -123,8 +126,9 @@ public struct PromiseChecker {
         }
         // A different command can have the same digest, because the digest excludes the expected version.
         if first.command != envelope.command, try OutcomeCodec.decode(outcome) == .idempotencyMismatch { return false }
-        if first.digest == idempotency.requestDigest, first.outcome != outcome {
-            recordFinding(.key, "the request under \(idempotency.key) was carried out twice")
+        let (earlier, later) = try (OutcomeCodec.decode(first.outcome), OutcomeCodec.decode(outcome))
+        if first.digest == idempotency.requestDigest, earlier.identity != later.identity {
+            recordFinding(.key, "the request under \(idempotency.key) was carried out twice: \(earlier), then \(later)")
             return true
         }
         return false
@@ -227,5 +231,21 @@ extension Int64 {
     fileprivate func subtractingSaturated(_ other: Int64) -> Int64 {
         let (difference, overflow) = subtractingReportingOverflow(other)
         return overflow ? (self < other ? .min : .max) : difference
+    }
+}
+
+extension Outcome {
+    /// The outcome without the texts that a purge or an erasure removes from stored outcomes. Ids, versions and counts
+    /// stay, and they differ if a request is carried out again.
+    fileprivate var identity: String {
+        switch self {
+        case .updated(let memory): "updated \(memory.id) \(memory.version)"
+        case .versionConflict(let memory): "conflict \(memory.id) \(memory.version)"
+        case .titleTaken(_, _, let owner): "title taken \(owner)"
+        case .entity(let id, let created, _): "entity \(id) \(created)"
+        case .refused(.notExecuted, _): "not executed"
+        case .merged(let report): "merged \([report.created, report.replaced, report.unchanged, report.skipped])"
+        default: "\(self)"
+        }
     }
 }
