@@ -27,7 +27,7 @@ TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-bas
 # The non-Swift files that `make lint` checks. Add every new one; those of version 0.1.0 are exempt.
 CHECKED_PYTHON := Tests/Integration/MCPSession/projects.py scripts/cli-reference bench/mneme/hook bench/mneme/watch
 CHECKED_SHELL := Tests/Integration/MCPSession/official Tests/Integration/CommandLine/mine.sh Tests/Integration/CommandLine/leases.sh Tests/Integration/CommandLine/mneme.sh
-CHECKED_C := Sources/StateMachine/CPageChecksums/frame_sums.c
+CHECKED_C := Sources/StateMachine/CPageChecksums/frame_sums.c Sources/Support/CZlib/shim.h
 # Each starts with `// @ts-check`, because `--checkJs` would also check the exempt files that they import.
 CHECKED_JAVASCRIPT := $(patsubst %,Sources/Server/Console/CConsolePage/page/%.js,comparison erasure history leases live)
 
@@ -103,10 +103,10 @@ lint: ## run the linters, and check import rules, mutant patches and the bug cat
 	@scripts/packages debian $(LINT_PACKAGES)
 	@scripts/catalogue
 	flake8 --max-line-length 120 $(CHECKED_PYTHON)
-	mypy --strict --cache-dir .build/mypy $(CHECKED_PYTHON)
+	mypy --strict --scripts-are-modules --cache-dir .build/mypy $(CHECKED_PYTHON)
 	shellcheck --shell bash $(CHECKED_SHELL)
 	cppcheck --quiet --error-exitcode=1 --enable=warning,portability $(CHECKED_C)
-	NODE_PATH=/usr/share/nodejs eslint --config scripts/eslintrc.json $(CHECKED_JAVASCRIPT)
+	NODE_PATH=/usr/share/nodejs eslint --format unix --config scripts/eslintrc.json $(CHECKED_JAVASCRIPT)
 	tsc --allowJs --noEmit --strict --target es2022 --moduleResolution node --skipLibCheck $(CHECKED_JAVASCRIPT)
 
 test-models: debug ## download the three models (315 MB) that the model parity tests of `make test` need
