@@ -84,6 +84,8 @@ extension RecallQuery {
             return NamespacePath.isHierarchical(namespace)
                 && NamespacePath.ancestors(namespace).contains { $0.hasSameBytes(as: memory.namespace) }
         case .subtree: return memory.namespace.utf8.starts(with: (namespace + "/").utf8)
+        case .project:
+            return NamespacePath.visible(fromProject: namespace).contains { $0.hasSameBytes(as: memory.namespace) }
         }
     }
 }
