@@ -56,13 +56,13 @@ extension MemoryOperations {
         return committed.with(())
     }
 
-    /// Returns one lease, or throws if nobody holds or awaits it.
+    /// Returns one lease, or throws if it has no holder and no waiter.
     public func lease(_ name: String, _ caller: Caller) async throws(OperationError) -> Stamped<LeaseStatus> {
         let name = try Self.leaseName(name)
         try caller.authorize(.read, in: name)
         let found = try await leases(named: name, caller)
         guard let status = found.value.first else {
-            throw OperationError(.notFound("nobody holds the lease '\(name)'"), at: found.stamp)
+            throw OperationError(.notFound("the lease '\(name)' has no holder"), at: found.stamp)
         }
         return found.with(status)
     }

@@ -90,7 +90,7 @@ public struct GovernedCommand: CommandDefinition {
 
 extension ApplyContext {
     func governed(_ command: GovernedCommand) throws(StoreError) -> Outcome {
-        // An update records its writer, and the generated name of an anonymous caller identifies nobody.
+        // An update records its writer, and the generated name of an anonymous caller identifies no agent.
         if command.action.kind != .update || Authorship.isNamed(command.caller) { caller = command.caller }
         if case .update(let update) = command.action, !needsAuthorization { return try self.update(update) }
         guard let (decision, namespace, target) = try evaluate(command.action) else { return .notFound }

@@ -8,7 +8,7 @@ public struct LeaseCommand: CommandDefinition {
 
     /// What the caller does with the lease. A `ticket` identifies one request across its retries.
     public enum Action: Hashable, Sendable {
-        /// Takes the lease if nobody is ahead. Otherwise the request takes or renews its place in line if it `waits`,
+        /// Takes the lease if it is first in line. Otherwise the request takes or renews its place if it `waits`,
         /// and loses that place if it does not.
         case acquire(ttlSeconds: UInt32, ticket: String, waits: Bool)
         /// Ends a request's place in line, unless a retry renews it within `graceSeconds`.
