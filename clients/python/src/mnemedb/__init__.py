@@ -1,0 +1,53 @@
+"""The Python client of Mneme, a replicated memory store for AI agents.
+
+`open` uses a directory on this machine, and `connect` a cluster. Both return a `Client`.
+"""
+
+from ._client import AsyncClient, Client, Target, client_for, connect, connect_async, open, open_async
+from ._errors import (
+    ApprovalPending,
+    Conflict,
+    Error,
+    InvalidRequest,
+    LeaseLost,
+    LeaseTaken,
+    NotFound,
+    OutcomeUnknown,
+    PermissionDenied,
+    PositionGone,
+    RateLimited,
+    Refused,
+    StartFailed,
+    Unavailable,
+)
+from ._leases import Lease, LeaseStatus
+from ._local import stop
+from ._memories import History, Memory, Remembered, Stored, Version
+from ._records import (
+    Append,
+    AsyncRecords,
+    Check,
+    Delete,
+    DeletePrefix,
+    Find,
+    Get,
+    Pop,
+    Put,
+    Record,
+    Records,
+    Space,
+    Step,
+    StepResult,
+)
+from ._values import Page
+from ._watch import AsyncWatch, Change, Watch
+
+__version__ = "0.2.0"
+
+__all__ = [
+    "Append", "ApprovalPending", "AsyncClient", "AsyncRecords", "AsyncWatch", "Change", "Check", "Client", "Conflict",
+    "Delete", "DeletePrefix", "Error", "Find", "Get", "History", "InvalidRequest", "Lease", "LeaseLost", "LeaseStatus",
+    "LeaseTaken", "Memory", "NotFound", "OutcomeUnknown", "Page", "PermissionDenied", "Pop", "PositionGone", "Put",
+    "RateLimited", "Record", "Records", "Refused", "Remembered", "Space", "StartFailed", "Step", "StepResult", "Stored",
+    "Target", "Unavailable", "Version", "Watch", "client_for", "connect", "connect_async", "open", "open_async", "stop",
+]  # fmt: skip

@@ -1,0 +1,104 @@
+"""The addresses of nodes, and the TLS settings and proxies with which they are reached."""
+
+import ipaddress
+import os
+import re
+import ssl
+import urllib.request
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import httpx
+
+FilePath = str | os.PathLike[str]
+
+_DEFAULT_PORT = 9077
+_FORMS = "use HOST:PORT, http://HOST:PORT, https://HOST:PORT or unix:/PATH, or mnemedb.open() for a directory"
+
+
+@dataclass(frozen=True)
+class Endpoint:
+    """One node. `name` is its URL, or `unix:` and the path of its socket."""
+
+    name: str
+    proxy: httpx.Proxy | None = field(default=None, repr=False, compare=False)
+
+    @property
+    def socket(self) -> str | None:
+        return self.name.removeprefix("unix:") if self.name.startswith("unix:") else None
+
+    @property
+    def base_url(self) -> str:
+        return "http://localhost" if self.socket else self.name
+
+
+def parse_endpoints(urls: str | Iterable[str], *, prefers_tls: bool) -> list[Endpoint]:
+    """Parses a list of addresses, or one text with commas between them."""
+    if isinstance(urls, str):
+        urls = [urls] if urls.startswith("unix:") else urls.split(",")
+    endpoints = [_parse(url.strip(), prefers_tls) for url in urls if url.strip()]
+    if not endpoints:
+        raise ValueError(f"no address of a node was given; {_FORMS}")
+    return endpoints
+
+
+def _parse(text: str, prefers_tls: bool) -> Endpoint:
+    # The errors do not quote the address, because it may contain a key, or be one that was passed by mistake.
+    if text.startswith("unix:/"):
+        return Endpoint(text)
+    if re.search("[@?#]", text):
+        raise ValueError("the address of a node must not contain credentials or a query; pass a key as key=")
+    has_scheme = "://" in text
+    try:
+        url = httpx.URL(text if has_scheme else f"{'https' if prefers_tls else 'http'}://{text}")
+        is_valid = url.scheme in ("http", "https") and 0 <= (url.port or 0) < 65536
+    except httpx.InvalidURL:
+        is_valid = False
+    if not is_valid or not re.fullmatch(r"[\w:-]{1,63}(\.[\w:-]{1,63})*\.?", url.raw_host.decode()):
+        raise ValueError(f"the address of a node is invalid; {_FORMS}")
+    if not has_scheme and not re.search(r":\d+$", text.partition("/")[0]):
+        url = url.copy_with(port=_DEFAULT_PORT)
+    return Endpoint(str(url).rstrip("/"), _proxy(url))
+
+
+def _proxy(url: httpx.URL) -> httpx.Proxy | None:
+    """Returns the proxy that the environment names. A proxy could not reach this machine's loopback address."""
+    proxies = urllib.request.getproxies()
+    address = proxies.get(url.scheme) or proxies.get("all")
+    if not address or _is_loopback(url.host) or urllib.request.proxy_bypass(url.netloc.decode()):
+        return None
+    try:
+        return httpx.Proxy(address if "://" in address else f"http://{address}")
+    except (ValueError, httpx.InvalidURL):
+        raise ValueError(f"the proxy in {url.scheme.upper()}_PROXY or ALL_PROXY is not a valid URL") from None
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return host.rstrip(".").rpartition(".")[2] == "localhost"
+    return address.is_loopback or address.is_unspecified
+
+
+def tls_context(
+    ca: FilePath | None, cert: FilePath | tuple[FilePath, FilePath] | None, certs: FilePath | None
+) -> ssl.SSLContext:
+    """Returns the TLS settings. `ca` and `cert` take precedence over the files in the directory `certs`."""
+    if certs:
+        directory = Path(certs)
+        ca = ca or directory / "ca.crt"
+        if not cert and (directory / "tls.crt").exists():
+            cert = (directory / "tls.crt", directory / "tls.key")
+    try:
+        context = ssl.create_default_context(cafile=ca) if ca else httpx.create_ssl_context()
+    except OSError as error:
+        raise ValueError(f"cannot read CA certificates in PEM format from {ca or 'SSL_CERT_FILE'}: {error}") from None
+    if cert:
+        chain, key = (cert, None) if isinstance(cert, str | os.PathLike) else cert
+        try:
+            context.load_cert_chain(chain, key)
+        except OSError as error:
+            raise ValueError(f"cannot read the client certificate {chain} and its key in PEM format: {error}") from None
+    return context

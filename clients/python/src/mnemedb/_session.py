@@ -1,0 +1,289 @@
+"""Sends a request to a cluster: headers, failover, retries, and the meaning of each response."""
+
+import json
+import re
+import ssl
+import time
+import uuid
+from collections.abc import Mapping
+from contextlib import nullcontext
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from typing import Any
+from urllib.parse import quote, urlencode
+
+import httpx
+
+from ._endpoints import Endpoint
+from ._errors import Error, OutcomeUnknown, Refused, Unavailable, refusal
+from ._io import IO, AsyncIO, BlockingIO, Connection
+from ._local import LocalNode
+from ._values import encode
+
+# Every response of the API has this `Vary`, except the two that the node's HTTP layer sends by itself.
+_VARY = "origin, access-control-request-method, access-control-request-headers"
+_EARLY_REFUSALS = (b"the request is not valid HTTP/1.1, or its head", b'{"error":"too many large requests and answers')
+_NEEDS_TLS = b"a plain HTTP request came to a port for TLS"
+_NOT_SENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.ProxyError)
+# An attempt with less time than this would only make the outcome of a write unknown.
+_ATTEMPT_SECONDS_MIN = 0.05
+_PAUSE_SECONDS_MAX = 0.4
+
+held_leases: ContextVar[tuple[tuple["Cluster", str], ...]] = ContextVar("mnemedb.held_leases", default=())
+"""The `If-Lease` conditions of the enclosing `lease` blocks, innermost first."""
+
+
+class Cluster:
+    """The state that a client shares with its twin and its copies."""
+
+    def __init__(
+        self, endpoints: list[Endpoint], tls: ssl.SSLContext | None, key: str | None, local: LocalNode | None = None
+    ) -> None:
+        if key and not re.fullmatch("[ -~]+", key):
+            raise ValueError("the API key contains a line break or a character that is not ASCII")
+        self.endpoints = endpoints
+        # Loading the trusted certificates takes long, and httpx does it even for plain HTTP unless it gets a context.
+        self.tls = tls or ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        # httpx hides the value of this header in a repr.
+        self.credentials = httpx.Headers({"Authorization": f"Bearer {key}"} if key else {})
+        self.local = local
+        self.blocking_io, self.async_io = BlockingIO(), AsyncIO()
+        self.preferred = 0
+        """The index of the endpoint at which the next call starts."""
+        self.has_responded = False
+
+
+@dataclass
+class Call:
+    """A request. One with a `key` is a write."""
+
+    method: str
+    path: str
+    body: Any = None
+    query: Mapping[str, Any] = field(default_factory=dict)
+    headers: dict[str, str] = field(default_factory=dict)
+    key: str | None = None
+    wait: float = 0
+    """How long the node may take on purpose, in addition to the timeout."""
+    is_urgent: bool = False
+    """Whether the call must neither wait behind the other calls of its event loop nor hold them up."""
+    stream_silence: float | None = None
+    """Set if the response is a stream: how long it may be silent once it has begun."""
+    is_in_doubt: bool = False
+    """Whether a failed attempt may have reached the log."""
+
+
+@dataclass
+class Reply:
+    """A successful response. For a stream, the caller reads from `stream` and closes it."""
+
+    headers: httpx.Headers
+    body: Any = None
+    stream: Connection | None = None
+
+    @property
+    def position(self) -> str | None:
+        return self.headers["x-mneme-position"] if "x-mneme-position" in self.headers else None
+
+    @property
+    def version(self) -> int | None:
+        # A proxy that compresses responses marks their ETags as weak.
+        return int(self.headers["etag"].strip('W/"')) if "etag" in self.headers else None
+
+
+@dataclass
+class _Failure:
+    """An attempt after which another may succeed."""
+
+    reason: str
+    may_have_written: bool = False
+    is_lasting: bool = False
+    """Whether it looks like a wrong address or setting, as opposed to a busy or recovering node."""
+
+
+def new_key(chosen: str | None = None) -> str:
+    """Returns the idempotency key of a call."""
+    if chosen is not None and not re.fullmatch("[!-~]{1,128}", chosen):
+        raise ValueError("idempotency_key must be 1 to 128 visible ASCII characters")
+    return chosen or uuid.uuid4().hex
+
+
+@dataclass(frozen=True)
+class Session:
+    """A cluster, with the options of one client."""
+
+    cluster: Cluster
+    io: IO
+    timeout: float
+    agent_id: str | None = None
+    consistency: str | None = None
+    if_lease: str | None = None
+
+    def __post_init__(self) -> None:
+        if not 0 < self.timeout <= 1e6:
+            raise ValueError("timeout must be a number of seconds above 0 and at most 1,000,000")
+        for name, value in (("agent_id", self.agent_id), ("consistency", self.consistency)):
+            if value is not None and not re.fullmatch("[!-~]+", value):
+                raise ValueError(f"{name} must consist of visible ASCII characters, without blanks")
+
+    async def start(self) -> None:
+        """Starts a local node before its first use, which also replaces one of an older release."""
+        if self.cluster.local and not self.cluster.local.has_started:
+            await self.io.run_blocking(self.cluster.local.start)
+
+    async def read(self, path: str, body: Any = None, **query: Any) -> Reply:
+        return await self.send(Call("GET" if body is None else "POST", path, body, query))
+
+    async def write(self, method: str, path: str, body: Any, key: str | None, **headers: str) -> Reply:
+        """Sends a write under one idempotency key, guarded by the innermost lease of the same nodes."""
+        nodes = set(self.cluster.endpoints)
+        held = (condition for cluster, condition in held_leases.get() if nodes.intersection(cluster.endpoints))
+        if condition := next(held, self.if_lease):
+            headers["If-Lease"] = quote(condition, safe="/%")
+        return await self.send(Call(method, path, body, headers=headers, key=new_key(key)))
+
+    async def send(self, call: Call) -> Reply:
+        """Tries the nodes in rounds until one carries out or refuses the call, or time is up."""
+        await self.start()
+        deadline = time.monotonic() + self.timeout + call.wait
+        try:
+            async with nullcontext() if call.is_urgent else (await self.io.pool()).turn:
+                return await self._rounds(call, deadline)
+        except Error as error:
+            # These errors arise before a node looks up the key, so they say nothing about an earlier attempt.
+            if call.key and call.is_in_doubt and (not isinstance(error, Refused) or error.status in (401, 429)):
+                advice = f"repeat the call with idempotency_key={call.key!r} to apply it at most once"
+                raise OutcomeUnknown(f"the write may have taken effect; {advice}. Cause: {error}", call.key) from None
+            raise
+
+    async def _rounds(self, call: Call, deadline: float) -> Reply:
+        failures: dict[Endpoint, _Failure] = {}
+        cluster, count = self.cluster, len(self.cluster.endpoints)
+        content = None if call.body is None else encode(call.body)
+        # A silent node gets only a share of the time. The share doubles, so that a slow request can still finish.
+        patience = self.timeout if count == 1 else self.timeout / (2 * count)
+        pause, first = 0.025, cluster.preferred
+        margin = min(_ATTEMPT_SECONDS_MIN, self.timeout / 2)
+        while time.monotonic() + margin < deadline:
+            for index in ((first + offset) % count for offset in range(count)):
+                if (left := deadline - time.monotonic()) < margin:
+                    break
+                endpoint = cluster.endpoints[index]
+                outcome = await self._attempt(call, content, endpoint, min(patience + call.wait, left), deadline)
+                if isinstance(outcome, Reply):
+                    cluster.preferred = index
+                    return outcome
+                cluster.preferred = (index + 1) % count
+                failures[endpoint] = outcome
+                call.is_in_doubt |= outcome.may_have_written
+            if all(failure.is_lasting for failure in failures.values()):
+                if cluster.local:
+                    await self.io.run_blocking(cluster.local.start)
+                elif not cluster.has_responded and not (call.key and call.is_in_doubt):
+                    break
+            await self.io.sleep(max(0, min(pause, deadline - time.monotonic())))
+            patience, pause = min(2 * patience, self.timeout), min(2 * pause, _PAUSE_SECONDS_MAX)
+        reasons = "; ".join(f"{endpoint.name}: {failure.reason}" for endpoint, failure in failures.items())
+        raise Unavailable(f"no node served the request ({reasons or 'earlier calls used up its timeout'})")
+
+    async def _attempt(
+        self, call: Call, content: bytes | None, endpoint: Endpoint, seconds: float, deadline: float
+    ) -> Reply | _Failure:
+        request = self._request(call, content, endpoint, seconds)
+        pool = await self.io.pool()
+        try:
+            connection = pool.take(endpoint) or self.io.connect(endpoint, self.cluster.tls)
+        except OSError as error:
+            return _Failure(f"cannot connect: {error}", is_lasting=True)
+        try:
+            response = await connection.send(request)
+            if call.stream_silence and response.status_code == 200 and _is_from_node(response, b""):
+                self.cluster.has_responded = True
+                # httpx looks this up again when it starts to read the body.
+                request.extensions["timeout"]["read"] = call.stream_silence
+                return Reply(response.headers, stream=connection)
+            body = await connection.receive_all()
+        except BaseException as error:
+            await connection.close()
+            if isinstance(error, httpx.RequestError | OSError):
+                return _broken(error, seconds)
+            raise
+        await pool.keep(endpoint, connection)
+        return await self._interpret(call, response, body, deadline)
+
+    def _request(self, call: Call, content: bytes | None, endpoint: Endpoint, seconds: float) -> httpx.Request:
+        headers = self.cluster.credentials.copy()
+        headers.update(call.headers)
+        if content is not None:
+            headers["Content-Type"] = "application/json"
+        if self.agent_id:
+            headers["X-Agent-Id"] = self.agent_id
+        if call.key:
+            headers["Idempotency-Key"] = call.key
+        elif self.consistency:
+            headers["X-Consistency"] = self.consistency
+        query = urlencode({name: _query_text(value) for name, value in call.query.items() if value is not None})
+        timeout = {"connect": min(seconds, self.timeout), "write": seconds, "read": seconds}
+        try:
+            url = httpx.URL(endpoint.base_url + call.path + (query and "?" + query))
+        except httpx.InvalidURL as error:
+            raise ValueError(f"the arguments do not fit into a URL ({error}); shorten them") from None
+        return httpx.Request(call.method, url, headers=headers, content=content, extensions={"timeout": timeout})
+
+    async def _interpret(self, call: Call, response: httpx.Response, body: bytes, deadline: float) -> Reply | _Failure:
+        status = response.status_code
+        if not _is_from_node(response, body):
+            if body.startswith(_NEEDS_TLS):
+                return _Failure("the node requires TLS; use https:// and pass ca= or certs=", is_lasting=True)
+            # A proxy that timed out may have forwarded the request. One that redirected or rejected it has not.
+            return _Failure(
+                f"status {status} from a proxy or another server that is not Mneme",
+                may_have_written=status in (408, 499) or status >= 500,
+                is_lasting=status < 499 and status not in (408, 429),
+            )
+        self.cluster.has_responded = True
+        try:
+            document = json.loads(body)
+        except ValueError:
+            if status < 300:
+                return _Failure("the response is not JSON", may_have_written=True)
+            text = body.decode(errors="replace").strip()
+            document = {"error": text or f"status {status} for {call.path}; check the URL, or upgrade the node"}
+            if status == 404:
+                raise Refused(document["error"], status) from None
+        if status in (200, 201):
+            return Reply(response.headers, document)
+        if status == 409 and "etag" in response.headers:
+            document["current_version"] = Reply(response.headers).version
+        error = refusal(status, document)
+        if status == 503 and not document.get("committed"):
+            return _Failure(str(error), may_have_written=document.get("outcome") == "unknown")
+        delay = response.headers.get("retry-after", "")
+        if status == 429 and delay.isdecimal() and time.monotonic() + int(delay) + 1 < deadline:
+            await self.io.sleep(int(delay))
+            return _Failure(str(error))
+        raise error
+
+
+def _is_from_node(response: httpx.Response, body: bytes) -> bool:
+    headers = response.headers
+    return "x-mneme-applied-index" in headers or _VARY in headers.get("vary", "") or body.startswith(_EARLY_REFUSALS)
+
+
+def _broken(error: Exception, seconds: float) -> _Failure:
+    # With TLS 1.3, a node rejects a client certificate only after the client has finished its handshake.
+    cause: BaseException | None = error
+    while cause and not isinstance(cause, ssl.SSLError):
+        cause = cause.__cause__ or cause.__context__
+    if re.search("CERTIFICATE|UNKNOWN_CA|WRONG_VERSION", reason := getattr(cause, "reason", None) or ""):
+        reason = getattr(cause, "verify_message", None) or reason.lower().replace("_", " ")
+        return _Failure(f"TLS failed ({reason}); check the scheme, ca=, cert= and certs=", is_lasting=True)
+    was_sent = not isinstance(error, _NOT_SENT)
+    if isinstance(error, httpx.TimeoutException):
+        return _Failure(f"no response within {seconds:.1f} s", may_have_written=was_sent)
+    text = f"{'the connection broke' if was_sent else 'cannot connect'}: {str(error) or type(error).__name__}"
+    return _Failure(text, may_have_written=was_sent, is_lasting=not was_sent)
+
+
+def _query_text(value: Any) -> str | bytes:
+    return value if isinstance(value, str) else encode(value)
