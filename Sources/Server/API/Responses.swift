@@ -66,8 +66,19 @@ extension APIResponse {
         case .quorumNotMet(let quorum, let reason): return .quorumNotMet(quorum, reason: reason)
         case .service(let error): return APIFailure(error)
         case .cluster(let refusal): return APIFailure(refusal)
+        case .recordConflict(let step, let version):
+            let state = version.map { "has version \($0)" } ?? "does not exist"
+            let text = "the condition of steps[\(step)] failed, so nothing was written: its record \(state)"
+            let body: JSONValue = [
+                "code": "conflict", "current_version": version.map(JSONValue.integer) ?? .null, "error": .string(text),
+                "step": .count(step),
+            ]
+            return APIFailure(response: APIResponse(409, body))
         case .versionConflict(let current, let expected):
-            let text = "version differs: If-Match asked for \(expected), the memory has \(current.version)"
+            let text =
+                expected == 0
+                ? "a memory with this title exists, and If-None-Match forbids replacing it"
+                : "version differs: If-Match asked for \(expected), the memory has \(current.version)"
             let body: JSONValue = ["current": .object(current.jsonObject), "error": .string(text)]
             return APIFailure(response: APIResponse(409, body).tagged(version: current.version))
         }

@@ -27,6 +27,7 @@ struct Route: Sendable {
     var access: Access
     var optionHeaders: OptionHeaders
     var handler: Handler
+    private(set) var acceptsLargeBodies = false
 
     /// - Parameter optionHeaders: Defaults to `.consistency` for reads, `.idempotency` for writes and approvals, and
     ///   `.ignored` otherwise.
@@ -47,6 +48,13 @@ struct Route: Sendable {
         self.optionHeaders =
             optionHeaders
             ?? (access == .read ? .consistency : access.isDisjoint(with: [.write, .approve]) ? .ignored : .idempotency)
+    }
+
+    /// Returns the route with a body limit of `APIRequest.largeBodyBytesMax`.
+    func acceptingLargeBodies() -> Route {
+        var route = self
+        route.acceptsLargeBodies = true
+        return route
     }
 
     var label: String { "\(method) \(pattern)" }
@@ -70,10 +78,11 @@ struct Route: Sendable {
     /// All routes except the MCP route, which `MemoryAPI` adds.
     static let all = Array(
         [
-            compatible, MessageRoutes.sdkOnly, TransferRoutes.databaseImport, NodeRoutes.all, ModelRoutes.all,
+            compatible, MessageRoutes.sdkOnly, TransferRoutes.databaseImport, NodeRoutes.all, ProbeRoutes.all,
+            ModelRoutes.all,
             MembershipRoutes.all,
             BackupRoutes.all, RegisterRoutes.all, LeaseRoutes.all, KeyRoutes.all, AuditRoutes.all, HistoryRoutes.all,
-            WatchRoutes.all,
+            WatchRoutes.all, RecordRoutes.all,
             ErasureRoutes.all, CorrectionRoutes.all, RememberRoutes.all,
             OpenAPIDocument.routes,
         ].joined())

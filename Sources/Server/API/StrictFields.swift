@@ -7,7 +7,7 @@ import Operations
 /// than intended.
 extension RouteCall {
     /// The fields that every route accepts. `api_key` is not a condition, and `as_agent` is never ignored.
-    private static let alwaysAllowed = ["api_key", "as_agent"]
+    static let alwaysAllowed = ["api_key", "as_agent"]
 
     /// Returns the caller with the viewing namespace from the body's `as_agent` field.
     func caller(_ fields: BodyFields) throws(APIFailure) -> Caller {

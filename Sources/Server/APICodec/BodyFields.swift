@@ -9,14 +9,16 @@ import Operations
 public enum JSONBody {
     /// Checks the content type and size of the request body, and parses it.
     /// - Parameter hint: Advice to include in the error for an oversized body.
-    public static func json(_ request: APIRequest, hint: String? = nil) throws(APIFailure) -> JSONValue {
-        let bytesMax = APIRequest.bodyBytesMax
+    public static func json(
+        _ request: APIRequest, hint: String? = nil, verbatim: JSONValue.Verbatim? = nil
+    ) throws(APIFailure) -> JSONValue {
+        let bytesMax = request.bodyBytesMax
         guard isJSON(contentType: request.headers["content-type"]) else { throw .contentType }
         if request.bodyExceedsLimit || request.body.count > bytesMax {
             throw .bodyTooLarge(bytesMax: bytesMax, hint: hint)
         }
         do throws(JSONError) {
-            return try JSONValue.parse(WrittenText.utf8(request.body))
+            return try JSONValue.parse(WrittenText.utf8(request.body), verbatim: verbatim)
         } catch {
             throw .syntax(error)
         }

@@ -51,8 +51,9 @@ extension Command {
             .registerAgent, .archive, .restore, .consolidate, .subscribe, .signedLink:
             true
         case .lease, .ageLeases, .endLeases: false
+        case .writeRecords, .importRecords, .eraseRecords, .renewRecords, .collectRecords, .setRecordPassages: false
         case .revert, .correct, .remember: true
-        case .erase, .removeRequest, .reportScrub, .retention, .trimHistory: false
+        case .erase, .removeRequest, .reportScrub, .retention, .capacity, .trimHistory: false
         case .touch, .setRegister, .unlink, .invalidate, .registerEntity, .purge, .collect, .forget, .importRows,
             .unsubscribe, .settleDeliveries, .setVectors, .push, .recordProgress, .requestTime, .reportTime, .mergeRows,
             .migrateRows, .fullImport, .signedImport, .key, .signer, .setPassages, .useModel, .modelStep:
@@ -68,6 +69,7 @@ extension Outcome {
         case .stored, .storedBatch, .updated, .deleted, .queued, .decided, .promoted, .linked, .standardSet, .counted:
             true
         case .unfinished(let count, _): count > 0
+        case .recordsWritten, .recordConflict: false
         case .archived(let ids, _): !ids.isEmpty
         case .touched, .registerSet, .leased, .notFound, .versionConflict, .registerConflict, .titleTaken, .idTaken,
             .idempotencyMismatch, .none, .denied, .refused, .voted, .invalidated, .entity, .imported, .pushed,

@@ -183,6 +183,8 @@ extension StoreReader {
             return [PushItem(.aliases, change, id: "\(change.id) \(change.other ?? "")", json: json.encoded())]
         // Each store does its own garbage collection, purging and vote counting.
         case .expired, .purged, .erased, .key, .signer, .voted, .stored, .restored, .deleted, .archived: return []
+        // Federation covers only memories.
+        case .recordPut, .recordDeleted: return []
         }
     }
 }

@@ -1,6 +1,7 @@
 import API
 import Federation
 import Foundation
+import HTTPServer
 import Logging
 import NIOCore
 import NIOPosix
@@ -145,7 +146,7 @@ struct NodeRuntime {
     func makeService(_ node: RaftNode, _ ending: StopSignal) -> ReplicatedMemoryService {
         let nodeContext = NodeContext(
             nodeID: configuration.nodeID, clusterName: configuration.clusterName,
-            tickMilliseconds: configuration.tickMilliseconds, commandBytesMax: NodeOptions().commandBytesMax,
+            tickMilliseconds: configuration.tickMilliseconds, commandBytesMax: directory.storage.budget.commandBytesMax,
             startedNanoseconds: clock.monotonicNanoseconds(), clock: clusterClock, stopSignal: ending,
             storage: directory.storage, certificates: certificates, transport: transport, leaders: leaders,
             logSyncs: directory.logSyncs)
@@ -165,6 +166,7 @@ struct NodeRuntime {
             Task { await housekeeping.run() }, Task { await webhooks.run() }, Task { await clockSync.run() },
             Task { await migrator.run() }, Task { await addressUpdates.run() },
         ]
+        tasks.append(Task { await housekeeping.collectRecords() })
         tasks.append(Task { [certificates] in await certificates.run() })
         tasks.append(Task { [leaders, clusterClock] in await leaders.run(node, clock: clusterClock) })
         tasks.append(
@@ -228,6 +230,7 @@ struct NodeRuntime {
     func makeWebhooks(_ service: ReplicatedMemoryService, _ node: RaftNode, logger: Logger) -> WebhookDispatcher {
         WebhookDispatcher(
             service: service, isLeader: { node.status.role == .leader }, loops: clientLoops, resolvers: resolvers,
+            counters: service.context.webhooks,
             clock: clusterClock, logger: logger)
     }
 
@@ -250,7 +253,7 @@ struct NodeRuntime {
 
     func makeAPI(
         _ service: ReplicatedMemoryService, _ node: RaftNode, _ federation: Federation?, _ clockSync: ClockSyncJob,
-        connectionsMax: Int, logger: Logger
+        listener: HTTPServerOptions, logger: Logger
     ) -> MemoryAPI {
         let membership = MembershipService(
             backend: NodeMembershipBackend(node: node, clock: clock, tickMilliseconds: configuration.tickMilliseconds),
@@ -264,7 +267,8 @@ struct NodeRuntime {
             auth: configuration.effectiveAuthOptions,
             removalStepBytes: directory.storage.budget.removalStepBytes, logger: logger)
         // Each watcher holds a connection, and other requests need some too.
-        options.watchersMax = min(options.watchersMax, connectionsMax / 2)
+        options.watchersMax = min(options.watchersMax, listener.connectionsMax / 2)
+        options.unreadiness = { await service.unreadiness() }
         options.leaseTimer = leaseTimer
         options.waitForNewModel = { [models, store] in await models.waitForNewModel(in: store) }
         options.modelHint = { [models, store, isPersonal = configuration.personal != nil] in
@@ -284,7 +288,7 @@ struct NodeRuntime {
             let status = node.status
             return (status.term.rawValue, status.leader?.rawValue)
         }
-        return MemoryAPI(operations, browsers: configuration.browserRule, traces: traces)
+        return MemoryAPI(operations, browsers: configuration.browserRule, traces: traces, listener: listener)
     }
 
     /// Shuts down all components. Call it after the Raft node and the background jobs have stopped.

@@ -21,6 +21,7 @@ public final class MemoryOperations: Sendable {
     let rateLimiter: KeyRateLimiter
     let authCounters: AuthCounters
     let feed: ChangeFeed
+    let renewals: RecordRenewals
 
     /// - Parameters:
     ///   - cluster: Nil if membership cannot be read or changed through this node.
@@ -45,6 +46,7 @@ public final class MemoryOperations: Sendable {
         self.peers = peers
         rateLimiter = KeyRateLimiter(clock: options.monotonicClock)
         authCounters = AuthCounters(clock: options.monotonicClock)
+        renewals = RecordRenewals(service: service, options: options)
         feed = ChangeFeed(service: service, watchersMax: options.watchersMax)
     }
 
@@ -84,7 +86,9 @@ public final class MemoryOperations: Sendable {
     func barrier(_ consistency: Consistency, _ caller: Caller) async throws(OperationError) -> StateStamp {
         do throws(ServiceError) {
             let stamp = try await service.readBarrier(
-                consistency, timeoutMilliseconds: caller.milliseconds(atMost: options.readTimeoutMilliseconds))
+                consistency,
+                timeoutMilliseconds: caller.milliseconds(
+                    atMost: min(options.readTimeoutMilliseconds, caller.waitMillisecondsMax)))
             return StateStamp(
                 appliedIndex: stamp.appliedIndex, isStale: consistency.isStale, ageMilliseconds: stamp.ageMilliseconds)
         } catch {
@@ -166,7 +170,9 @@ public final class MemoryOperations: Sendable {
         let committed: Committed
         do throws(ServiceError) {
             committed = try await service.submit(
-                envelope, timeoutMilliseconds: caller.milliseconds(atMost: options.writeTimeoutMilliseconds))
+                envelope,
+                timeoutMilliseconds: caller.milliseconds(
+                    atMost: min(options.writeTimeoutMilliseconds, caller.waitMillisecondsMax)))
         } catch {
             throw failure(error, during: "write")
         }

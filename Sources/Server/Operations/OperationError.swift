@@ -16,7 +16,10 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
         case limited(String, retrySeconds: Int)
         /// The request conflicts with the current state.
         case conflict(String)
+        /// `expected` is 0 if the memory was expected not to exist.
         case versionConflict(current: Memory, expected: UInt64)
+        /// The condition of a step failed. `version` is that of its record, or nil if that is absent.
+        case recordConflict(step: Int, version: Int64?)
         /// The operation needs the embedding model, which is not loaded or is overloaded.
         case noEmbedder(String)
         /// The write is committed in this cluster, but too few federation peers have it.
@@ -102,9 +105,10 @@ extension MemoryOperations {
             return .conflict("title '\(title)' already exists in namespace '\(namespace)' (memory \(ownerID))")
         case .idempotencyMismatch: return .unprocessable("Idempotency-Key was used before for a different request")
         case .denied(let reason): return .denied(by: reason)
+        case .recordConflict(let step, let version): return .recordConflict(step: step, version: version)
         case .stored, .storedBatch, .updated, .deleted, .touched, .registerSet, .versionConflict, .registerConflict,
             .idTaken, .none, .queued, .voted, .decided, .promoted, .linked, .counted, .invalidated, .entity,
-            .unfinished, .leased, .standardSet, .archived, .imported, .pushed, .merged:
+            .unfinished, .leased, .standardSet, .archived, .imported, .pushed, .merged, .recordsWritten:
             options.logger.error("a write ended with an unexpected outcome", metadata: ["outcome": "\(outcome)"])
             return .failed("internal server error")
         }
@@ -129,6 +133,10 @@ extension MemoryOperations {
             .conflict(
                 "memory \(detail) has changed since the version that this update was requested for; "
                     + "reject the request, so that its author can make a new one")
+        case .conditionFailed:
+            .conflict(
+                "this store was requested with \(detail), which no longer holds for its title; "
+                    + "reject the request, so that its author can make a new one")
         case .leaseHeld, .leaseAwaited: .conflict("the lease is taken by '\(detail)'; wait for it, or try again later")
         case .leaseEnded:
             .conflict(
@@ -139,6 +147,12 @@ extension MemoryOperations {
             .limited(
                 "this agent has used its share of the \(detail) leases and places in line; release some first",
                 retrySeconds: 1)
+        case .writeTooLarge:
+            .tooLarge(
+                "from steps[\(detail)] on, this write deletes or pops more than one write may, so nothing was written; "
+                    + "split it into several writes, or use narrower prefixes")
+        case .tooManySweeps:
+            .limited("\(detail) large deletions of records are still being cleared; try again", retrySeconds: 1)
         case .versionMissing:
             .notFound("version \(detail) of this memory is not kept; its history lists those that are")
         case .changedSince: .conflict("memory \(detail) has changed since the version in If-Match")

@@ -39,7 +39,7 @@ extension StoreReader {
     ) throws(StoreError) -> ChangeScan? {
         var scan = ChangeScan(through: number, isComplete: false)
         for _ in 0..<Self.scanPagesMax {
-            let page = try changes(after: scan.through, limit: Self.scanPageSize)
+            let page = try changes(after: scan.through, limit: Self.scanPageSize, includesRecords: true)
             if page.hasGap { return nil }
             for change in page.changes {
                 scan.through = change.number

@@ -19,6 +19,8 @@ final class ApplyContext {
     /// nil until the store has the tables of feature level 3.
     var changeCounters: ChangeCounters?
     var retention = RetentionState()
+    var streamChangesMax = ChangeLimits.countMax
+    var evictions = Evictions()
     /// A cache by namespace, which is never iterated.
     var namespaceUsage: [[UInt8]: NamespaceUsage] = [:]
     var peerProgress = PeerProgress()
@@ -91,6 +93,7 @@ final class ApplyContext {
         let counters = try ChangeCounters(database)
         changeCounters = counters
         retention = try RetentionState(database)
+        try loadCapacity()
         peerProgress = try PeerProgress(database, lastChange: counters.last)
         agreedTime = try Self.readAgreedTime(database)
         nameKeysCount = try database.integer("SELECT count(*) FROM name_keys")
@@ -139,6 +142,7 @@ final class ApplyContext {
             if level >= FeatureLevel.embeddingModels, !meta.hasModels { try addModelTables() }
             if level >= FeatureLevel.mergeAndAuthFixes, !meta.hasLevel8Rules { try addLevel8Tables() }
             if level >= FeatureLevel.history, !meta.hasLevel9Rules { try addLevel9Tables() }
+            if level >= FeatureLevel.records, !meta.hasLevel10Rules { try addLevel10Tables() }
             outcome = OutcomeCodec.encode(.none)
         } else if entry.command.isEmpty {
             digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)

@@ -56,6 +56,21 @@ extension ApplyContext {
 }
 
 extension Database {
+    /// Visits the rows of a query until `visit` returns false.
+    /// - Returns: whether all rows were visited.
+    @discardableResult
+    func scan(
+        _ sql: String, _ values: [Value], _ visit: (Statement) throws(StoreError) -> Bool
+    ) throws(StoreError) -> Bool {
+        let statement = try statement(sql)
+        defer { statement.reset() }
+        try statement.bind(values)
+        while try statement.step() {
+            guard try visit(statement) else { return false }
+        }
+        return true
+    }
+
     func rows<Row>(
         _ sql: String, _ values: [Value], _ read: (Statement) throws(StoreError) -> Row
     ) throws(StoreError) -> [Row] {

@@ -24,6 +24,7 @@ extension Command {
             true
         case .setPassages, .modelStep, .reportScrub, .trimHistory: true
         case .ageLeases, .endLeases: true
+        case .renewRecords, .collectRecords, .setRecordPassages: true
         case .purge(let purge): purge.countMax != nil
         default: false
         }
@@ -79,6 +80,9 @@ extension ApplyContext {
         case .setRegister(let register): return denialReason(forWritingIn: Permit.namespace(ofRegister: register.key))
         case .lease(let lease): return denialReason(forWritingIn: lease.name)
         case .ageLeases, .endLeases: return everywhere(.admin)
+        case .importRecords(let rows): return rows.denialReason(of: permit)
+        case .writeRecords(let write): return write.denialReason(of: permit)
+        case .renewRecords, .collectRecords, .setRecordPassages: return everywhere(.admin)
         case .setStandard(let standard): return try denialReason(of: permit, forSetting: standard)
         case .clearStandard(let clear): return permit.denialReason(for: .admin, in: clear.namespace)
         case .subscribe(let hook): return permit.denialReason(for: .read, in: hook.namespaceFilter ?? Grant.everywhere)
@@ -86,8 +90,8 @@ extension ApplyContext {
         case .signer(let signer): return denialReason(forActingAs: MemorySignature.agent(ofSigner: signer.name))
         case .collect: return everywhere(.write)
         case .push: return everywhere(.sync)
-        case .erase, .reportScrub: return everywhere(.admin)
-        case .useModel, .modelStep, .setPassages, .retention, .trimHistory: return everywhere(.admin)
+        case .erase, .eraseRecords, .reportScrub: return everywhere(.admin)
+        case .useModel, .modelStep, .setPassages, .retention, .capacity, .trimHistory: return everywhere(.admin)
         // Only a node proposes a touch (the record of a recall), for memories that the key has read.
         case .touch: return meta.hasLevel8Rules ? nil : everywhere(.admin)
         case .key, .recordProgress, .importRows, .settleDeliveries, .requestTime, .reportTime, .migrateRows:

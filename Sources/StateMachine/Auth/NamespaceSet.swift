@@ -32,6 +32,15 @@ public struct NamespaceSet: Hashable, Sendable {
 
     public var isEmpty: Bool { names.isEmpty }
 
+    /// The spaces of records that the set covers, in no order.
+    var recordRanges: [RecordRange] {
+        patterns.map { pattern in
+            let labels = pattern.bytes.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+            let space = RecordSpace(labels.map { String(decoding: $0, as: UTF8.self) })
+            return RecordRange(space, isPrefix: pattern.isSubtree)
+        }
+    }
+
     /// Whether the namespace is in the set or below one of its subtree roots, compared byte by byte.
     public func contains(_ namespace: String) -> Bool {
         var text = namespace

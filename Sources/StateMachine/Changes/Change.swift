@@ -31,6 +31,9 @@ public enum ChangeKind: UInt8, Sendable, CaseIterable {
     case signer = 17
     /// The text of a memory or an approval request was erased.
     case erased = 18
+    /// A record was put, or was removed by a deletion or after it expired. See `Change.record`.
+    case recordPut = 19
+    case recordDeleted = 20
 
     public var name: String { "\(self)" }
 }

@@ -86,7 +86,7 @@ extension Database {
         case .standardSet, .standardCleared:
             change.place = Change.Place(namespace: change.id)
             change.otherPlace = try titleAndPlace(of: change.other ?? "")?.place
-        case .key, .signer: break
+        case .key, .signer, .recordPut, .recordDeleted: break
         }
     }
 

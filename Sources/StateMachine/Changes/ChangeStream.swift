@@ -21,8 +21,9 @@ enum ChangeLimits {
 
 /// The change stream's counters, which apply caches between entries and rebuilds from the tables at startup.
 struct ChangeCounters {
-    /// The number of changes in the stream.
+    /// The number of changes in the stream, except those of records, which `records` counts.
     var count: Int64
+    var records: Int64
     /// Used only below feature level 9.
     var beforeBytes: Int64
     var tombstones: Int64
@@ -33,17 +34,14 @@ struct ChangeCounters {
     var sequence: Int64 = 0
 
     init(_ database: Database) throws(StoreError) {
-        count = try database.integer("SELECT count(*) FROM changes WHERE number > \(Table.streamStartSQL)")
+        count = try database.integer(
+            "SELECT count(*) FROM changes WHERE number > \(Table.streamStartSQL) AND NOT \(Change.isOfRecordSQL)")
+        records = try database.integer("SELECT count(*) FROM changes WHERE id = '' AND \(Change.isOfRecordSQL)")
         beforeBytes =
             database.hasLevel9Tables ? 0 : try database.integer("SELECT coalesce(sum(length(before)), 0) FROM changes")
         tombstones = try database.integer("SELECT count(*) FROM tombstones")
         otherIDs = try database.integer("SELECT count(*) FROM other_ids")
-        last = try database.integer(
-            """
-            SELECT max(coalesce((SELECT max(number) FROM changes), 0), \
-            coalesce((SELECT number FROM changes_removed), 0))
-            """
-        )
+        last = try database.lastChangeNumber()
     }
 }
 
@@ -94,7 +92,7 @@ extension ApplyContext {
         try insert(meta.hasLevel9Rules ? .placedChanges : .changes, values)
         if counters.sequence == 0 { try recordCredential() }
         counters.sequence += 1
-        counters.count += 1
+        if change.kind.isOfRecord { counters.records += 1 } else { counters.count += 1 }
         counters.beforeBytes += Int64(before.bytes.count)
         counters.last = number
         changeCounters = counters

@@ -21,15 +21,19 @@ extension StoreReader {
     ///   - number: the last change that the caller has seen, or 0 for none.
     ///   - limit: the maximum number of changes.
     ///   - onlyAnnounced: whether to return only the changes that are delivered to webhooks, without their `before`.
-    public func changes(after number: Int64, limit: Int, onlyAnnounced: Bool = false) throws(StoreError) -> ChangePage {
+    ///   - includesRecords: whether to return the changes of records too, and to report a gap in them.
+    public func changes(
+        after number: Int64, limit: Int, onlyAnnounced: Bool = false, includesRecords: Bool = false
+    ) throws(StoreError) -> ChangePage {
         guard hasChanges else { return ChangePage(changes: [], end: number, last: 0) }
-        let removed = try database.integer("SELECT \(Table.streamStartSQL)")
-        let last = max(removed, try database.integer("SELECT coalesce((SELECT max(number) FROM changes), 0)"))
+        let removed = try database.integer("SELECT \(database.streamStartSQL(includingRecords: includesRecords))")
+        let last = try database.lastChangeNumber()
         let (start, limit) = (max(number, removed), StoreReader.limit(limit))
         let found = try database.rows(
             """
             SELECT \(database.changeColumns(before: onlyAnnounced ? "NULL" : "before")) FROM changes
-            WHERE number > ?1 \(onlyAnnounced ? "AND detail = '\(Change.announced)'" : "") ORDER BY number LIMIT ?2
+            WHERE number > ?1 \(onlyAnnounced ? "AND detail = '\(Change.announced)'" : "")
+            \(includesRecords ? "" : "AND NOT \(Change.isOfRecordSQL)") ORDER BY number LIMIT ?2
             """, [.integer(start), .integer(limit)]
         ) { statement throws(StoreError) in try Change(statement) }
         return ChangePage(
@@ -112,7 +116,7 @@ extension StoreReader {
     public func changes(through number: Int64, limit: Int) throws(StoreError) -> [Change] {
         try database.rows(
             """
-            SELECT \(database.changeColumns) FROM changes WHERE number <= ?1
+            SELECT \(database.changeColumns) FROM changes WHERE number <= ?1 AND NOT \(Change.isOfRecordSQL)
             ORDER BY number DESC LIMIT ?2
             """, [.integer(number), .count(limit)]
         ) { statement throws(StoreError) in try Change(statement) }
@@ -201,6 +205,20 @@ extension StoreReader {
         defer { statement.reset() }
         try statement.bind(1, id)
         return try statement.step() ? ArchivedMemory(statement).memory : nil
+    }
+}
+
+extension Database {
+    /// Returns an SQL expression for the number after which no change is missing.
+    func streamStartSQL(includingRecords: Bool) -> String {
+        guard includingRecords, hasLevel10Tables else { return Table.streamStartSQL }
+        return "max(\(Table.streamStartSQL), (SELECT number FROM record_changes_removed))"
+    }
+
+    /// Returns the number of the newest change ever made.
+    func lastChangeNumber() throws(StoreError) -> Int64 {
+        try integer(
+            "SELECT max(coalesce((SELECT max(number) FROM changes), 0), \(streamStartSQL(includingRecords: true)))")
     }
 }
 

@@ -48,6 +48,7 @@ public enum Command: Hashable, Sendable {
     case ageLeases(AgeLeasesCommand)
     case endLeases(EndLeasesCommand)
     case retention(RetentionCommand)
+    case capacity(CapacityCommand)
     case trimHistory(TrimHistoryCommand)
     case revert(RevertCommand)
     case correct(CorrectCommand)
@@ -55,6 +56,12 @@ public enum Command: Hashable, Sendable {
     case removeRequest(RemoveRequestCommand)
     case erase(EraseCommand)
     case reportScrub(ReportScrubCommand)
+    case writeRecords(WriteRecordsCommand)
+    case renewRecords(RenewRecordsCommand)
+    case collectRecords(CollectRecordsCommand)
+    case eraseRecords(EraseRecordsCommand)
+    case importRecords(ImportRecordsCommand)
+    case setRecordPassages(SetRecordPassagesCommand)
 
     func accept<Visitor: CommandVisitor>(_ visitor: inout Visitor) throws(Visitor.Failure) -> Visitor.Output {
         switch self {
@@ -103,6 +110,7 @@ public enum Command: Hashable, Sendable {
         case .ageLeases(let body): try visitor.visit(body)
         case .endLeases(let body): try visitor.visit(body)
         case .retention(let body): try visitor.visit(body)
+        case .capacity(let body): try visitor.visit(body)
         case .trimHistory(let body): try visitor.visit(body)
         case .revert(let body): try visitor.visit(body)
         case .correct(let body): try visitor.visit(body)
@@ -110,6 +118,12 @@ public enum Command: Hashable, Sendable {
         case .removeRequest(let body): try visitor.visit(body)
         case .erase(let body): try visitor.visit(body)
         case .reportScrub(let body): try visitor.visit(body)
+        case .writeRecords(let body): try visitor.visit(body)
+        case .renewRecords(let body): try visitor.visit(body)
+        case .collectRecords(let body): try visitor.visit(body)
+        case .eraseRecords(let body): try visitor.visit(body)
+        case .importRecords(let body): try visitor.visit(body)
+        case .setRecordPassages(let body): try visitor.visit(body)
         }
     }
 
@@ -161,6 +175,7 @@ public enum Command: Hashable, Sendable {
         CommandDecoder(Command.ageLeases),
         CommandDecoder(Command.endLeases),
         CommandDecoder(Command.retention),
+        CommandDecoder(Command.capacity),
         CommandDecoder(Command.trimHistory),
         CommandDecoder(Command.revert),
         CommandDecoder(Command.correct),
@@ -168,5 +183,11 @@ public enum Command: Hashable, Sendable {
         CommandDecoder(Command.removeRequest),
         CommandDecoder(Command.erase),
         CommandDecoder(Command.reportScrub),
+        CommandDecoder(Command.writeRecords),
+        CommandDecoder(Command.renewRecords),
+        CommandDecoder(Command.collectRecords),
+        CommandDecoder(Command.eraseRecords),
+        CommandDecoder(Command.importRecords),
+        CommandDecoder(Command.setRecordPassages),
     ]
 }

@@ -21,6 +21,8 @@ public enum FeatureLevel {
     public static let mergeAndAuthFixes: UInt16 = 8
     /// Level 9 adds history with its retention, erasure, leases, subtree policies and updates that wait for approval.
     public static let history: UInt16 = 9
+    /// Level 10 adds records.
+    public static let records: UInt16 = 10
     /// The highest level that this build supports.
-    public static let max = history
+    public static let max = records
 }

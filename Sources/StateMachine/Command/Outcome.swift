@@ -68,6 +68,13 @@ public enum Outcome: Hashable, Sendable {
 
     /// A lease was granted or renewed. It exists from feature level 9 on.
     case leased(Lease)
+
+    // From feature level 10 on.
+
+    /// One result for each step of a write to records.
+    case recordsWritten([RecordResult])
+    /// The condition of this step failed. `version` is that of the record, or nil if it is absent.
+    case recordConflict(step: Int, version: Int64?)
 }
 
 /// Counts the results of the items that a federation peer pushed, in the same way as ai-memory v0.6.3.
@@ -186,4 +193,10 @@ public enum Refusal: UInt8, Sendable, CaseIterable {
     case outdatedRequest = 28
     /// The memory to correct has a successor. `detail` is the current memory.
     case superseded = 29
+    /// The `TitleCondition` in `detail` held when a store was requested, but no longer does.
+    case conditionFailed = 45
+    /// A write to records exceeds a limit at the step whose index is `detail`.
+    case writeTooLarge = 40
+    /// `detail` is the limit on unfinished deletions of records.
+    case tooManySweeps = 41
 }

@@ -36,10 +36,13 @@ public enum OutcomeCodec {
         case pushed = 29
         case merged = 36
         case leased = 100
+        case recordsWritten = 110
+        case recordConflict = 111
     }
 
     /// The second bytes of the encoded outcomes that can contain the title or text of a memory.
     static let kindsWithText = [Kind.updated, .versionConflict, .titleTaken, .entity, .refused, .merged].map(\.rawValue)
+    static let kindsWithRecords = [Kind.recordsWritten.rawValue]
 
     /// Encodes an outcome, preceded by the version byte.
     public static func encode(_ outcome: Outcome) -> [UInt8] {
@@ -112,9 +115,21 @@ public enum OutcomeCodec {
         case .leased(let lease):
             writer.byte(Kind.leased.rawValue)
             lease.write(to: &writer)
+        case .recordsWritten, .recordConflict: writeRecordKind(outcome, to: &writer)
         case .denied, .queued, .refused, .voted, .decided, .promoted, .linked, .counted, .invalidated, .entity,
             .standardSet, .archived, .imported, .pushed, .merged:
             writeLaterKind(outcome, to: &writer)
+        }
+    }
+
+    private static func writeRecordKind(_ outcome: Outcome, to writer: inout ByteWriter) {
+        if case .recordsWritten(let results) = outcome {
+            writer.byte(Kind.recordsWritten.rawValue)
+            writer.bodies(results)
+        } else if case .recordConflict(let step, let version) = outcome {
+            writer.byte(Kind.recordConflict.rawValue)
+            writer.signed(Int64(step))
+            writer.optional(version) { $0.signed($1) }
         }
     }
 
@@ -177,7 +192,8 @@ public enum OutcomeCodec {
             begin(.merged)
             write(report, to: &writer)
         case .none, .stored, .storedBatch, .updated, .deleted, .touched, .registerSet, .notFound, .versionConflict,
-            .registerConflict, .titleTaken, .idTaken, .idempotencyMismatch, .unfinished, .leased:
+            .registerConflict, .titleTaken, .idTaken, .idempotencyMismatch, .unfinished, .leased,
+            .recordsWritten, .recordConflict:
             preconditionFailure("\(outcome) must be encoded by write(_:to:)")
         }
     }
@@ -216,6 +232,10 @@ public enum OutcomeCodec {
             let namespace = try text("namespace", from: &reader)
             return .titleTaken(title: title, namespace: namespace, ownerID: try text("owner id", from: &reader))
         case .leased: return .leased(try Lease(from: &reader))
+        case .recordsWritten:
+            return .recordsWritten(try reader.bodies("results", countMax: RecordLimits.countMax, as: RecordResult.self))
+        case .recordConflict:
+            return try .recordConflict(step: reader.integer("step"), version: reader.optionalNumber("version"))
         case .idTaken: return .idTaken(id: try text("id", from: &reader))
         case .denied, .queued, .refused, .voted, .decided, .promoted, .linked, .counted, .unfinished, .invalidated,
             .entity, .standardSet, .archived, .imported, .pushed, .merged:
@@ -296,7 +316,7 @@ public enum OutcomeCodec {
             report.merged = try mergedIDs(from: &reader)
             return .merged(report)
         case .none, .stored, .storedBatch, .updated, .deleted, .touched, .registerSet, .notFound, .versionConflict,
-            .registerConflict, .titleTaken, .idTaken, .idempotencyMismatch, .leased:
+            .registerConflict, .titleTaken, .idTaken, .idempotencyMismatch, .leased, .recordsWritten, .recordConflict:
             throw reader.failure("outcome type \(kind.rawValue) was passed to the wrong decoder")
         }
     }

@@ -17,11 +17,12 @@ struct NamespaceUsage {
 extension ApplyContext {
     /// Counts a new change, and enforces the limits that it may have exceeded.
     func trim(after change: Change, textBytes: Int) throws(StoreError) {
+        if change.kind.isOfRecord { return try trimRecordChanges() }
         let key = Self.usageKey(change.namespace)
         namespaceUsage[key]?.changes += 1
         namespaceUsage[key]?.textBytes += Int64(textBytes)
         if textBytes > 0 { try dropExcessTexts(in: change.namespace) }
-        if changeCounters?.count ?? 0 > ChangeLimits.countMax { try shortenStream() }
+        if changeCounters?.count ?? 0 > streamChangesMax { try shortenStream() }
     }
 
     /// Removes a bounded number of the changes, texts and decided requests that are older than their retention.
@@ -86,27 +87,46 @@ extension ApplyContext {
     /// has more than its limit.
     private func shortenStream() throws(StoreError) {
         let oldest = try rows(
-            "SELECT number, namespace FROM changes WHERE number > \(Table.streamStartSQL) ORDER BY number LIMIT ?1",
-            [.count(ChangeLimits.removalBatchSize)]
+            """
+            SELECT number, namespace FROM changes WHERE number > \(Table.streamStartSQL) AND NOT \(Change.isOfRecordSQL)
+            ORDER BY number LIMIT ?1
+            """, [.count(ChangeLimits.removalBatchSize)]
         ) { (number: $0.int64(0), namespace: $0.optionalText(1)) }
         guard let last = oldest.last?.number else { return }
+        evictions.changes += Int64(oldest.count)
         try removeFromStream(through: last)
         var seen = Set<[UInt8]>()
         for change in oldest where seen.insert(Self.usageKey(change.namespace)).inserted {
             let excess = try usage(of: change.namespace).changes - retention.limits.changesPerNamespace
             guard excess > 0 else { continue }
             let numbers = try rows(
-                "SELECT number FROM changes WHERE namespace IS ?1 AND number <= ?2 ORDER BY number LIMIT ?3",
-                [.optional(change.namespace), .integer(last), .integer(min(excess, Int64(2 * oldest.count)))]
+                """
+                SELECT number FROM changes WHERE namespace IS ?1 AND number <= ?2 AND NOT \(Change.isOfRecordSQL)
+                ORDER BY number LIMIT ?3
+                """, [.optional(change.namespace), .integer(last), .integer(min(excess, Int64(2 * oldest.count)))]
             ) { $0.int64(0) }
             for number in numbers { try removeChange(number) }
         }
     }
 
+    /// Removes the oldest changes of records. They have a limit of their own, so that they displace neither the history
+    /// of memories nor what a federation peer or a webhook has yet to get.
+    private func trimRecordChanges() throws(StoreError) {
+        guard changeCounters?.records ?? 0 > streamChangesMax else { return }
+        let oldest = try rows(
+            "SELECT number FROM changes WHERE id = '' AND \(Change.isOfRecordSQL) ORDER BY number LIMIT ?1",
+            [.count(ChangeLimits.removalBatchSize)]
+        ) { $0.int64(0) }
+        for number in oldest { try removeChange(number) }
+    }
+
     /// Moves the start of the stream, so that a consumer which has not read up to `last` detects a gap.
     private func removeFromStream(through last: Int64) throws(StoreError) {
         let count = try row(
-            "SELECT count(*) FROM changes WHERE number > \(Table.streamStartSQL) AND number <= ?1", [.integer(last)]
+            """
+            SELECT count(*) FROM changes WHERE number > \(Table.streamStartSQL) AND number <= ?1
+            AND NOT \(Change.isOfRecordSQL)
+            """, [.integer(last)]
         ) { $0.int64(0) }
         guard let count, count > 0 else { return }
         changeCounters?.count -= count
@@ -116,15 +136,21 @@ extension ApplyContext {
     /// Removes a change that is no longer in the stream, and its entry's credential if no other change needs it.
     private func removeChange(_ number: Int64) throws(StoreError) {
         let found = try row(
-            "SELECT namespace, length(before), detail FROM changes WHERE number = ?1", [.integer(number)]
+            "SELECT namespace, length(before), detail, \(Change.isOfRecordSQL) FROM changes WHERE number = ?1",
+            [.integer(number)]
         ) {
-            (key: Self.usageKey($0.optionalText(0)), bytes: $0.int64(1), detail: $0.optionalText(2))
+            (Self.usageKey($0.optionalText(0)), $0.int64(1), $0.optionalText(2), $0.int64(3) != 0)
         }
-        guard let found else { return }
-        if found.detail == Change.renamed { try removeRequestTexts(precedingRename: number) }
+        guard let (key, bytes, detail, isOfRecord) = found else { return }
+        if detail == Change.renamed { try removeRequestTexts(precedingRename: number) }
         try remove(.changes, key: [.integer(number)])
-        namespaceUsage[found.key]?.changes -= 1
-        namespaceUsage[found.key]?.textBytes -= found.bytes
+        if isOfRecord {
+            changeCounters?.records -= 1
+            try update(.recordChangesRemoved, [.integer(1), .integer(number)])
+        } else {
+            namespaceUsage[key]?.changes -= 1
+            namespaceUsage[key]?.textBytes -= bytes
+        }
         let index = Change.index(ofNumber: number)
         let sibling = try row(
             "SELECT 1 FROM changes WHERE number >= ?1 AND number < ?2 LIMIT 1",
@@ -137,7 +163,10 @@ extension ApplyContext {
         let key = Self.usageKey(namespace)
         if let cached = namespaceUsage[key] { return cached }
         let usage =
-            try row("SELECT count(*), sum(length(before)) FROM changes WHERE namespace IS ?1", [.optional(namespace)]) {
+            try row(
+                "SELECT count(*), sum(length(before)) FROM changes WHERE namespace IS ?1 AND NOT \(Change.isOfRecordSQL)",
+                [.optional(namespace)]
+            ) {
                 NamespaceUsage(changes: $0.int64(0), textBytes: $0.int64(1))
             } ?? NamespaceUsage(changes: 0, textBytes: 0)
         if namespaceUsage.count >= NamespaceUsage.cachedMax { namespaceUsage = [:] }

@@ -57,6 +57,7 @@ extension Outcome {
     var isFinal: Bool {
         switch self {
         case .refused(.leaseAwaited, _), .refused(.tooManyLeases, _), .refused(.leaseEnded, _): false
+        case .refused(.tooManySweeps, _): false
         default: true
         }
     }

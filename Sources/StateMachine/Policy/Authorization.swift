@@ -53,14 +53,16 @@ extension ApplyContext {
         // levels that have no authorization.
         case .push, .importRows: return nil
         // An administrator's erasure overrides policies and visibility.
-        case .erase, .reportScrub: return nil
-        // Namespace policies govern memories, so only the key restricts the use of a lease.
-        case .lease, .ageLeases, .endLeases: return nil
+        case .erase, .eraseRecords, .reportScrub: return nil
+        // Namespace policies govern memories, so only the key restricts the use of leases and records.
+        case .lease, .ageLeases, .endLeases, .writeRecords, .importRecords, .renewRecords, .collectRecords,
+            .setRecordPassages:
+            return nil
         // These commands do not access a memory that the caller chooses.
         case .touch, .collect, .setRegister, .registerAgent, .subscribe, .unsubscribe, .settleDeliveries, .setVectors,
             .recordProgress,
             .requestTime, .reportTime, .migrateRows, .key, .signer, .setPassages, .useModel, .modelStep,
-            .retention, .trimHistory:
+            .retention, .capacity, .trimHistory:
             return nil
         }
     }

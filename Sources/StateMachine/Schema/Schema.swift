@@ -27,7 +27,10 @@ enum Schema {
     /// The tables of feature level 9 raise the version from 12 to 14, or from 13 to 15.
     static let level9Version: Int64 = 14
     static let level9AndWordsVersion: Int64 = 15
-    static let version = level9AndWordsVersion
+    /// The tables of feature level 10 raise the version from 14 to 16, or from 15 to 17.
+    static let level10Version: Int64 = 16
+    static let level10AndWordsVersion: Int64 = 17
+    static let version = level10AndWordsVersion
     /// The SQLite page size. An FTS5 leaf (4050 bytes) fills one page; twice the size measured no faster and writes
     /// more per commit.
     static let pageBytes = 4096
@@ -125,12 +128,15 @@ struct Meta: Hashable {
     var hasLevel8Rules: Bool { schemaVersion >= Schema.level8Version }
     /// Whether the apply rules of feature level 9 (`FeatureLevel.history`) are in force.
     var hasLevel9Rules: Bool { schemaVersion >= Schema.level9Version }
+    /// Whether the apply rules of feature level 10 (`FeatureLevel.records`) are in force.
+    var hasLevel10Rules: Bool { schemaVersion >= Schema.level10Version }
     /// Whether the apply rules of feature level 3 are in force. They preserve TTLs, version conditions and policies in
     /// cases where ai-memory v0.6.3 and lower levels lose them (docs/internals/state-machine.md). Earlier log entries
     /// must still replay to the same rows.
     var hasLevel3Rules: Bool { hasChangeStream }
     /// The highest feature level whose commands can be applied with this schema.
     var featureLevel: UInt16 {
+        if hasLevel10Rules { return FeatureLevel.records }
         if hasLevel9Rules { return FeatureLevel.history }
         if hasLevel8Rules { return FeatureLevel.mergeAndAuthFixes }
         if hasModels { return FeatureLevel.embeddingModels }

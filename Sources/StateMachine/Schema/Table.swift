@@ -69,7 +69,7 @@ struct Table: Sendable {
         var keys = [
             "meta": "one", "configuration": "one", "memories": "row", "registers": "key", "sessions": "number",
         ]
-        for table in ofBaseline + ofChanges + ofLevel4 + ofKeys + ofModels + ofLevel8 + ofLevel9 {
+        for table in ofBaseline + ofChanges + ofLevel4 + ofKeys + ofModels + ofLevel8 + ofLevel9 + ofLevel10 {
             keys[table.name] = table.key
         }
         return keys

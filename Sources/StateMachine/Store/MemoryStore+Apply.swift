@@ -147,6 +147,7 @@ extension MemoryStore {
             else { break }
             switch envelope.command {
             case .setRegister: break
+            case .writeRecords(let command): guard !command.hasRanges else { return light }
             case .store, .update, .link: guard hasManyRows else { return light }
             case .governed(let command): guard hasManyRows, case .store = command.action else { return light }
             default: return light

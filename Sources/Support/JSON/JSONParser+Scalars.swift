@@ -21,7 +21,7 @@ extension JSONParser {
         throw Failure(kind: .unexpectedEnd, offset: offset)
     }
 
-    private func validated(_ range: Range<Int>) throws(Failure) -> String {
+    func validated(_ range: Range<Int>) throws(Failure) -> String {
         let slice = UnsafeBufferPointer(rebasing: buffer[range])
         guard let text = String(checkingUTF8: slice) else {
             throw Failure(kind: .invalidUTF8, offset: range.lowerBound + JSONParser.validPrefixLength(slice))
@@ -108,7 +108,7 @@ extension JSONParser {
         return scalar
     }
 
-    private mutating func hexadecimalUnit(start: Int) throws(Failure) -> UInt16 {
+    mutating func hexadecimalUnit(start: Int) throws(Failure) -> UInt16 {
         guard offset + 4 <= buffer.count else { throw Failure(kind: .unexpectedEnd, offset: buffer.count) }
         var unit: UInt16 = 0
         for _ in 0..<4 {
@@ -126,11 +126,10 @@ extension JSONParser {
         return unit
     }
 
-    /// Reads a number whose first byte (minus or digit) is at `offset`.
-    mutating func number() throws(Failure) -> JSONValue {
-        let start = offset
-        let negative = buffer[offset] == UInt8(ascii: "-")
-        if negative { offset += 1 }
+    /// Passes over a number whose first byte (minus or digit) is at `offset`.
+    /// - Returns: Whether it has neither a fraction nor an exponent.
+    mutating func skipNumber() throws(Failure) -> Bool {
+        if buffer[offset] == UInt8(ascii: "-") { offset += 1 }
         let integerStart = offset
         let integerDigits = skipDigits()
         guard integerDigits > 0 else { throw numberFailure() }
@@ -151,10 +150,17 @@ extension JSONParser {
             }
             guard skipDigits() > 0 else { throw numberFailure() }
         }
+        return isInteger
+    }
+
+    /// Reads a number whose first byte (minus or digit) is at `offset`.
+    mutating func number() throws(Failure) -> JSONValue {
+        let start = offset
+        let isInteger = try skipNumber()
         let text = String(decoding: UnsafeBufferPointer(rebasing: buffer[start..<offset]), as: UTF8.self)
         if isInteger {
             // "-0" has no integer form that keeps its sign.
-            if negative && text == "-0" { return .double(-0.0) }
+            if text == "-0" { return .double(-0.0) }
             if let value = Int64(text) { return .integer(value) }
             if let value = UInt64(text) { return .unsigned(value) }
         }

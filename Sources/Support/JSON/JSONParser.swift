@@ -4,10 +4,13 @@ extension JSONValue {
     /// - Parameters:
     ///   - bytes: One UTF-8 document, optionally surrounded by whitespace.
     ///   - depthMax: The maximum nesting depth of arrays and objects, which bounds the stack.
+    ///   - verbatim: The members to keep as their source text.
     /// - Throws: `JSONError` with the kind of error and its position.
-    public static func parse(_ bytes: [UInt8], depthMax: Int = 128) throws(JSONError) -> JSONValue {
+    public static func parse(
+        _ bytes: [UInt8], depthMax: Int = 128, verbatim: Verbatim? = nil
+    ) throws(JSONError) -> JSONValue {
         let result: Result<JSONValue, JSONError> = bytes.withUnsafeBufferPointer { buffer in
-            parse(buffer: buffer, depthMax: depthMax)
+            parse(buffer: buffer, depthMax: depthMax, verbatim: verbatim)
         }
         return try result.get()
     }
@@ -23,9 +26,10 @@ extension JSONValue {
 
     /// Parses exactly one document from a borrowed buffer, which is not retained.
     public static func parse(
-        buffer: UnsafeBufferPointer<UInt8>, depthMax: Int = 128
+        buffer: UnsafeBufferPointer<UInt8>, depthMax: Int = 128, verbatim: Verbatim? = nil
     ) -> Result<JSONValue, JSONError> {
         var parser = JSONParser(buffer: buffer, depthMax: depthMax)
+        parser.verbatim = verbatim
         do throws(JSONParser.Failure) {
             return .success(try parser.document())
         } catch {
@@ -47,6 +51,7 @@ struct JSONParser {
     let buffer: UnsafeBufferPointer<UInt8>
     let depthMax: Int
     var offset = 0
+    var verbatim: JSONValue.Verbatim?
 
     init(buffer: UnsafeBufferPointer<UInt8>, depthMax: Int) {
         self.buffer = buffer
@@ -84,13 +89,13 @@ struct JSONParser {
     }
 
     /// Returns the next non-whitespace byte without consuming it.
-    private mutating func peek() throws(Failure) -> UInt8 {
+    mutating func peek() throws(Failure) -> UInt8 {
         skipWhitespace()
         guard offset < buffer.count else { throw Failure(kind: .unexpectedEnd, offset: offset) }
         return buffer[offset]
     }
 
-    private mutating func value(depth: Int) throws(Failure) -> JSONValue {
+    mutating func value(depth: Int) throws(Failure) -> JSONValue {
         let byte = try peek()
         switch byte {
         case UInt8(ascii: "\""):
@@ -158,7 +163,9 @@ struct JSONParser {
             let colon = try peek()
             guard colon == UInt8(ascii: ":") else { throw Failure(kind: .unexpectedByte(colon), offset: offset) }
             offset += 1
-            members.append(JSONObject.Member(key: key, value: try value(depth: depth + 1)))
+            let isVerbatim = depth == verbatim?.depth && key == verbatim?.key
+            let member = try isVerbatim ? .string(sourceText()) : value(depth: depth + 1)
+            members.append(JSONObject.Member(key: key, value: member))
             let byte = try peek()
             offset += 1
             if byte == UInt8(ascii: "}") { break }

@@ -90,6 +90,8 @@ struct PermissionTableTests {
         await node.expect(201, "POST \(KeyedNode.keys)", holder, by: "root")
         await node.expect(
             200, "POST /api/v2/leases/\(hasVault ? "vault" : "else")%2Fjob", "{'ttl_secs':9}", by: "holder")
+        let put = "{'steps':[{'op':'put','space':['\(hasVault ? "vault" : "else")'],'key':'k','value':1}]}"
+        await node.expect(200, "POST /api/v2/write", put, by: "root")
         let rows = ["m1", "m2", "m3"].map { KeyedNode.row($0, in: "vault", ",'metadata':{'scope':'collective'}") }
         let links = [("m1", "m2"), ("m0", "m1"), ("m2", "m0")].map {
             "{'source_id':'\($0.0)','target_id':'\($0.1)','relation':'related_to','created_at':\(day)}"
@@ -137,11 +139,13 @@ struct PermissionTableTests {
         "mneme/updated": "'uris':\(uris),'after':0",
     ]
 
-    /// Request bodies, keyed by the last segment of the path.
+    /// Request bodies, keyed by the last segment of the path, or by method and path.
     private static let bodies: [String: String] = [
         "memories": memory, "bulk": "[\(memory)]", "check_duplicate": memory, "m1": "{'content':'new'}", "links": link,
         "erase": "{'wait_ms':0}", "revert": "{'version':VERSION}", "invalidate": link, "query": link,
+        "POST /api/v2/erase": "{'space':['vault'],'wait_ms':0}",
         "vault%2Ffree": "{'ttl_secs':9}", "renew": "{'token':\(token)}", "release": "{'token':\(token)}",
+        "write": "{'steps':[{'op':'pop','space':['vault']}]}", "read": "{'reads':[{'prefix':[]}]}",
         "recall": "{'context':'lantern vault'}", "correct": "{'content':'new'}",
         "remember": "{'content':'new','namespace':'vault'}",
         "consolidate": "{'ids':['m1','m2'],'title':'s','summary':'s','namespace':'vault'}",
@@ -218,7 +222,7 @@ struct PermissionTableTests {
             // Both stores import in the same entry, so `m0` has the version of `m1`.
             let history = last == "revert" ? await node.call("GET /api/v2/memories/m0/history", by: "root").json : .null
             let version = history["versions"]?.arrayValue?.last?["version"]?.text ?? ""
-            let body = (bodies[last] ?? "{}").replacing("VERSION", with: version)
+            let body = (bodies[line] ?? bodies[last] ?? "{}").replacing("VERSION", with: version)
             return await node.call(aimed(line), aimed(body), by: agent)
         }
         let query = last == "peers" ? "address=x" : entry.name.contains("{") ? "" : namespace

@@ -120,6 +120,7 @@ def memories(call):
     call("updateMemory", {"content": "late"}, id=one, If_Match=version, expect=[409])
     call("deleteMemory", id=one, If_Match=version, expect=[409])
     call("listMemories", cursor=call("listMemories", limit=1, cursor="")["next"], as_agent="home")
+    assert call("listMemories", order="updated", total=True)["total"] > call("listMemories", author="none")["count"]
     assert call("searchMemories", q="lantern", namespace="home", min_priority=1, since="2020-01-01")["count"]
     assert call("recall", context="lantern", explain=True, budget_tokens=999, namespace="home", subtree=True)["count"]
     assert call("recallByBody", {"context": "lantern", "tags": ["a"], "ranking": "keyword", "touch": False})["count"]
@@ -138,6 +139,7 @@ def memories(call):
         call("collectExpired", dry_run=is_dry)
         call("forgetMemories", {"namespace": "global", "dry_run": is_dry})
     assert call("listArchive", cursor="")["archived"] and call("getArchiveStats")["by_namespace"]
+    assert not call("listArchive", q="absent", namespace="home", subtree=True)["archived"]
     exported = call("exportAll")
     call("importExport", exported, on_conflict="skip")
     call("importRows", exported)
@@ -208,7 +210,7 @@ def messages(call):
 
 
 def node(call):
-    for name in "Health Capabilities Stats Metrics MetricsV1 NodeMetrics OpenAPI Status Status Status".split():
+    for name in "Health Liveness Readiness Capabilities Stats Metrics MetricsV1 NodeMetrics OpenAPI Status Status Status".split():
         call("get" + name)
     assert call("getDigests", tables=True)["tables"] and call("getRowDigests", table="memories", limit=2)["rows"]
     call("setRegister", b"\0\xff", key="r", If_None_Match="*")
@@ -219,6 +221,7 @@ def node(call):
     call("watch", after="0" * 32, expect=[410])
     erasure = call("eraseMemory", {"wait_ms": 0}, id=store(call, "to erase")["id"])["erasure"]
     until("the erasure", lambda: call("getErasure", erasure=str(erasure))["complete"])
+    call("eraseRecords", {"prefix": ["erased"], "key": "k", "wait_ms": 0})
     assert call("listErasures")["erasures"]
     held = {"token": call("acquireLease", {"ttl_secs": 600}, name="job")["token"]}
     call("acquireLease", {"ttl_secs": 600, "wait_secs": 0}, name="job", expect=[409])
@@ -226,6 +229,13 @@ def node(call):
     assert call("listLeases")["leases"] == [call("getLease", name="job")]
     call("releaseLease", held, name="job")
     call("storeMemory", {"title": "late", "content": "c"}, If_Lease=f"job/{held['token']}", expect=[409])
+    put = {"op": "put", "space": ["a"], "key": "k", "value": {"n": 1}, "ttl_secs": 600, "if_absent": True}
+    call("writeRecords", {"steps": [put, {"op": "append", "space": ["b"], "bytes": "AA=="}]})
+    call("writeRecords", {"steps": [put]}, expect=[409])
+    assert call("readRecords", {"reads": [{"prefix": [], "filter": {"n": 1}}]})["results"][0]["records"]
+    assert call("readRecords", {"reads": [{"prefix": [], "query": "lantern"}]})["results"][0]["mode"]
+    assert call("listSpaces", {"prefix": [None], "limit": 1})["cursor"]
+    assert call("writeRecords", {"steps": [{"op": "pop", "space": ["b"]}]})["results"][0]["record"]
     assert call("getBackup").startswith(b"manifest.json")
     call("forgetPeer", address="unknown", expect=[404])
     call("useModel", {"name": "e5-small-v2"}, expect=[409])

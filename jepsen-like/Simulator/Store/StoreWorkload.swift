@@ -6,7 +6,7 @@ import StateMachine
 /// It uses few IDs and titles so that commands collide, retries earlier idempotency keys, and mixes version conditions
 /// that hold and fail. A command depends only on the seed and on the number of commands drawn before it.
 public struct StoreWorkload: Sendable {
-    private static let baseNanoseconds: Int64 = 1_767_225_600_000_000_000
+    static let baseNanoseconds: Int64 = 1_767_225_600_000_000_000
     private static let words = [
         "raft", "quorum", "lantern", "meadow", "copper", "violet", "harbour", "kernel", "ledger", "orchard", "signal",
         "thicket", "umber", "walnut", "zephyr", "glacier",
@@ -73,6 +73,7 @@ public struct StoreWorkload: Sendable {
     private mutating func command() -> Command {
         if includesTables, let command = followUp.take() { return command }
         if includesTables, random.next(below: 20) == 0 { return leaseCommand() }
+        if includesTables, random.next(below: 20) == 0 { return recordCommand() }
         if includesTables, random.next(below: 2) == 0 { return tableCommand() }
         return switch random.next(below: 20) {
         case 0..<8: .store(store())

@@ -17,6 +17,7 @@ enum NodeRoutes {
     ]
 
     private static func status(_ call: RouteCall) async throws -> APIResponse {
+        let unreadiness = await call.operations.unreadiness()
         let status = await call.operations.status(call.caller)
         let federation = await federationDocument(call)
         let tls = status.transport?.document ?? .null
@@ -26,6 +27,7 @@ enum NodeRoutes {
             "cluster_identity": MembershipRoutes.hexadecimal(status.clusterIdentity),
             "commit_index": .number(status.commitIndex), "digest": .string(status.digest),
             "elections": .array(status.leaders.elections.map(\.document)),
+            "health": document(status.health, unreadiness),
             "leader_state": status.leaders.state?.document ?? .null,
             "federation": federation, "keys": call.operations.authStatus.json,
             "first_index": .number(status.firstIndex), "last_index": .number(status.lastIndex),
@@ -38,6 +40,16 @@ enum NodeRoutes {
             "vectors": status.vectors.map(document) ?? .null, "version": .string(productVersion),
         ]
         return .json(200, body.encoded())
+    }
+
+    private static func document(_ health: ClusterHealth, _ unreadiness: Unreadiness?) -> JSONValue {
+        [
+            "failures_tolerated": health.margin.map { JSONValue.count($0.failuresTolerated) } ?? .null,
+            "not_ready_reason": .nullable(unreadiness?.rawValue), "ready": .bool(unreadiness == nil),
+            "silent": .array(health.silent.map { JSONValue.number($0) }), "state": .string(health.state.rawValue),
+            "summary": .string(health.summary), "voters": .count(health.voters),
+            "voters_alive": health.margin.map { JSONValue.count($0.votersAlive) } ?? .null,
+        ]
     }
 
     private static func storageDocument(_ report: StorageReport?) -> JSONValue {
@@ -99,8 +111,16 @@ enum NodeRoutes {
     static func metrics(after start: PrometheusText, _ call: RouteCall) async -> APIResponse {
         var text = start
         call.counters.write(to: &text)
+        text.family("mneme_ready", .gauge, "1 while /readyz responds with 200.")
+        text.sample("mneme_ready", await call.operations.unreadiness() == nil ? 1 : 0)
         call.operations.authStatus.write(to: &text)
         write(await call.operations.peerViews(call.caller), to: &text)
+        if let totals = await call.operations.recordTotals(call.caller) {
+            text.family("mneme_records", .gauge, "Records stored, including absent ones that await removal.")
+            text.sample("mneme_records", totals.records)
+            text.family("mneme_record_bytes", .gauge, "Size of the values and texts of those records.")
+            text.sample("mneme_record_bytes", totals.bytes)
+        }
         text.append(await call.operations.metricsText(call.caller))
         return APIResponse(
             status: 200, headers: APIHeaders([("content-type", PrometheusText.contentType)]), body: text.bytes)

@@ -16,7 +16,7 @@ public struct CallFailure: Error, Sendable, CustomStringConvertible {
 
     init(_ error: any Error) {
         switch (error as? OperationError)?.reason {
-        case nil, .cluster: self = error as? CallFailure ?? CallFailure("internal server error")
+        case nil, .cluster, .recordConflict: self = error as? CallFailure ?? CallFailure("internal server error")
         case .notFound where (error as? OperationError)?.cause == .memoryNotFound: self = .memoryNotFound
         case .invalid(let text), .unprocessable(let text), .tooLarge(let text), .notFound(let text), .denied(let text),
             .conflict(let text), .gone(let text), .noEmbedder(let text), .failed(let text):

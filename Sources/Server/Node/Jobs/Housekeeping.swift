@@ -3,7 +3,7 @@ import Raft
 import Service
 import StateMachine
 
-/// Garbage-collects expired memories, purges old archived ones, and trims the history.
+/// Garbage-collects expired memories and records, purges old archived ones, and trims the history.
 ///
 /// The leader proposes each removal as an ordinary write, so that every node removes the same rows at the same index. A
 /// node never removes rows on its own, and each proposed command must be quick to apply.
@@ -57,6 +57,33 @@ struct Housekeeping: Sendable {
             pause = options.intervalSeconds
             isFirstPass = false
             hasWarned = false
+        }
+    }
+
+    /// Removes the rows of expired and deleted records until the task is cancelled. It checks every second, because
+    /// reads have to pass over those rows, and pauses after each step for as long as it took.
+    func collectRecords() async {
+        var pause = Duration.seconds(1)
+        while true {
+            do { try await Task.sleep(for: pause) } catch { return }
+            pause = .seconds(1)
+            guard isLeader() else { continue }
+            let (start, now, includesExpired) = (ContinuousClock.now, clock.wallNanoseconds(), isTimeAgreed)
+            var context = ReadContext(name: "collect records")
+            context.skipsOpenTransaction = true
+            do throws(ServiceError) {
+                let hasWork = try await service.read(context, in: nil) { reader throws(StoreError) in
+                    try reader.hasRecordsToCollect(at: includesExpired ? now : nil)
+                }
+                guard hasWork else { continue }
+                let envelope = CommandEnvelope(
+                    timeNanoseconds: now, command: .collectRecords(.init(includesExpired: includesExpired)))
+                if try await service.submit(envelope, timeoutMilliseconds: 10_000).outcome != .counted(0) {
+                    pause = max(.now - start, .milliseconds(50))
+                }
+            } catch {
+                logger.debug("removal of absent records postponed: \(error)")
+            }
         }
     }
 

@@ -21,7 +21,7 @@ public struct ChangeSummary: Sendable {
             if change.kind != .stored, change.kind != .restored { hasRemovals = true }
         case .linked, .unlinked, .invalidated: memoryIDs.formUnion([change.id, change.other ?? change.id])
         case .standardSet, .standardCleared: standards.insert(change.id)
-        case .queued, .voted, .decided, .purged, .aliased, .key, .signer: break
+        case .queued, .voted, .decided, .purged, .aliased, .key, .signer, .recordPut, .recordDeleted: break
         }
     }
 }

@@ -131,7 +131,7 @@ extension MemoryOperations {
         try await barrier(.linearizable, caller)
         let cluster = try await waitForWatchedCluster(caller)
         let state = try await read("watch", caller, isBrief: true) { (reader) throws(StoreError) in
-            let hasGap = try reader.changes(after: requested?.number ?? .max, limit: 1).hasGap
+            let hasGap = try reader.changes(after: requested?.number ?? .max, limit: 1, includesRecords: true).hasGap
             return (end: Change.lastNumber(atIndex: reader.appliedIndex), hasGap: hasGap)
         }.value
         let position = requested ?? WatchPosition(cluster: cluster, number: state.end)

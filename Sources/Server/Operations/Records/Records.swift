@@ -1,0 +1,59 @@
+/// The operations on records: exact names with values that are returned as they were sent.
+extension MemoryOperations {
+    /// A request with at most this many reads, all by key, is cheaper than a switch of threads.
+    private static let briefReadsMax = 4
+
+    /// Runs the steps in one log entry, all or none.
+    /// - Returns: One result for each step.
+    public func writeRecords(
+        _ steps: [RecordStep], _ caller: Caller
+    ) async throws(OperationError) -> Stamped<[RecordResult]> {
+        let command = WriteRecordsCommand(steps)
+        // Apply checks this too, but not for a retry, whose stored outcome may belong to another key of the agent.
+        if let reason = caller.permit.flatMap(command.denialReason) { throw OperationError(.denied(by: reason)) }
+        try await requireLevel(FeatureLevel.records, for: "writing records", caller)
+        let committed = try await submit(.writeRecords(command), caller, at: synchronizedNow())
+        guard case .recordsWritten(let results) = committed.outcome else { throw refusal(committed) }
+        return committed.with(results)
+    }
+
+    /// Runs the reads on one state. A read of one space that the caller may not read is denied, and a read by prefix
+    /// omits such spaces.
+    /// - Returns: One page for each read.
+    public func readRecords(
+        _ queries: [RecordQuery], _ caller: Caller
+    ) async throws(OperationError) -> Stamped<[RecordPage<StoredRecord>]> {
+        for query in queries where !query.selection.isPrefix {
+            guard let reason = caller.permit?.denialReason(for: .read, in: query.selection) else { continue }
+            throw OperationError(.denied(by: reason))
+        }
+        try await requireLevel(FeatureLevel.records, for: "reading records", caller)
+        let isBrief = queries.count <= Self.briefReadsMax && queries.allSatisfy { $0.key != nil }
+        let found: Stamped<[RecordPage<StoredRecord>]>
+        if queries.contains(where: { $0.search != nil }) {
+            found = try await searchRecords(queries, caller)
+        } else {
+            found = try await query("records", caller, isBrief: isBrief) { (reader, now) throws(StoreError) in
+                try reader.records(queries, at: now.nanoseconds)
+            }
+        }
+        let renewed = zip(queries, found.value).filter(\.0.renews).flatMap(\.1.items)
+        try renewals.add(renewed.filter { $0.ttlNanoseconds != nil }.map(\.version))
+        return found
+    }
+
+    /// Lists the spaces that have records and that the caller may read.
+    public func recordSpaces(
+        _ spaces: SpaceQuery, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<RecordPage<SpaceCount>> {
+        try await requireLevel(FeatureLevel.records, for: "listing spaces", caller)
+        return try await query("spaces", caller) { (reader, now) throws(StoreError) in
+            try reader.recordSpaces(spaces, at: now.nanoseconds)
+        }
+    }
+
+    /// Returns this node's number and size of records, or nil if it cannot be read.
+    public func recordTotals(_ caller: Caller) async -> RecordTotals? {
+        await readIfPossible("record totals", caller) { (reader) throws(StoreError) in try reader.recordTotals() }
+    }
+}

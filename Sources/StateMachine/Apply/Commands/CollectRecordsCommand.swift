@@ -1,0 +1,67 @@
+/// Removes a bounded number of the rows of records that are already absent: those that a large deletion left behind,
+/// and those that have expired. The outcome counts the rows and the finished sweeps.
+public struct CollectRecordsCommand: CommandDefinition {
+    static let number: UInt8 = 112
+    static let featureLevel = FeatureLevel.records
+
+    /// Whether the time of the entry is trusted to remove expired records.
+    public var includesExpired: Bool
+    public init(includesExpired: Bool) { self.includesExpired = includesExpired }
+
+    func write(to writer: inout ByteWriter) { writer.byte(includesExpired ? 1 : 0) }
+    init(from reader: inout ByteReader) throws(CodecError) { includesExpired = try reader.bool("includes expired") }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
+        func remaining() throws(StoreError) -> Int64 {
+            try context.database.integer("SELECT records + (SELECT count(*) FROM record_sweeps) FROM record_totals")
+        }
+        let before = try remaining()
+        var writer = try RecordWriter(context)
+        try writer.continueSweep()
+        if includesExpired, context.isPlausible(cutoff: Timestamp.text(nanoseconds: context.entryTime)) {
+            try writer.removeExpired()
+        }
+        try writer.finish()
+        return .counted(Int(try before - remaining()))
+    }
+}
+
+extension RecordWriter {
+    fileprivate mutating func continueSweep() throws(StoreError) {
+        let oldest = try context.row("SELECT * FROM record_sweeps ORDER BY number LIMIT 1", []) { row in
+            let range = RecordRange(
+                lower: row.blob(2), upper: row.blob(3), keyFrom: row.blob(4), keyBefore: row.blob(5))
+            return (number: row.int64(0), version: row.int64(1), range: range)
+        }
+        guard var sweep = oldest else { return }
+        guard let next = try removeAll(in: sweep.range, through: sweep.version, costMax: Self.stepCostMax) else {
+            return try context.remove(.recordSweeps, key: [.integer(sweep.number)])
+        }
+        sweep.range.lower = next.space.path
+        try context.update(.recordSweeps, [.integer(sweep.number), .integer(sweep.version)] + sweep.range.values)
+    }
+
+    fileprivate mutating func removeExpired() throws(StoreError) {
+        let versions = try context.rows(
+            "SELECT version FROM records WHERE expires_at <= ?1 ORDER BY expires_at, version LIMIT ?2",
+            [.integer(context.entryTime), .count(CommandLimits.collectMax)]
+        ) { $0.int64(0) }
+        for version in versions where removalCost < Self.stepCostMax {
+            if let row = try context.database.recordRow(version: version, at: context.entryTime) {
+                try remove(row.record)
+            }
+        }
+    }
+}
+
+extension StoreReader {
+    /// Whether a `CollectRecordsCommand` has work to do.
+    /// - Parameter now: the current time, or nil to disregard expired records.
+    public func hasRecordsToCollect(at now: Int64?) throws(StoreError) -> Bool {
+        guard database.hasLevel10Tables else { return false }
+        return try database.row(
+            "SELECT 1 FROM record_sweeps UNION ALL SELECT 1 FROM records WHERE expires_at <= ?1",
+            [.integer(now ?? .min)]
+        ) { _ in true } ?? false
+    }
+}
