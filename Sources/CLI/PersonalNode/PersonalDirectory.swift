@@ -16,6 +16,21 @@ public struct PersonalDirectory: Sendable {
 
     public init(path: String) { self.path = path }
 
+    /// Returns the directory that a user has named, which may be relative or missing.
+    /// - Throws: If it holds files but no store. A node takes over its directory, and closes it to other users.
+    public init(chosen text: String) throws(ToolError) {
+        guard !text.isEmpty else { throw ToolError("the directory is empty text; name one, such as ./memory") }
+        self.init(path: URL(fileURLWithPath: text).standardized.path)
+        // `prepare` reports a directory that cannot be listed, and creates a missing one.
+        let names = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
+        let isStore = names.contains { $0 == "node.lock" || path + "/" + $0 == separateStoresMarkerPath }
+        var status = stat()
+        let isShared = stat(path, &status) == 0 && status.st_mode & S_ISVTX != 0
+        guard isStore || !isShared && names.allSatisfy({ $0.hasPrefix(".") || $0 == "lost+found" }) else {
+            throw ToolError("\(path) is in use for other files; name a new or empty directory, such as \(path)/memory")
+        }
+    }
+
     /// Returns the default directory: `$XDG_DATA_HOME/mneme`, or else `~/.local/share/mneme`. A relative
     /// `$XDG_DATA_HOME` is ignored, as the XDG specification requires.
     public static func standard(_ environment: [String: String]) -> PersonalDirectory {

@@ -23,10 +23,12 @@ struct Mneme: AsyncParsableCommand {
             CommandGroup(
                 name: "Memory",
                 subcommands: [
-                    RememberSubcommand.self, StoreSubcommand.self, RecallCommand.self, SearchCommand.self,
+                    RememberSubcommand.self, CorrectSubcommand.self, StoreSubcommand.self, RecallCommand.self,
+                    SearchCommand.self,
                     ListCommand.self, GetCommand.self,
                     Shared.Update.self, DeleteSubcommand.self, Shared.Promote.self, Shared.Link.self,
                     Shared.Namespaces.self, Shared.Stats.self, WatchCommand.self, LeaseSubcommand.self,
+                    RecordsCommand.self,
                     ConsoleCommand.self,
                     Shared.Shell.self,
                 ]),
@@ -44,7 +46,7 @@ struct Mneme: AsyncParsableCommand {
                 name: "Setup",
                 subcommands: [
                     MCPCommand.self, ConnectionCommand.self, ModelCommand.self, PersonalCommand.self,
-                    DoctorCommand.self,
+                    StartCommand.self, DoctorCommand.self,
                     CompletionsCommand.self,
                 ]),
             CommandGroup(

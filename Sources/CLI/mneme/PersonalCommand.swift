@@ -22,12 +22,25 @@ struct PersonalCommand: ParsableCommand {
         .standard(ProcessInfo.processInfo.environment),
         build: .init(generation: generation, executable: SystemText.ownExecutable()))
 
+    /// Returns the node of the directory at `path`, or the user's own node for nil.
+    static func chosenNode(in path: String?) throws(ToolError) -> PersonalNode {
+        guard let path else { return node }
+        return node.sibling(in: try PersonalDirectory(chosen: path))
+    }
+
+    struct Location: ParsableArguments {
+        @Option(help: "A directory given to `mneme start`. (default: your own)", completion: .directory)
+        var directory: String?
+    }
+
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Show where your personal node is and whether it is running.")
         @Flag(help: "Print one line of JSON.") var json = false
+        @OptionGroup var location: Location
 
         func run() async throws {
+            let node = try chosenNode(in: location.directory)
             let directory = node.directory
             let id = try await node.report(until: .now + .seconds(5))?.processID
             let info: JSONValue = [
@@ -42,8 +55,9 @@ struct PersonalCommand: ParsableCommand {
     struct Stop: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Stop your personal node. The next use starts it again.")
+        @OptionGroup var location: Location
 
-        func run() async throws { try await node.stop(until: .now + .seconds(60)) }
+        func run() async throws { try await chosenNode(in: location.directory).stop(until: .now + .seconds(60)) }
     }
 
     /// Runs the personal node. Other releases invoke this, so its interface must not change: the directory as the
