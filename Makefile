@@ -12,6 +12,8 @@ TEST_ARGUMENTS ?=
 MUTANT_ARGUMENTS ?= --trials 3
 # The cache directory from which `make packages` takes the models, or "none".
 PACKED_MODEL ?= .build/packed
+# A finished build from which `make wheel` links the executable. By default it makes an optimised build first.
+WHEEL_BUILD ?=
 
 BUILD_PACKAGES := libsqlite3-dev liblz4-dev libssl-dev zlib1g-dev pkg-config
 TEST_PACKAGES := zip openssl curl python3 jq sqlite3 gcc
@@ -25,14 +27,17 @@ PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev
 TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-base iproute2 python3-yaml
 
 # The non-Swift files that `make lint` checks. Add every new one; those of version 0.1.0 are exempt.
-CHECKED_PYTHON := Tests/Integration/MCPSession/projects.py scripts/cli-reference bench/mneme/hook bench/mneme/watch
-CHECKED_SHELL := Tests/Integration/MCPSession/official Tests/Integration/CommandLine/mine.sh Tests/Integration/CommandLine/leases.sh Tests/Integration/CommandLine/mneme.sh
+CHECKED_PYTHON := packaging/wheel $(wildcard Tests/Integration/Recovery/*.py) Tests/Integration/ExternalTools/rolling.py Tests/Integration/MCPSession/projects.py scripts/cli-reference bench/mneme/hook bench/mneme/watch
+CHECKED_SHELL := scripts/python-environment packaging/try/wheel Tests/Integration/Recovery/run Tests/Integration/MCPSession/official Tests/Integration/CommandLine/mine.sh Tests/Integration/CommandLine/leases.sh Tests/Integration/CommandLine/mneme.sh
 CHECKED_C := Sources/StateMachine/CPageChecksums/frame_sums.c Sources/Support/CZlib/shim.h
 # Each starts with `// @ts-check`, because `--checkJs` would also check the exempt files that they import.
-CHECKED_JAVASCRIPT := $(patsubst %,Sources/Server/Console/CConsolePage/page/%.js,comparison erasure history leases live)
+CHECKED_JAVASCRIPT := $(patsubst %,Sources/Server/Console/CConsolePage/page/%.js,agents archive comparison \
+	erasure history leases linking live markdown overview record records zoom)
 
 DEBUG := .build/debug/mneme
 RELEASE := .build/release/mneme
+# The programs of the virtual environment that `scripts/python-environment` creates.
+PYTHON_TOOLS := $(CURDIR)/.build/python/bin
 # `scripts/test` appends each skipped test and its reason to this file.
 SKIPPED := .build/skipped-tests.txt
 SERIAL_TESTS := ^(API|Client|ClusterTools|Drills|EndToEnd|Federation|HTTPServer|LegacyPeer|MCP|MCPRelay|MnemeHTTPClient|ModelHub|PersonalNode|Server|Webhooks)Tests\.|TCPTransportTests|PeerMembershipTests|HostilePeerTests|TLSTests
@@ -61,6 +66,8 @@ ifeq ($(TEST_ARGUMENTS),)
 	@rm -f $(SKIPPED)
 	@scripts/test --skip-build --skip '$(SERIAL_TESTS)'
 	@scripts/test --skip-build --no-parallel --filter '$(SERIAL_TESTS)'
+	@scripts/python-environment
+	@$(PYTHON_TOOLS)/pytest --quiet clients/python
 	@echo "Skipped tests: $$(wc -l < $(SKIPPED))"; cat $(SKIPPED)
 else
 	@scripts/test $(TEST_ARGUMENTS)
@@ -104,10 +111,18 @@ lint: ## run the linters, and check import rules, mutant patches and the bug cat
 	@scripts/catalogue
 	flake8 --max-line-length 120 $(CHECKED_PYTHON)
 	mypy --strict --scripts-are-modules --cache-dir .build/mypy $(CHECKED_PYTHON)
+	@scripts/python-environment
+	$(PYTHON_TOOLS)/ruff check --no-cache clients/python
+	$(PYTHON_TOOLS)/ruff format --no-cache --check clients/python
+	$(PYTHON_TOOLS)/mypy --strict --cache-dir .build/mypy-package clients/python/src
 	shellcheck --shell bash $(CHECKED_SHELL)
 	cppcheck --quiet --error-exitcode=1 --enable=warning,portability $(CHECKED_C)
 	NODE_PATH=/usr/share/nodejs eslint --format unix --config scripts/eslintrc.json $(CHECKED_JAVASCRIPT)
 	tsc --allowJs --noEmit --strict --target es2022 --moduleResolution node --skipLibCheck $(CHECKED_JAVASCRIPT)
+
+test-python: debug ## run only the tests of the Python package; ARGUMENTS='-k lease' selects some
+	@scripts/python-environment
+	@$(PYTHON_TOOLS)/pytest --quiet clients/python $(ARGUMENTS)
 
 test-models: debug ## download the three models (315 MB) that the model parity tests of `make test` need
 	@XDG_CACHE_HOME="$(CURDIR)/.build/test-models" $(DEBUG) model fetch $(TEST_MODELS)
@@ -131,9 +146,17 @@ try-openapi: build ## validate docs/openapi.json, generate a client from it and 
 	@scripts/packages debian python3 python3-venv
 	@scripts/try-openapi $(RELEASE)
 
-try-monitoring: build ## test the shipped alerts and dashboard with Prometheus while two of three nodes are killed
+try-recovery: build ## validate the chart, and run the manual's recipes for Helm and Docker Compose as processes
+	@scripts/packages debian python3 python3-venv
+	@Tests/Integration/Recovery/run $(RELEASE) $(ARGUMENTS)
+
+try-monitoring: build ## test the shipped alerts and dashboard with Prometheus while three nodes are killed in turn
 	@scripts/packages debian python3 prometheus
 	@python3 Tests/Integration/ExternalTools/monitoring.py $(RELEASE)
+
+try-rolling: build ## restart three nodes behind HAProxy while clients write, and check that every write is applied once
+	@scripts/packages debian python3 haproxy
+	@python3 Tests/Integration/ExternalTools/rolling.py $(RELEASE)
 
 fuzz: setup ## send a million generated inputs to the decoders, full-text queries and HTTP routes
 	@scripts/packages fetch
@@ -176,7 +199,7 @@ harness: build ## build mneme-jepsen, the fault-injection harness
 	scripts/swift build -c release --product ClockShim
 	@if [ "$$(id -u)" = 0 ]; then scripts/packages debian $(NAMESPACE_PACKAGES); fi
 
-chaos: harness ## inject faults into real clusters for eight minutes; ARGUMENTS=--tls, or --namespaces as root
+chaos: harness ## inject faults into real clusters for nine minutes; ARGUMENTS=--tls, or --namespaces as root
 	@.build/release/mneme-jepsen chaos $(ARGUMENTS)
 	@.build/release/mneme-jepsen cases --only D1,D2,D3,D4,D5,D6
 
@@ -250,6 +273,15 @@ packages: build ## build the Debian package, archive, image, chart and compose f
 	@scripts/packages debian $(PACKING_PACKAGES)
 	@[ "$(PACKED_MODEL)" = none ] || XDG_CACHE_HOME="$$(realpath -m "$(PACKED_MODEL)")" $(RELEASE) model fetch
 	@packaging/build .build/release "$(PACKED_MODEL)" dist
+
+wheel: $(if $(WHEEL_BUILD),,build) ## build the Python wheels in dist/, with and without the executable
+	@scripts/packages debian $(PACKING_PACKAGES)
+	@scripts/python-environment
+	@$(PYTHON_TOOLS)/python packaging/wheel $(or $(WHEEL_BUILD),.build/release) dist
+
+try-wheel: wheel ## install each wheel, and the last commit with git, and run the README's Python example
+	@scripts/packages debian git
+	@packaging/try/wheel dist
 
 try-packages: packages ## as root: install, upgrade and remove the packages in clean systems; ARGUMENTS=deb selects one
 	@scripts/packages debian $(TRYING_PACKAGES)

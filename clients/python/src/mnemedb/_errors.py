@@ -25,7 +25,10 @@ class OutcomeUnknown(Error):
 
 
 class Refused(Error):
-    """A node responded without carrying out the request. `details` is the body of its response."""
+    """A node refused the request. `details` is the body of its response.
+
+    Nothing was written, unless `details` has `committed`: then too few federated stores confirmed the write.
+    """
 
     def __init__(self, message: str, status: int = 0, details: Mapping[str, Any] | None = None) -> None:
         super().__init__(message)

@@ -8,6 +8,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+import threading
 from pathlib import Path
 
 from ._endpoints import Endpoint, FilePath
@@ -30,12 +31,17 @@ class LocalNode:
             raise ValueError(f"the path {self.directory!r} is not valid UTF-8; choose another directory")
         self.endpoint = Endpoint(f"unix:{self.directory}/node.sock")
         self.executable = _find_executable(executable)
-        self.has_started = False
+        self.starts = 0
+        # Each process has its own lock, because a fork can copy one that is held.
+        self._locks: dict[int, threading.Lock] = {}
 
-    def start(self) -> None:
-        """Returns once the node responds. Any number of threads and processes may call this at once."""
-        report = json.loads(self.command("start", "--json", self.directory))
-        self.has_started = True
+    def start(self, starts_seen: int) -> None:
+        """Returns once the node responds. The calls that missed the node at the same time share one start."""
+        with self._locks.setdefault(os.getpid(), threading.Lock()):
+            if self.starts != starts_seen:
+                return
+            report = json.loads(self.command("start", "--json", self.directory))
+            self.starts += 1
         if report["model_missing"] and _reported.setdefault(self.executable, report) is report:
             name = "mneme" if shutil.which("mneme") == self.executable else shlex.quote(self.executable)
             logging.getLogger("mnemedb").warning(

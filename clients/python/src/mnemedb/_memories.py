@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal
 
-from ._errors import NotFound
+from ._errors import Error, NotFound
 from ._session import Reply, Session
 from ._values import Page, given, optional_time, parse_time, segment, text_list, time_text
 
@@ -97,6 +97,13 @@ def _versioned(reply: Reply) -> Memory:
     return _memory(reply.body, reply.version)
 
 
+def _found(reply: Reply, filter: Mapping[str, Any] | None) -> Iterable[Memory]:
+    """Returns the memories of a response. An older node ignores a filter, and may return those of another user."""
+    if filter and not reply.body.get("filtered"):
+        raise Error("the node is too old to filter by metadata; upgrade it")
+    return map(_memory, reply.body["memories"])
+
+
 def _conditions(if_version: int | None, if_absent: bool = False) -> dict[str, str]:
     headers = {} if if_version is None else {"If-Match": f'"{if_version:d}"'}
     return headers | ({"If-None-Match": "*"} if if_absent else {})
@@ -164,7 +171,7 @@ class Memories:
             utc_offset_minutes=int(offset.total_seconds() / 60) if offset else None,
         )  # fmt: skip
         reply = await self._session.read("/api/v1/recall", body)
-        return Page(map(_memory, reply.body["memories"]), reply.position, hint=reply.body.get("hint"))
+        return Page(_found(reply, filter), reply.position, hint=reply.body.get("hint"))
 
     async def correct(
         self,
@@ -210,7 +217,7 @@ class Memories:
                 agent_id=agent_id, since=time_text(since), until=time_text(until), cursor=page.cursor or "",
                 limit=_LIST_LIMIT_MAX if limit is None else min(limit - len(page), _LIST_LIMIT_MAX),
             )  # fmt: skip
-            page += map(_memory, reply.body["memories"])
+            page += _found(reply, filter)
             page.position, page.hint = page.position or reply.position, reply.body.get("hint")
             page.cursor = reply.body["next"]
             if not page.cursor:

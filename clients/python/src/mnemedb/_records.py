@@ -177,6 +177,12 @@ def _fields(operation: Step | Get | Find) -> dict[str, Any]:
     return fields
 
 
+def _step(step: Step) -> dict[str, Any]:
+    if type(step) not in _OPERATIONS:
+        raise TypeError(f"a step is a Put, Delete, DeletePrefix, Append, Pop or Check, not a {type(step).__name__}")
+    return {"op": _OPERATIONS[type(step)], **_fields(step)}
+
+
 def _record(fields: Mapping[str, Any]) -> Record:
     return Record(
         tuple(fields["space"]),
@@ -214,7 +220,7 @@ class AsyncRecords:
 
     async def write(self, steps: Iterable[Step], *, idempotency_key: str | None = None) -> list[StepResult]:
         """Runs the steps in order, all or none, and returns a result for each."""
-        body = [{"op": _OPERATIONS[type(step)], **_fields(step)} for step in steps]
+        body = [_step(step) for step in steps]
         if not body:
             return []
         reply = await self._session.write("POST", "/api/v2/write", {"steps": body}, idempotency_key)

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from contextlib import nullcontext
 from contextvars import ContextVar
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 from urllib.parse import quote, urlencode
 
@@ -128,8 +129,8 @@ class Session:
 
     async def start(self) -> None:
         """Starts a local node before its first use, which also replaces one of an older release."""
-        if self.cluster.local and not self.cluster.local.has_started:
-            await self.io.run_blocking(self.cluster.local.start)
+        if self.cluster.local and not self.cluster.local.starts:
+            await self.io.run_blocking(partial(self.cluster.local.start, 0))
 
     async def read(self, path: str, body: Any = None, **query: Any) -> Reply:
         return await self.send(Call("GET" if body is None else "POST", path, body, query))
@@ -165,6 +166,7 @@ class Session:
         pause, first = 0.025, cluster.preferred
         margin = min(_ATTEMPT_SECONDS_MIN, self.timeout / 2)
         while time.monotonic() + margin < deadline:
+            starts_seen = cluster.local.starts if cluster.local else 0
             for index in ((first + offset) % count for offset in range(count)):
                 if (left := deadline - time.monotonic()) < margin:
                     break
@@ -178,7 +180,7 @@ class Session:
                 call.is_in_doubt |= outcome.may_have_written
             if all(failure.is_lasting for failure in failures.values()):
                 if cluster.local:
-                    await self.io.run_blocking(cluster.local.start)
+                    await self.io.run_blocking(partial(cluster.local.start, starts_seen))
                 elif not cluster.has_responded and not (call.key and call.is_in_doubt):
                     break
             await self.io.sleep(max(0, min(pause, deadline - time.monotonic())))

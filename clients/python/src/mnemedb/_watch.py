@@ -61,9 +61,9 @@ class AsyncWatch:
         self._is_closed = False
 
     async def __aenter__(self) -> "AsyncWatch":
-        await self._fill()
-        # The first block has no change, only the position at which the watch starts.
-        self._take()
+        if await self._fill() and self.position is None:
+            # The first block has no change, only the position at which the watch starts.
+            self._take()
         return self
 
     async def __aexit__(self, *_: object) -> None:

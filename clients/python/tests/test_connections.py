@@ -1,0 +1,136 @@
+"""Addresses, proxies, TLS, keys and retries."""
+
+import json
+import random
+import socket
+import traceback
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+from nodes import Cluster, Node, Proxy, free_ports, mneme
+
+import mnemedb
+from mnemedb import Client
+
+
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        ("localhost", ["http://localhost:9077"]),
+        (" a:1, b:80/ ,", ["http://a:1", "http://b"]),
+        (["[::1]:5", "HTTPS://A/mneme/"], ["http://[::1]:5", "https://a/mneme"]),
+        ("unix:/a b,c/node.sock", ["unix:/a b,c/node.sock"]),
+    ],
+)
+def test_addresses(given: str | list[str], expected: list[str]) -> None:
+    assert mnemedb.connect(given).endpoints == mnemedb.client_for(given).endpoints == expected
+
+
+@pytest.mark.parametrize("url", ["", "./m", "/m", "ftp://a", "a:99999", "a:secret", "u:secret@a", "a?key=secret"])
+def test_invalid_addresses(url: str) -> None:
+    with pytest.raises(ValueError, match="address") as error:
+        mnemedb.connect(url)
+    assert "secret" not in "".join(traceback.format_exception(error.value))
+
+
+def test_an_accepted_address_means_the_same_when_parsed_again() -> None:
+    generator, parts = random.Random(1), ["http://", "https://", "a", "é", ".", ":", "80", "/", "[", "]", "::1", "%"]
+    for _ in range(1000):
+        try:
+            [name] = mnemedb._endpoints.parse_endpoints("".join(generator.choices(parts, k=4)), prefers_tls=False)
+        except ValueError:
+            continue
+        assert mnemedb._endpoints.parse_endpoints(name.name, prefers_tls=True) == [name]
+
+
+def test_proxies_of_the_environment(node: Node, proxy: Proxy, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("HTTP_PROXY", proxy.url)
+    mnemedb.connect(f"127.0.0.1:{node.port}").leases()
+    assert not proxy.requests
+    mnemedb.connect("mneme.invalid").leases()
+    assert proxy.requests[0][0] == "http://mneme.invalid:9077/api/v2/leases"
+    monkeypatch.setenv("NO_PROXY", ".invalid")
+    assert mnemedb._endpoints.parse_endpoints("mneme.invalid", prefers_tls=False)[0].proxy is None
+
+
+def test_a_lost_response_is_retried_under_one_key(client: Client, proxy: Proxy, name: str) -> None:
+    client.records.write([mnemedb.Append(name, "kept"), mnemedb.Append(name, "popped")])
+    proxy.faults = ["drop", 502, "drop"]
+    record = mnemedb.connect(proxy.url).records.pop(name)
+    assert record and record.value == "popped"
+    assert [record.value for record in client.records.find(name)] == ["kept"]
+    assert (len(proxy.requests), len({headers["Idempotency-Key"] for _, headers in proxy.requests})) == (4, 1)
+
+
+def test_an_unknown_outcome_names_its_key(client: Client, proxy: Proxy, name: str) -> None:
+    proxy.faults = ["drop"] * 1000
+    hurried = mnemedb.connect(proxy.url, timeout=0.3)
+    with pytest.raises(mnemedb.OutcomeUnknown) as unknown:
+        hurried.records.append(name, 1)
+    client.records.append(name, 1, idempotency_key=unknown.value.idempotency_key)
+    assert len(client.records.find(name)) == 1
+    with pytest.raises(mnemedb.Unavailable):
+        hurried.get("abc")
+
+
+def test_wrong_addresses_fail_without_waiting(proxy: Proxy) -> None:
+    proxy.faults = [404]
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        client = mnemedb.connect([f"127.0.0.1:{closed.getsockname()[1]}", proxy.url], timeout=1000)
+        with pytest.raises(mnemedb.Unavailable, match=r"cannot connect.*404 from a proxy or another server"):
+            client.get("abc")
+
+
+def test_a_silent_node_is_passed_over(node: Node, name: str) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        client = mnemedb.connect([f"127.0.0.1:{silent.getsockname()[1]}", node.url], timeout=4)
+        assert client.remember("text", namespace=name).created
+
+
+def test_tls_and_keys(tmp_path: Path) -> None:
+    certs = tmp_path / "certs"
+    mneme("certs", "create", "--directory", certs, "--nodes", "127.0.0.1")
+    node = Node(tmp_path, *free_ports(1), "--certs", certs / "node-1", "--require-client-cert")
+    address, admin = f"127.0.0.1:{node.port}", certs / "client-admin"
+    try:
+        mnemedb.connect(address, certs=admin).remember("text")
+        for url, ca, advice in [
+            (address, None, "requires TLS"),
+            (f"https://{address}", None, "TLS failed"),
+            (address, certs / "ca.crt", "TLS failed"),
+        ]:
+            with pytest.raises(mnemedb.Unavailable, match=advice):
+                mnemedb.connect(url, ca=ca).list()
+        create = ["keys", "create", "--json", "--certs", certs / "node-1", "--endpoints", address]
+        key = json.loads(mneme(*create, "--agent", "ada", "--may", "read"))["secret"]
+        files = (admin / "tls.crt", admin / "tls.key")
+        client = mnemedb.connect(address, key=key + "\n", ca=certs / "ca.crt", cert=files)
+        assert len(client.list()) == 1
+        with pytest.raises(mnemedb.PermissionDenied) as denied:
+            client.remember("more")
+        shown = traceback.TracebackException.from_exception(denied.value, capture_locals=True)
+        del shown.stack[0]
+        assert key not in "".join(shown.format()) + repr([client, client.aio, vars(client._inner._session.cluster)])
+        with pytest.raises(ValueError, match="API key") as invalid:
+            mnemedb.connect(address, key=f"{key}\n{key}")
+        assert key not in str(invalid.value)
+    finally:
+        node.kill()
+
+
+def test_writes_a_watch_and_a_lease_survive_the_leader(cluster: Cluster) -> None:
+    leader = cluster.leader()
+    client = mnemedb.connect([leader.url, *(url for url in cluster.urls if url != leader.url)])
+
+    def write(number: int) -> str:
+        if number == 20:
+            leader.kill()
+        return guarded.records.append("log", number)
+
+    with client.lease("writer", ttl_secs=60) as lease, client.watch("log") as watch, ThreadPoolExecutor(4) as threads:
+        guarded = client.with_options(if_lease=lease)
+        keys = sorted(threads.map(write, range(40)))
+        assert [next(watch).key for _ in keys] == keys
+    assert sorted(record.value for record in client.records.find("log")) == list(range(40))
