@@ -60,6 +60,24 @@ import Testing
         return pair
     }
 
+    @Test(arguments: [("ed25519", "hash"), ("ed448", "none"), ("rsa:2048", "none")])
+    func `a CA made by openssl issues certificates, also from a trusted certificate block`(
+        algorithm: String, keyIdentifier: String
+    ) async throws {
+        let name = UUID().uuidString
+        try await made.openssl([
+            "req", "-config", "request.cnf", "-x509", "-newkey", algorithm, "-nodes", "-subj", "/CN=Own CA",
+            "-addext", "basicConstraints=critical,CA:TRUE", "-addext", "subjectKeyIdentifier=\(keyIdentifier)",
+            "-addext", "authorityKeyIdentifier=none", "-keyout", "\(name).key", "-out", "\(name).pem",
+        ])
+        try await made.openssl(["x509", "-in", "\(name).pem", "-trustout", "-out", "\(name).crt"])
+        let own = try CertificateAuthority(certificateFile: made.path("\(name).crt"), keyFile: made.path("\(name).key"))
+        let files = try save(own.issue("node", to: Self.node, valid: Self.valid))
+        try write(Data(contentsOf: URL(fileURLWithPath: made.path("\(name).crt"))), to: files.authority)
+        _ = try serve(files)
+        #expect(try await made.openssl(["verify", "-CAfile", "\(name).pem", files.certificate]).contains(": OK"))
+    }
+
     @Test func `a higher minimum TLS version configured by the system is kept`() {
         let context = SSL_CTX_new(TLS_method())
         defer { SSL_CTX_free(context) }

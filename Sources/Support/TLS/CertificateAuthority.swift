@@ -108,10 +108,11 @@ public final class CertificateAuthority {
         let key = try Self.newKey()
         defer { EVP_PKEY_free(key) }
         try Self.check(X509_set_pubkey(fresh.pointer, key))
-        // Strict clients require both the subject and the authority key identifier.
+        // Strict clients require both the subject and the authority key identifier. A CA without a key
+        // identifier is identified by its issuer and serial number.
         let common: [Extension] = [
             (NID_basic_constraints, "critical,CA:FALSE"), (NID_key_usage, "critical,digitalSignature"),
-            (NID_subject_key_identifier, "hash"), (NID_authority_key_identifier, "keyid"),
+            (NID_subject_key_identifier, "hash"), (NID_authority_key_identifier, "keyid,issuer"),
         ]
         try sign(fresh, adding: common + extensions, valid: valid)
         return try Self.text(fresh, key)
@@ -131,7 +132,9 @@ public final class CertificateAuthority {
             defer { X509_EXTENSION_free(made) }
             try Self.check(X509_add_ext(subject, made, -1))
         }
-        try Self.check(X509_sign(subject, key, EVP_sha256()))
+        // EdDSA hashes the message itself, and rejects a digest.
+        let isEdDSA = EVP_PKEY_is_a(key, "ED25519") == 1 || EVP_PKEY_is_a(key, "ED448") == 1
+        try Self.check(X509_sign(subject, key, isEdDSA ? nil : EVP_sha256()))
     }
 
     /// Formats a host as a subject alternative name. OpenSSL parses these from a list, so the host must not contain

@@ -21,7 +21,8 @@ enum PEMFile {
     static func certificates(_ path: String, role: String) throws(TLSError) -> [Certificate] {
         var certificates: [Certificate] = []
         let problem = try withText(path, role) { text in
-            while let found = PEM_read_bio_X509(text, nil, mneme_tls_no_passphrase, nil) {
+            // The `_AUX` variant also reads blocks that begin with `TRUSTED CERTIFICATE`.
+            while let found = PEM_read_bio_X509_AUX(text, nil, mneme_tls_no_passphrase, nil) {
                 certificates.append(Certificate(found))
             }
             // After the last certificate, OpenSSL reports "no start line". That is the normal end of the file.
