@@ -15,6 +15,7 @@ struct BackupCommand: ParsableCommand {
         abstract: "Back up a running cluster, or verify a backup.",
         discussion: """
             mneme backup /var/backups --endpoints 10.0.0.1:9077,10.0.0.2:9077
+            mneme backup /var/backups --keep 14
             mneme backup - | zstd > mneme.tar.zst
             mneme backup verify mneme.tar
             mneme restore --from mneme.tar --data-dir /var/lib/mneme-new
@@ -35,7 +36,20 @@ struct BackupCommand: ParsableCommand {
         var path = "."
         @Flag(help: "Replace an existing file once the new backup is complete.")
         var force = false
+        @Option(
+            help: ArgumentHelp(
+                "Verify the backup, keep only this many in the directory, and report the success to the cluster.",
+                valueName: "count"))
+        var keep: Int?
         @OptionGroup var client: ClientArguments
+
+        func validate() throws {
+            guard let keep else { return }
+            guard keep >= 1 else { throw ValidationError("--keep must be at least 1") }
+            guard FileManager.default.fileExists(atPath: path + "/.") else {
+                throw ValidationError("--keep needs an existing directory, and '\(path)' is none")
+            }
+        }
 
         func run() async throws {
             let progress = ProgressLine()
@@ -44,7 +58,29 @@ struct BackupCommand: ParsableCommand {
             let outcome = try await progress.showing(onSignal: download.abandon) { [path, force] in
                 try await download.run(to: path, mayReplace: force)
             }
-            report(outcome)
+            guard let keep, let file = outcome.path else { return report(outcome, removed: nil) }
+            let retention = BackupRetention(
+                directory: path.hasSuffix("/") ? String(path.dropLast()) : path, manifest: outcome.manifest)
+            do { _ = try await Verify.verify(file) } catch {
+                let aside = try retention.setAside(file)
+                throw ToolError("the backup was not verified, so no older one was removed; it is in \(aside): \(error)")
+            }
+            report(outcome, removed: try retention.keep(keep, including: file))
+            try await record(outcome, in: nodes)
+        }
+
+        /// Stores the time of a verified backup in the cluster, whose metrics then show its age.
+        private func record(_ outcome: BackupDownload.Outcome, in nodes: MemoryClient) async throws {
+            let receipt = JSONObject([
+                ("bytes", .count(outcome.bytes)), ("created_at", .string(outcome.manifest.createdAt)),
+                ("index", .integer(Int64(clamping: outcome.manifest.index))),
+            ])
+            do {
+                _ = try await nodes.document(
+                    "PUT", "/cluster/v1/registers/\(BackupManifest.registerKey)", body: receipt)
+            } catch {
+                throw ToolError("the backup is valid, but the cluster did not record it for its metrics: \(error)")
+            }
         }
 
         /// Returns the endpoints to back up. It never creates a personal node (the user's on-demand local node),
@@ -60,17 +96,24 @@ struct BackupCommand: ParsableCommand {
             return found
         }
 
-        private func report(_ outcome: BackupDownload.Outcome) {
+        /// - Parameter removed: The older backups that were removed, or nil if this one was not verified.
+        private func report(_ outcome: BackupDownload.Outcome, removed: [String]?) {
             func say(_ text: String) { if outcome.path == nil { Console.error(text) } else { print(text) } }
             guard !client.json else {
                 var document = outcome.manifest.document
                 document["bytes"] = .integer(Int64(outcome.bytes))
                 document["path"] = outcome.path.map(JSONValue.string) ?? .null
+                if let removed { document["removed"] = .array(removed.map(JSONValue.string)) }
                 return say(document.text)
             }
             let size = ProgressEstimate.text(bytes: outcome.bytes)
             say("saved \(outcome.path ?? "to standard output") (\(size)): \(outcome.manifest.summary)")
-            if let path = outcome.path { say("check it with: mneme backup verify \(path.shellWord)") }
+            if let removed {
+                say("verified it in a temporary node")
+                for path in removed { say("removed \(path)") }
+            } else if let path = outcome.path {
+                say("check it with: mneme backup verify \(path.shellWord)")
+            }
         }
     }
 
@@ -90,18 +133,8 @@ struct BackupCommand: ParsableCommand {
         var json = false
 
         func run() async throws {
-            let scratch = try TemporaryDirectory(prefix: "mneme-verify")
-            let progress = ProgressLine()
-            let remove: @Sendable () -> Void = {
-                do { try scratch.remove() } catch { Console.error(block: "warning: \(error)") }
-            }
-            defer { remove() }
             let manifest: BackupManifest
-            do {
-                manifest = try await progress.showing(onSignal: remove) { [path] in
-                    try Self.restore(path, in: scratch, progress)
-                }
-            } catch {
+            do { manifest = try await Self.verify(path) } catch {
                 if json { print(JSONObject([("error", .string("\(error)")), ("sound", false)]).text) }
                 throw error
             }
@@ -112,6 +145,16 @@ struct BackupCommand: ParsableCommand {
             }
             print("\(path == BackupRestore.standardInput ? "the backup" : path) is valid: \(manifest.summary)")
             print("its checksums, its state digest and the digests of \(manifest.tables.count) tables are all correct")
+        }
+
+        static func verify(_ path: String) async throws -> BackupManifest {
+            let scratch = try TemporaryDirectory(prefix: "mneme-verify")
+            let progress = ProgressLine()
+            let remove: @Sendable () -> Void = {
+                do { try scratch.remove() } catch { Console.error(block: "warning: \(error)") }
+            }
+            defer { remove() }
+            return try await progress.showing(onSignal: remove) { try restore(path, in: scratch, progress) }
         }
 
         private static func restore(

@@ -23,6 +23,9 @@ public struct BackupManifest: Hashable, Sendable {
     /// Far larger than any database, but small enough that size calculations cannot overflow.
     private static let stateBytesMax = 1 << 56
 
+    /// The register in which a cluster keeps `created_at`, `index` and `bytes` of its newest verified backup.
+    public static let registerKey = "last-backup"
+
     public var clusterName = ""
     public var nodeID: UInt64 = 0
     /// The cluster time of the snapshot, in seconds since 1970.

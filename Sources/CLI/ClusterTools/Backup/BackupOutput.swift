@@ -131,12 +131,8 @@ struct BackupOutput {
         return path
     }
 
-    /// Returns an unused path for the backup. The name holds the creation time, so a cluster's backups sort
-    /// chronologically. A log index would not sort that way, because indexes restart lower after a restore.
     private func unusedPath(for manifest: BackupManifest) throws(ToolError) -> String {
-        let time = manifest.createdAt.prefix(19).filter { $0 != "-" && $0 != ":" }
-        let cluster = String(manifest.clusterName.map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" })
-        let stem = "\(name)/mneme-\(time)Z-\(cluster)"
+        let stem = BackupRetention(directory: name, manifest: manifest).stem
         let names = (1...100).lazy.map { $0 == 1 ? "\(stem).tar" : "\(stem)_\($0).tar" }
         guard let free = names.first(where: { access($0, F_OK) != 0 }) else { throw Self.alreadyExists("\(stem).tar") }
         return free

@@ -1,6 +1,8 @@
 // Point-in-time backups of the whole store, which administrators can download.
 
 import BackupFormat
+import JSON
+import TextFormats
 
 /// A point-in-time copy of the database. The copy exists for as long as this value is retained.
 public protocol StateCopy: Sendable {
@@ -26,6 +28,17 @@ extension MemoryOperations {
             throw OperationError(.conflict("backups are not available on this node"))
         }
         do { return try await backups.copy(for: caller.client) } catch { throw failure(error, during: "backup") }
+    }
+
+    /// Returns when the newest verified backup was made, in seconds since 1970. It is 0 if there is none, and nil if
+    /// the read fails.
+    public func lastBackupSeconds(_ caller: Caller) async -> Int64? {
+        await readIfPossible("backup", caller, isBrief: true) { (reader) throws(StoreError) -> Int64 in
+            guard let value = try reader.register(BackupManifest.registerKey)?.value else { return 0 }
+            // A client may have stored any bytes in the register, and those describe no backup.
+            let time = (try? JSONValue.parse(value))?["created_at"]?.stringValue
+            return (time.flatMap(Timestamp.parse) ?? 0) / Timestamp.nanosecondsPerSecond
+        }
     }
 
     /// Reads one response chunk of the database copy, starting at `offset`.
