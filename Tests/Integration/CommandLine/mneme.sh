@@ -45,6 +45,13 @@ test_mneme_remember_and_the_notes_of_store() {
     has '^remembered: .* \(ns=notes\)$' mneme remember -n notes 'We deploy on Tuesdays'
     echo 'We deploy on Tuesdays' | has '^already remembered: ' mneme remember -n notes -
     holds '[.memories[] | [.tier, .expires_at]] == [["long", null]]' list -n notes
+    # A word that every memory contains still scores as a hit.
+    mneme remember -n notes 'We deploy after the tests pass'
+    holds '.memories[0].score > 0.5' recall -n notes deploy
+    id=$(mneme remember -n ports 'The SSH port is 22' | cut -d' ' -f2)
+    has '^corrected: .* \(ns=ports\)$' mneme correct "${id:0:8}" 'We moved sshd to 49222'
+    holds '.memories[0].content == "We moved sshd to 49222"' recall -n ports 'SSH port'
+    ends 1 'superseded' mneme correct "$id" 'We moved sshd to 2222'
     ends 2 'put a text of several words in quotes' mneme remember run head -n 5 file
     ends 2 'put -- before a text that starts with a dash' mneme remember '--force is banned'
 
