@@ -13,6 +13,8 @@ enum RowChange {
     /// The row's text was indexed and has this many words. The count is 0 for the old index, which does not count
     /// words.
     case measured(row: Int64, words: Int)
+    /// A record with a text was put. The row is its `VectorRow`, which the row directory does not hold.
+    case recordText(row: Int64)
     case removed(row: Int64)
     /// The row's vectors of one model were set or replaced.
     case vectors(row: Int64, StoredVectors)
@@ -101,7 +103,7 @@ extension ApplyContext {
         changes.append(.vectors(row: row, vector))
     }
 
-    func setPassages(_ row: Int64, model: String, _ item: SetPassagesCommand.Item) throws(StoreError) {
+    func setPassages(_ row: Int64, model: String, _ item: PassageVectors) throws(StoreError) {
         // Do not report this removal to the indexes. The change below replaces the vector there, and a search between
         // the two would miss the row.
         try removeVector(row, of: model)

@@ -43,6 +43,15 @@ struct PhraseCounts {
         first.withUnsafeBytes { prefilter[quickHash($0)] = true }
     }
 
+    /// Consumes all tokens of one column.
+    mutating func read(_ text: UnsafeRawBufferPointer, _ segmenter: TextSegmenter) {
+        _ = segmenter.tokenize(text, for: .document) { word, isColocated in
+            add(word, isColocated: isColocated)
+            return 0
+        }
+        endColumn()
+    }
+
     /// Consumes the next token of the text.
     /// - Parameter isColocated: whether it has the same position as the previous token, as the longer n-grams of a
     ///   script without spaces do.

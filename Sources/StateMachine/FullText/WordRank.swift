@@ -110,13 +110,9 @@ final class WordRank {
         }
         for column: Int32 in 0..<3 {
             row.withBytes(column) { text in
-                _ = segmenter.tokenize(text, for: .document) { word, isColocated in
-                    counts.add(word, isColocated: isColocated)
-                    return 0
-                }
+                counts.read(text, segmenter)
                 bytesRead += text.count
             }
-            counts.endColumn()
         }
         return rank(keeping: &counts)
     }
@@ -156,11 +152,19 @@ final class WordRank {
     }
 
     private func rank(_ occurrences: [Int], length: Int) -> Double {
-        let damping =
-            Self.saturation * (1 - Self.lengthShare + Self.lengthShare * Double(length) / (averageLength ?? 1))
+        let damping = Self.damping(length: length, average: averageLength ?? 1)
         return words.indices.reduce(0) { sum, term in
-            let count = Double(occurrences[term])
-            return sum + words[term].weight * count * (Self.saturation + 1) / (count + damping)
+            sum + Self.rank(weight: words[term].weight, occurrences: occurrences[term], damping: damping)
         }
+    }
+
+    /// Returns the number of occurrences that give a term half of its highest rank in a text of `length` tokens.
+    static func damping(length: Int, average: Double) -> Double {
+        saturation * (1 - lengthShare + lengthShare * Double(length) / average)
+    }
+
+    /// Returns what one term adds to the rank of a text.
+    static func rank(weight: Double, occurrences: Int, damping: Double) -> Double {
+        weight * Double(occurrences) * (saturation + 1) / (Double(occurrences) + damping)
     }
 }

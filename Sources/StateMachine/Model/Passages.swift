@@ -42,6 +42,9 @@ public struct Passages: Sendable {
             + embedded.dropFirst().map { Self.titled(text($0), title: title) }
     }
 
+    /// The model input for each vector of a text that has no title, which is that of a record.
+    var untitledTexts: [String] { embedded.map(text) }
+
     /// Prefixes a passage with the start of its memory's title, which often names the topic.
     public static func titled(_ passage: String, title: String) -> String {
         EmbeddedText.of(title: String(title.unicodeScalars.prefix(titleScalarsMax)), content: passage)

@@ -4,14 +4,11 @@
 /// neighbours are the rows stored just before and after it in its namespace. Scores ignore values that change with use
 /// (access count, expiry, tier), so that recalling a memory does not raise its rank.
 struct DefaultScoring {
-    /// The BM25 score that counts as a full lexical match; 0 if there are no query terms.
-    var fullRank: Double
+    var blend: ScoreBlend
     var view: RecallView
     var filter: RowFilter
     /// If the query has no vector, only lexical scores are used.
     var query: RecallQuery
-    /// The weight of the cosine similarity in the blend. The lexical score gets the remainder.
-    var semanticWeight: Double
     /// The correction applied to cosine similarities, or nil to use them unchanged.
     var centroidCorrection: CentroidCorrection?
 
@@ -58,22 +55,15 @@ struct DefaultScoring {
     private func withBaseScore(_ candidate: RecallCandidate) -> RecallCandidate {
         var candidate = candidate
         if query.wantsSequence { candidate.previous = view.directory.packed(candidate.row)?.previous }
-        let match = fullRank > 0 ? min(1, max(0, candidate.parts.textRank ?? 0) / fullRank) : 0
-        // Squaring penalizes partial matches, because any row about the same person contains a few of the terms.
-        let words = match * match
-        guard let vector = query.vector else {
-            candidate.parts.words = words
-            candidate.score = words
-            return candidate
+        candidate.parts.words = blend.words(rank: candidate.parts.textRank)
+        if let vector = query.vector {
+            if candidate.parts.cosine == nil {
+                candidate.parts.cosine = view.cosine(candidate.row, vector).map(Double.init)
+            }
+            let cosine = candidate.parts.cosine ?? 0
+            let correction = centroidCorrection?.correction(of: candidate.row, cosine: cosine, query: vector, view) ?? 0
+            candidate.parts.meaning = blend.meaning(cosine: cosine + correction)
         }
-        if candidate.parts.cosine == nil {
-            candidate.parts.cosine = view.cosine(candidate.row, vector).map(Double.init)
-        }
-        let share = query.ranking == .vector ? 1 : semanticWeight
-        let cosine = candidate.parts.cosine ?? 0
-        let correction = centroidCorrection?.correction(of: candidate.row, cosine: cosine, query: vector, view) ?? 0
-        candidate.parts.meaning = share * min(1, max(0, cosine + correction))
-        candidate.parts.words = (1 - share) * words
         candidate.score = candidate.parts.meaning + candidate.parts.words
         return candidate
     }

@@ -42,13 +42,14 @@ struct ModelVectors {
     mutating func apply(_ change: RowChange, _ directory: RowDirectory) {
         switch change {
         case .written(let row, _): if !vectors.has(row) { markUnembedded(row, directory) }
+        case .recordText(let row): missing.add(row)
         case .touched, .measured: break
         case .removed(let row):
             remove(row)
             clearUnembedded(row)
         case .vectors(let row, let stored):
             guard stored.model.hasSameBytes(as: model.tag) else { return }
-            set(row, stored.floats)
+            if VectorRow.recordVersion(row) == nil { set(row, stored.floats) }
             clearUnembedded(row)
         case .vectorsRemoved(let row, let tag):
             guard tag.hasSameBytes(as: model.tag) else { return }

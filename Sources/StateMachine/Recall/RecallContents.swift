@@ -120,7 +120,7 @@ struct RecallContents {
                 isDoubted: try ModelState(database).droppedIndex > coveredIndex)
         }
         if database.hasModelTables {
-            let all = try database.statement("SELECT row, changed_index FROM passages WHERE model = ?1")
+            let all = try database.statement("SELECT row, changed_index FROM passages WHERE model = ?1 AND row > 0")
             try all.bind(1, found.model.tag)
             try adopt(all, isDoubted: false)
         }

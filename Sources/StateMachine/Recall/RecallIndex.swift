@@ -58,7 +58,7 @@ final class RecallIndex: Sendable {
             state.directory.touch(row, tier: tier, expiresAt: expiresAt, version: version, scoreBound: scoreBound)
         case .measured(let row, let words): state.directory.measure(row, words: words)
         case .removed(let row): state.directory.remove(row)
-        case .vectors, .vectorsRemoved: break
+        case .recordText, .vectors, .vectorsRemoved: break
         }
         for position in state.models.indices { state.models[position].apply(change, state.directory) }
     }

@@ -47,9 +47,7 @@ struct RecallView {
     /// Returns the cosine similarity of each of the row's passages that has a vector.
     func cosines(_ row: Int64, _ query: [Float]) -> [Float] {
         if let vectors, vectors.has(row) { return vectors.cosines(row, query, countMax: passagesMax) }
-        return (late[row] ?? []).filter { $0.count == query.count }.map {
-            zip($0, query).reduce(0) { $0 + $1.0 * $1.1 }
-        }
+        return late[row]?.cosines(to: query) ?? []
     }
 
     /// Returns up to `count` rows that pass the filter, nearest first.
@@ -157,4 +155,11 @@ struct RecallView {
 struct NearRow {
     var row: Int64
     var cosine: Float
+}
+
+extension [[Float]] {
+    /// Returns the cosine similarity to `query` of each unit-length vector that has its dimension.
+    func cosines(to query: [Float]) -> [Float] {
+        filter { $0.count == query.count }.map { zip($0, query).reduce(0) { $0 + $1.0 * $1.1 } }
+    }
 }

@@ -116,10 +116,10 @@ extension StoreReader {
         }
         pool.merge(fromPeriod) { found, _ in found }
         let background = (query.ranking == .default ? neighbours ?? [] : []).prefix(Bounds.pool)
+        var blend = ScoreBlend(words, hasVector: query.vector != nil, isNonEnglish: foreign != nil)
+        if query.vector != nil, query.ranking == .vector { blend.semanticWeight = 1 }
         let scoring = DefaultScoring(
-            fullRank: max(words.ranks.values.max() ?? 0, Weights.goodMatch * words.allTermsScore, Weights.rankMin),
-            view: view, filter: filter, query: query,
-            semanticWeight: foreign == nil ? Weights.semantic : Weights.semanticForNonEnglish,
+            blend: blend, view: view, filter: filter, query: query,
             centroidCorrection: CentroidCorrection(of: background, view, isMultilingual: query.isMultilingual))
         let ranked = try scoring.ranked(pool) { (reply, turn) throws(StoreError) in
             try isReply(reply, to: turn, query, now: now)
@@ -179,7 +179,7 @@ extension StoreReader {
             scores.ranks.merge(try textRanks(phrases, of: unranked)) { ranked, _ in ranked }
             scores.ranks.merge(found, uniquingKeysWith: max)
         }
-        scores.allTermsScore = allTermsScore(counted)
+        scores.allTermsScore = counted.allTermsScore
         return scores
     }
 
@@ -248,11 +248,6 @@ extension StoreReader {
         }
     }
 
-    /// Returns the BM25 score of an average-length row that contains every term once.
-    private func allTermsScore(_ counted: [CountedTerm]) -> Double {
-        counted.reduce(0) { $0 + $1.weight * ($1.forms.isEmpty ? Weights.unknownWord : 1) }
-    }
-
     /// Returns the rarest term, and as many of the next rarest as fit within `rowsMax` postings in total.
     /// - Parameter words: sorted by ascending document frequency.
     private func rareTerms(_ words: [CountedTerm], rowsMax: Int) -> [CountedTerm] {
@@ -265,23 +260,10 @@ extension StoreReader {
     }
 
     private func counted(_ terms: RecallTerms, _ directory: RowDirectory) throws(StoreError) -> [CountedTerm] {
-        var counted: [CountedTerm] = []
         let reach = namespaces.map { RowFilter($0, directory: directory) }
-        for term in terms.terms { counted.append(try count(term, directory, within: reach)) }
-        var known = Set(terms.terms.flatMap { $0.forms + [$0.word] })
-        var left = RecallTerms.termsMax - counted.count
-        for (offset, term) in terms.terms.enumerated() where counted[offset].forms.isEmpty {
-            let parts = RecallTerms.parts(of: term, countMax: left, &known, segmenter)
-            left -= parts.count
-            for part in parts {
-                let part = try count(part, directory, within: reach)
-                guard !part.forms.isEmpty else { continue }
-                counted.append(part)
-                // The parts replace the compound, so it no longer carries any weight.
-                counted[offset].weight = 0
-            }
+        return try terms.counted(segmenter) { (terms) throws(StoreError) in
+            try terms.map { (term) throws(StoreError) in try count(term, directory, within: reach) }
         }
-        return counted
     }
 
     /// Returns the index token for a form, or nil if the form has several tokens and needs a phrase query.
@@ -332,32 +314,11 @@ extension StoreReader {
         return counted
     }
 
-    private static func weight(ofWordIn rows: Int, of total: Int) -> Double {
+    static func weight(ofWordIn rows: Int, of total: Int) -> Double {
         // With fewer than three rows, every word would count as common and even an exact match would score 0.
         let others = Double(max(0, max(total, 3) - rows))
         return max(Weights.commonWord, log((others + 0.5) / (Double(rows) + 0.5)))
     }
-}
-
-/// A query term, with those of its forms that occur in the index and its document frequency.
-private struct CountedTerm {
-    var forms: [String]
-    var rows: Int
-    /// The term's IDF as in BM25, which is high for a rare term.
-    var weight = 0.0
-
-    /// An FTS5 query that matches any of the forms.
-    var query: String { forms.map { "\"\($0)\"" }.joined(separator: " OR ") }
-    var ranked: WordRank.Word { WordRank.Word(forms: forms, weight: weight) }
-}
-
-/// The lexical scores of a query's candidates.
-struct WordScores {
-    /// The BM25 scores of the best rows.
-    var ranks: [Int64: Double] = [:]
-    /// The score of an average-length row that contains every term. Unlike the best score, it does not depend on which
-    /// rows matched.
-    var allTermsScore = 0.0
 }
 
 /// Collects the top-scoring rows, preferring the newer row on a tie. Rows must be added in descending row order.

@@ -2,21 +2,15 @@
 ///
 /// These queries never compute an embedding.
 extension StoreReader {
-    /// Returns the texts to embed (`Passages.embeddedTexts`) for each of `rows` that still exists.
-    public func embeddedTexts(rows: [Int64]) throws(StoreError) -> [(id: String, texts: [String])] {
-        var found: [(id: String, texts: [String])] = []
-        for row in rows {
-            if let (id, passages) = try passages(row: row) { found.append((id, passages.embeddedTexts)) }
+    /// Returns the model input for each vector of a `VectorRow`, or nil if its text is gone.
+    /// - Returns: also the id of the memory, which is empty for a record.
+    public func embeddedTexts(row: Int64) throws(StoreError) -> (id: String, texts: [String])? {
+        if let version = VectorRow.recordVersion(row) {
+            return try database.recordText(version).map { ("", Passages(title: "", content: $0).untitledTexts) }
         }
-        return found
-    }
-
-    private func passages(row: Int64) throws(StoreError) -> (id: String, Passages)? {
-        let statement = try database.statement("SELECT id, title, content FROM memories WHERE row = ?1")
-        defer { statement.reset() }
-        try statement.bind(1, row)
-        guard try statement.step() else { return nil }
-        return (statement.text(0), Passages(title: statement.text(1), content: statement.text(2)))
+        return try database.row("SELECT id, title, content FROM memories WHERE row = ?1", [.integer(row)]) {
+            ($0.text(0), Passages(title: $0.text(1), content: $0.text(2)).embeddedTexts)
+        }
     }
 
     /// Returns all row numbers, read from a covering index.
@@ -61,28 +55,41 @@ extension StoreReader {
         var view = index.view(of: late.model)
         if !hasPassages { view.passagesMax = 1 }
         guard !view.awaiting.isEmpty, !late.areFinal || !late.vectors.isEmpty else { return (view, []) }
+        // Skip rows that the filter excludes, so that the caller does not wait for vectors it cannot use.
+        let filter = RowFilter(query, now: now, directory: view.directory)
+        let rows = view.awaiting.reversed().filter { view.directory.packed($0).map(filter.passes) ?? false }
+        let matched = try match(late, to: rows, hasPassages: hasPassages)
+        view.late = matched.vectors
+        return (view, matched.wantedTexts)
+    }
+
+    /// Finds the vectors that the caller supplied for rows without stored ones.
+    /// - Parameter rows: the most urgent first.
+    /// - Returns: the vectors by row, and the texts that the caller must embed first, with the most urgent last.
+    func match(
+        _ late: LateVectors, to rows: [Int64], hasPassages: Bool
+    ) throws(StoreError) -> (vectors: [Int64: [[Float]]], wantedTexts: [String]) {
+        var vectors = [Int64: [[Float]]]()
         var first = [String]()
         var later = [String]()
         var laterLeft = hasPassages && database.hasModelTables ? LateVectors.laterPassagesMax : 0
-        // Skip rows that the filter excludes, so that the caller does not wait for vectors it cannot use.
-        let filter = RowFilter(query, now: now, directory: view.directory)
-        for row in view.awaiting.reversed() where view.directory.packed(row).map(filter.passes) ?? false {
+        for row in rows {
             // Use the text in this snapshot, which the result will show. A vector of the row's earlier text would be
             // wrong.
-            guard let texts = try passages(row: row)?.1.embeddedTexts.prefix(1 + laterLeft) else { continue }
+            guard let texts = try embeddedTexts(row: row)?.texts.prefix(1 + laterLeft) else { continue }
             laterLeft -= texts.count - 1
             first += texts.prefix(1).filter { late.vectors[$0] == nil }
             later += texts.dropFirst().filter { late.vectors[$0] == nil }
             let brought = texts.prefix { late.vectors[$0] != nil }.compactMap { late.vectors[$0] }
             guard !brought.isEmpty else { continue }
             // Round to the stored precision, so that the score does not change once the row's vector has been stored.
-            view.late[row] = database.hasModelTables ? brought.map(VectorBytes.roundedToHalves) : brought
+            vectors[row] = database.hasModelTables ? brought.map(VectorBytes.roundedToHalves) : brought
         }
-        return (view, late.areFinal ? [] : (first + later).reversed())
+        return (vectors, late.areFinal ? [] : (first + later).reversed())
     }
 }
 
-/// Vectors that a query supplies for memories that the leader has not embedded yet.
+/// Vectors that a query supplies for texts that the leader has not embedded yet.
 ///
 /// If such vectors are needed, the store returns only `wantedTexts`, and the caller embeds those and repeats the query.
 /// This covers only a few rows: after an import, memories are found by full-text search until they are embedded.

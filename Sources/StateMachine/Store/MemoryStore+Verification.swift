@@ -32,9 +32,10 @@ extension MemoryStore {
                 "SELECT count(*) FROM memories WHERE row NOT IN (SELECT id FROM memories_fts_docsize)")
             if missing > 0 { found.append("the full-text index is missing \(missing) rows") }
             if database.hasModelTables {
+                let records = database.hasLevel10Tables ? "UNION ALL SELECT -version FROM record_texts" : ""
                 let left = try database.integer(
-                    "SELECT count(*) FROM passages WHERE row NOT IN (SELECT row FROM memories)")
-                if left > 0 { found.append("\(left) rows of passages belong to no memory") }
+                    "SELECT count(*) FROM passages WHERE row NOT IN (SELECT row FROM memories \(records))")
+                if left > 0 { found.append("\(left) rows of passages belong to no memory or record") }
                 if try ModelState(database) != modelState() {
                     found.append("the embedding model selection held in memory differs from the one in the database")
                 }

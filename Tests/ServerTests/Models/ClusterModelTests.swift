@@ -50,6 +50,8 @@ private final class SynonymEmbedder: TextEmbedding {
                 let body = JSONObject([("title", .string(title)), ("content", .string(content))])
                 _ = try await client.document("POST", "/api/v1/memories", body: body)
             }
+            let put: JSONValue = ["op": "put", "space": ["s"], "key": "k", "value": 1, "text": "a boat"]
+            _ = try await client.document("POST", "/api/v2/write", body: JSONObject([("steps", [put])]))
             try await Self.status(endpoints, "the nodes' model reports") { status in
                 status["model"]?["nodes"]?.arrayValue?.allSatisfy { $0["loaded"] == ["hashed-words-32"] } == true
             }
@@ -76,8 +78,11 @@ private final class SynonymEmbedder: TextEmbedding {
             }
             #expect(try await recall("ship")?["snippet"]?.stringValue?.hasSuffix("the boat today.") == true)
             #expect(try await use()["state"] == "done")
+            let reads = JSONObject([("reads", [["space": ["s"], "query": "ship"]])])
+            let page = try await client.document("POST", "/api/v2/read", body: reads)["results"]?.arrayValue?.first
+            #expect(page?["records"]?.arrayValue?.first?["score"]?.doubleValue == 0.5)
             let deadline = ContinuousClock.now + .seconds(60)
-            while try await client.document("GET", "/cluster/v1/digests/passages")["rows"]?.arrayValue?.count != 2 {
+            while try await client.document("GET", "/cluster/v1/digests/passages")["rows"]?.arrayValue?.count != 3 {
                 try #require(ContinuousClock.now < deadline, "the old vectors were not removed")
                 try await Task.sleep(for: .milliseconds(20))
             }

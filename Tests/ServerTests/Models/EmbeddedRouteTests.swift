@@ -59,6 +59,25 @@ private struct AxisEmbedder: TextEmbedding {
         }
     }
 
+    @Test func `a record is found by meaning before its vectors are stored`() async throws {
+        try await Self.run { api in
+            var node = try KeyedNode()
+            node.api = api
+            let texts = [
+                ("long", String(repeating: "The town. ", count: 100) + String(repeating: "Seas, seaside. ", count: 70)),
+                ("short", "hill"),
+            ]
+            let steps = texts.map { "{'op':'put','space':['s'],'key':'\($0)','value':1,'text':'\($1)'}" }
+            await node.expect(200, "POST /api/v2/write", "{'steps':[\(steps.joined(separator: ","))]}", by: nil)
+            let read = await node.expect(
+                200, "POST /api/v2/read", "{'reads':[{'prefix':[],'query':'overseas'}]}", by: nil)
+            let page = read["results"]?.arrayValue?.first
+            #expect(page?["mode"] == "hybrid" && page?["pending_vectors"] == 0)
+            #expect(page?["records"]?.arrayValue?.map { $0["score"]?.doubleValue } == [0.5, 0])
+            #expect(page?["records"]?.arrayValue?.first?["key"] == "long")
+        }
+    }
+
     private static func send(
         _ api: MemoryAPI, _ method: String, _ path: String, _ json: String = ""
     ) async -> APIResponse {

@@ -6,14 +6,14 @@ import Operations
 import Raft
 import StateMachine
 
-/// Embeds memories in the background after their writes were acknowledged, and completes changes of the embedding
-/// model.
+/// Embeds memories and the texts of records in the background after their writes were acknowledged, and completes
+/// changes of the embedding model.
 ///
 /// The leader computes the vectors at low priority and proposes them, and every replica stores them. A memory's text
 /// may change while its vector is computed. The command therefore identifies the text that was embedded, and the state
 /// machine ignores the vector if the row's text differs.
 struct EmbeddingBacklog: Sendable {
-    private typealias Texts = (id: String, texts: [String])
+    private typealias Texts = (row: Int64, id: String, texts: [String])
 
     /// The number of texts that one thread embeds per command, which takes a fraction of a second.
     private static let batchSize = 16
@@ -109,7 +109,9 @@ struct EmbeddingBacklog: Sendable {
     /// read may have to commit the apply queue's transaction, which would then wait for those threads.
     private func scanAllRows(_ tag: String, _ progress: inout Progress) async throws {
         _ = store.takeRowsWithoutVectorOverflow(of: tag)
-        let rows = try await service.read { (reader) throws(StoreError) in try reader.allRows() }
+        let rows = try await service.read { (reader) throws(StoreError) in
+            try reader.allRows() + reader.recordRows(withoutVectorsOf: tag)
+        }
         store.enqueueRowsWithoutVector(rows, of: tag)
         progress.longRows[tag] = 0
     }
@@ -130,9 +132,15 @@ struct EmbeddingBacklog: Sendable {
 
     private func embed(_ rows: [Int64], by embedding: EmbeddingService, _ threads: NIOThreadPool) async throws {
         guard !rows.isEmpty else { return }
-        var found = try await service.read { (reader) throws(StoreError) in try reader.embeddedTexts(rows: rows) }
+        var found = try await service.read { (reader) throws(StoreError) in
+            var found = [Texts]()
+            for row in rows {
+                if let (id, texts) = try reader.embeddedTexts(row: row) { found.append((row, id, texts)) }
+            }
+            return found
+        }
         let hasPassages = service.featureLevel() >= FeatureLevel.embeddingModels
-        if !hasPassages { found = found.map { ($0.id, Array($0.texts.prefix(1))) } }
+        if !hasPassages { found = found.map { ($0.row, $0.id, Array($0.texts.prefix(1))) } }
         let tag = embedding.model.tag
         let portions = Self.batches(of: found)
         for start in stride(from: 0, to: portions.count, by: Self.threadCount) {
@@ -143,18 +151,30 @@ struct EmbeddingBacklog: Sendable {
                 }
                 return try await group.reduce(into: [], +=)
             }
-            if hasPassages {
-                let items = computed.map {
-                    SetPassagesCommand.Item(id: $0.id, text: TextDigest($0.text), vectors: $0.vectors)
-                }
-                try await submit(.setPassages(SetPassagesCommand(model: tag, items: items)))
-            } else {
-                let items = computed.map {
-                    SetVectorsCommand.Item(id: $0.id, entry: EmbeddingService.entry($0.text, $0.vectors[0]))
-                }
-                try await submit(.setVectors(SetVectorsCommand(model: tag, items: items)))
+            for command in Self.commands(storing: computed, of: tag, hasPassages: hasPassages) {
+                try await submit(command)
             }
         }
+    }
+
+    private static func commands(storing computed: [Computed], of tag: String, hasPassages: Bool) -> [Command] {
+        guard hasPassages else {
+            let items = computed.map {
+                SetVectorsCommand.Item(id: $0.id, entry: EmbeddingService.entry($0.text, $0.vectors[0]))
+            }
+            return [.setVectors(SetVectorsCommand(model: tag, items: items))]
+        }
+        var memories = SetPassagesCommand(model: tag, items: [])
+        var records = SetRecordPassagesCommand(model: tag, items: [])
+        for one in computed {
+            if let version = VectorRow.recordVersion(one.row) {
+                records.items.append(.init(version: version, vectors: one.vectors))
+            } else {
+                memories.items.append(.init(id: one.id, text: TextDigest(one.text), vectors: one.vectors))
+            }
+        }
+        return (memories.items.isEmpty ? [] : [.setPassages(memories)])
+            + (records.items.isEmpty ? [] : [.setRecordPassages(records)])
     }
 
     /// Splits memories into batches, keeping all passages of one memory in the same batch.
@@ -173,6 +193,7 @@ struct EmbeddingBacklog: Sendable {
     }
 
     private struct Computed {
+        var row: Int64
         var id: String
         /// The memory's whole text.
         var text: String
@@ -185,7 +206,8 @@ struct EmbeddingBacklog: Sendable {
         var rest = embedding.compute(memories.flatMap(\.texts))[...]
         return memories.map { memory in
             defer { rest = rest.dropFirst(memory.texts.count) }
-            return Computed(id: memory.id, text: memory.texts[0], vectors: Array(rest.prefix(memory.texts.count)))
+            let vectors = Array(rest.prefix(memory.texts.count))
+            return Computed(row: memory.row, id: memory.id, text: memory.texts[0], vectors: vectors)
         }
     }
 

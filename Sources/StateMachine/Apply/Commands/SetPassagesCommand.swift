@@ -9,33 +9,25 @@ public struct SetPassagesCommand: CommandDefinition {
         var id: String
         /// The digest of the whole text that the vectors were computed from.
         var text: TextDigest
-        var count: Int
-        /// `count` vectors of 16-bit floats, one after the other.
-        var vectors: [UInt8]
+        var passages: PassageVectors
 
         /// - Parameter vectors: of equal length, one for each of `Passages.embeddedTexts`.
         public init(id: String, text: TextDigest, vectors: [[Float]]) {
             self.id = id
             self.text = text
-            count = vectors.count
-            self.vectors = vectors.flatMap(VectorBytes.halfBytes)
+            passages = PassageVectors(vectors)
         }
 
         func write(to writer: inout ByteWriter) {
             writer.text(id)
             writer.blob(text.bytes)
-            writer.varint(UInt64(count))
-            writer.blob(vectors)
+            passages.write(to: &writer)
         }
 
         init(from reader: inout ByteReader) throws(CodecError) {
             id = try reader.text("id")
             text = try TextDigest(from: &reader)
-            count = try reader.length("passages", max: Passages.vectorsMax)
-            vectors = try reader.blob("vectors", max: count * CommandLimits.vectorBytesMax / 2)
-            guard !vectors.isEmpty, vectors.count.isMultiple(of: 2 * count) else {
-                throw reader.failure("vectors: \(vectors.count) bytes are not \(count) vectors of 16-bit floats")
-            }
+            passages = try PassageVectors(from: &reader)
         }
     }
 
@@ -61,9 +53,33 @@ public struct SetPassagesCommand: CommandDefinition {
         var count = 0
         for item in items {
             guard let row = try context.row(id: item.id, holding: item.text) else { continue }
-            try context.setPassages(row, model: model, item)
+            try context.setPassages(row, model: model, item.passages)
             count += 1
         }
         return .counted(count)
+    }
+}
+
+/// One model's vectors for the passages of one text.
+struct PassageVectors: Hashable {
+    var count: Int
+    /// `count` vectors of 16-bit floats, one after the other.
+    var vectors: [UInt8]
+}
+
+extension PassageVectors {
+    init(_ vectors: [[Float]]) { self.init(count: vectors.count, vectors: vectors.flatMap(VectorBytes.halfBytes)) }
+
+    func write(to writer: inout ByteWriter) {
+        writer.varint(UInt64(count))
+        writer.blob(vectors)
+    }
+
+    init(from reader: inout ByteReader) throws(CodecError) {
+        count = try reader.length("passages", max: Passages.vectorsMax)
+        vectors = try reader.blob("vectors", max: count * CommandLimits.vectorBytesMax / 2)
+        guard !vectors.isEmpty, vectors.count.isMultiple(of: 2 * count) else {
+            throw reader.failure("vectors: \(vectors.count) bytes are not \(count) vectors of 16-bit floats")
+        }
     }
 }

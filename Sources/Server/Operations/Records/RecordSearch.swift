@@ -1,0 +1,31 @@
+/// Runs the reads of records that have a query. They get their vectors as a recall does.
+extension MemoryOperations {
+    func searchRecords(
+        _ requested: [RecordQuery], _ caller: Caller
+    ) async throws(OperationError) -> Stamped<[RecordPage<StoredRecord>]> {
+        try caller.authorize(.read)
+        return try await withModel { (embedding) throws(OperationError) in
+            var queries = requested
+            let searches = queries.indices.filter { queries[$0].search != nil }.prefix(RecordLimits.searchesMax)
+            for index in searches {
+                guard var search = queries[index].search else { continue }
+                search.vector = await embedding?.query(search.text)
+                search.isMultilingual = search.vector != nil && hasMultilingualModel
+                queries[index].search = search
+            }
+            return try await semanticQuery("records", by: embedding, caller) {
+                [queries] (reader, late, now) throws(StoreError) in
+                var queries = queries
+                for index in searches { queries[index].search?.late = late }
+                return try reader.records(queries, at: now.nanoseconds)
+            }
+        }
+    }
+}
+
+extension [RecordPage<StoredRecord>]: SemanticQueryResult {
+    var wantedTexts: [String] {
+        var seen = Set<String>()
+        return reversed().flatMap { $0.ranking?.wantedTexts ?? [] }.filter { seen.insert($0).inserted }
+    }
+}

@@ -1,0 +1,87 @@
+// The parts of the default ranking that do not depend on a table. Memories and records are both scored with them.
+
+/// A query term, with those of its forms that occur in the searched texts and its document frequency.
+struct CountedTerm {
+    var forms: [String]
+    var rows: Int
+    /// The term's IDF as in BM25, which is high for a rare term.
+    var weight = 0.0
+    /// The rows that contain the term, and the average length of all rows. They are set only if the term was counted by
+    /// reading the texts. Otherwise the full-text index has them.
+    var matches: [Match] = []
+    var averageLength = 1.0
+
+    struct Match {
+        var row: Int64
+        var occurrences: Int
+        var length: Int
+    }
+
+    /// An FTS5 query that matches any of the forms.
+    var query: String { forms.map { "\"\($0)\"" }.joined(separator: " OR ") }
+    var ranked: WordRank.Word { WordRank.Word(forms: forms, weight: weight) }
+}
+
+extension [CountedTerm] {
+    /// The BM25 score of an average-length row that contains every term once.
+    var allTermsScore: Double {
+        reduce(0) { $0 + $1.weight * ($1.forms.isEmpty ? StoreReader.Weights.unknownWord : 1) }
+    }
+}
+
+extension RecallTerms {
+    /// Returns the counted terms, followed by the parts of the compounds that occur nowhere.
+    /// - Parameter count: counts several terms at once. It is called at most twice.
+    func counted(
+        _ segmenter: TextSegmenter?, by count: ([Term]) throws(StoreError) -> [CountedTerm]
+    ) throws(StoreError) -> [CountedTerm] {
+        var counted = try count(terms)
+        var known = Set(terms.flatMap { $0.forms + [$0.word] })
+        var parts: [(compound: Int, term: Term)] = []
+        for (offset, term) in terms.enumerated() where counted[offset].forms.isEmpty {
+            let left = Self.termsMax - terms.count - parts.count
+            parts += Self.parts(of: term, countMax: left, &known, segmenter).map { (offset, $0) }
+        }
+        guard !parts.isEmpty else { return counted }
+        for (part, found) in zip(parts, try count(parts.map(\.term))) where !found.forms.isEmpty {
+            counted.append(found)
+            // The parts replace the compound, so it no longer carries any weight.
+            counted[part.compound].weight = 0
+        }
+        return counted
+    }
+}
+
+/// The lexical scores of a query's candidates.
+struct WordScores {
+    /// The BM25 scores of the best rows.
+    var ranks: [Int64: Double] = [:]
+    /// The score of an average-length row that contains every term. Unlike the best score, it does not depend on which
+    /// rows matched.
+    var allTermsScore = 0.0
+}
+
+/// Converts a BM25 score and a cosine similarity to two parts whose sum is a score from 0 to 1.
+struct ScoreBlend {
+    private typealias Weights = StoreReader.Weights
+
+    /// The BM25 score that counts as a full lexical match.
+    private let fullRank: Double
+    /// The weight of the cosine similarity. The lexical score gets the remainder.
+    var semanticWeight: Double
+
+    init(_ words: WordScores, hasVector: Bool, isNonEnglish: Bool) {
+        // Without a vector, even the commonest words are the only evidence.
+        let least = hasVector ? Weights.rankMin : Weights.commonWord
+        fullRank = max(words.ranks.values.max() ?? 0, Weights.goodMatch * words.allTermsScore, least)
+        semanticWeight = !hasVector ? 0 : isNonEnglish ? Weights.semanticForNonEnglish : Weights.semantic
+    }
+
+    func words(rank: Double?) -> Double {
+        let match = min(1, max(0, rank ?? 0) / fullRank)
+        // Squaring penalizes partial matches, because any row about the same person contains a few of the terms.
+        return (1 - semanticWeight) * (match * match)
+    }
+
+    func meaning(cosine: Double) -> Double { semanticWeight * min(1, max(0, cosine)) }
+}
