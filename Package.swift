@@ -35,7 +35,9 @@ let support: [Target] = [
         name: "BackupFormat", dependencies: ["JSON", "MnemeCrypto", "TextFormats"], path: "Sources/Support/BackupFormat"
     ),
     .target(name: "Failpoint", path: "Sources/Support/Failpoint", swiftSettings: mutants),
-    .target(name: "TLS", dependencies: ["COpenSSL", "MnemeTLSInterface", nioCore], path: "Sources/Support/TLS"),
+    .target(
+        name: "TLS", dependencies: ["COpenSSL", "MnemeTLSInterface", "TextFormats", nioCore],
+        path: "Sources/Support/TLS"),
     .target(
         name: "HTTPServer", dependencies: ["TextFormats", "TLS", logging, nioCore, nioHTTP, nioPosix],
         path: "Sources/Support/HTTPServer"),
@@ -57,7 +59,7 @@ let raft: [Target] = [
         name: "Raft", dependencies: ["CChecksum", "CLZ4", "Failpoint", "RaftCore"], path: "Sources/Raft",
         exclude: ["CLZ4", "Core", "TCP"]),
     .target(
-        name: "RaftTCP", dependencies: ["Raft", "TextFormats", "TLS", logging, nioCore, nioPosix],
+        name: "RaftTCP", dependencies: ["MnemeHTTPClient", "Raft", "TextFormats", "TLS", logging, nioCore, nioPosix],
         path: "Sources/Raft/TCP"),
 ]
 
@@ -101,7 +103,8 @@ let server: [Target] = [
     .target(
         name: "Operations",
         dependencies: [
-            "BackupFormat", "Embedding", "JSON", "MnemeHTTPClient", "Service", "StateMachine", logging, nioPosix,
+            "BackupFormat", "Embedding", "JSON", "MnemeHTTPClient", "Service", "StateMachine", "TextFormats", logging,
+            nioPosix,
         ],
         path: "Sources/Server/Operations"),
     .target(name: "APICodec", dependencies: ["HTTPServer", "JSON", "Operations"], path: "Sources/Server/APICodec"),
@@ -132,8 +135,8 @@ let server: [Target] = [
         name: "Server",
         dependencies: [
             "API", "BackupFormat", "Embedding", "Federation", "HTTPServer", "JSON", "Operations", "Posix", "Raft",
-            "RaftAdapter", "RaftTCP", "Service", "StateMachine", "TLS", "Version", "WebConsole", "Webhooks", logging,
-            nioCore, nioPosix,
+            "RaftAdapter", "RaftTCP", "Service", "StateMachine", "TextFormats", "TLS", "Version", "WebConsole",
+            "Webhooks", logging, nioCore, nioPosix,
         ], path: "Sources/Server/Node"),
 ]
 
@@ -266,7 +269,8 @@ let tests: [Target] = [
     .testTarget(
         name: "BackupFormatTests", dependencies: ["BackupFormat", "JSON", "MnemeCrypto", "RaftCore", "TextFormats"]),
     .testTarget(name: "ClientTests", dependencies: ["Client", "Harness", "JSON", "TestSupport"]),
-    .testTarget(name: "ClusterToolsTests", dependencies: ["ClusterTools", "Drills", "Posix", "TestSupport"]),
+    .testTarget(
+        name: "ClusterToolsTests", dependencies: ["Client", "ClusterTools", "Drills", "JSON", "Posix", "TestSupport"]),
     .testTarget(name: "DoctorTests", dependencies: ["Client", "Doctor", "JSON"]),
     .testTarget(
         name: "DrillsTests",

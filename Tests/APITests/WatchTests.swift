@@ -55,6 +55,22 @@ import Testing
         try Reader(await node.call("GET /api/v2/watch?\(query)", by: agent))
     }
 
+    @Test func `a key sees the changes of the records in its spaces`() async throws {
+        let node = try await KeyedNode.withRootKey()
+        await node.grant("ada", "read:team/**")
+        let reader = try await watch(node, "namespace=team/**", by: "ada")
+        let steps = """
+            {'op':'put','space':['team/x'],'key':'hidden','value':1},{'op':'put','space':['team','x y'],'key':'k','value':1},\
+            {'op':'delete_prefix','prefix':[]},{'op':'put','space':['team'],'key':'last','value':1}
+            """
+        await node.expect(200, "POST /api/v2/write", "{'steps':[\(steps)]}", by: "root")
+        expectSame(
+            try await reader.changes(through: "last", ["kind", "key"]),
+            ["recordPut k", "recordDeleted k", "recordPut last"])
+        let first = try JSONValue.parse(reader.values("data").first ?? "")
+        #expect(first["space"] == ["team", "x y"] && first["version"] == 2)
+    }
+
     private func position(_ node: KeyedNode) async throws -> String {
         try #require(await node.call("GET memories", by: nil).headers["x-mneme-position"])
     }

@@ -21,6 +21,7 @@ enum ImportFile {
             throw ToolError("cannot read \(path): \(String(cString: strerror(errno)))")
         }
         let bytes: [UInt8]
+        let spool = RecordSpool()
         do {
             let head = try file.read(upToCount: 512) ?? Data()
             if head.dropFirst(257).starts(with: "ustar\0".utf8) { throw backupError(path, given) }
@@ -30,7 +31,7 @@ enum ImportFile {
                 }
                 return try DatabaseImportSource(path: path, header: Array(head))
             }
-            bytes = Array(head + (try file.readToEnd() ?? Data()))
+            bytes = try read(file, after: Array(head), path: path, spooling: spool)
         } catch let error as ToolError {
             throw error
         } catch {
@@ -53,7 +54,22 @@ enum ImportFile {
                 """
             )
         }
-        return try JSONImportSource(text, path: path)
+        var source = try JSONImportSource(text, path: path)
+        if spool.count > 0 { source.spool = spool }
+        return source
+    }
+
+    /// Reads the whole file. The records of a JSON object in UTF-8 go to the spool instead of the result.
+    private static func read(
+        _ file: FileHandle, after head: [UInt8], path: String, spooling spool: RecordSpool
+    ) throws -> [UInt8] {
+        guard head.first == UInt8(ascii: "{") else { return head + (try file.readToEnd() ?? Data()) }
+        var (splitter, chunk) = (ExportSplitter(), head)
+        while !chunk.isEmpty {
+            for record in splitter.consume(chunk) { try spool.append(record, of: path) }
+            chunk = Array(try file.read(upToCount: 1 << 20) ?? Data())
+        }
+        return splitter.rest
     }
 
     private static func backupError(_ name: String, _ path: String) -> ToolError {

@@ -29,13 +29,16 @@ public enum ImportTable: String, Sendable, CaseIterable {
     /// Standards (the memories that hold namespace policies) come last, because their policies would otherwise apply to
     /// the rows imported after them.
     case standards
+    case records
 }
 
 /// An import source for a JSON export. An export from v0.6.3 contains only memories and links.
 struct JSONImportSource: ImportSource {
-    private static let formatVersionMax = 2
+    static let formatVersionMax = 3
     private let rows: [ImportTable: [JSONValue]]
     private var offsets: [ImportTable: Int] = [:]
+    /// The records, if they were taken out of the export before it was parsed.
+    var spool: RecordSpool?
     let leftOut: [String] = []
     let warnings: [String] = []
 
@@ -69,9 +72,11 @@ struct JSONImportSource: ImportSource {
 
     var counts: [(table: ImportTable, rows: Int)] {
         ImportTable.allCases.compactMap { table in rows[table].map { (table, $0.count) } }
+            + (spool.map { [(.records, $0.count)] } ?? [])
     }
 
     mutating func next(_ table: ImportTable, limit: Int) throws(ToolError) -> [JSONValue] {
+        if table == .records, let spool { return try spool.next(limit: limit) }
         let all = rows[table] ?? []
         let start = offsets[table] ?? 0
         let end = min(all.count, start + limit)

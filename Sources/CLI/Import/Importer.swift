@@ -16,6 +16,8 @@ public struct Importer: Sendable {
         public var links = 0
         /// The outcomes of the memories, or nil if the nodes do not report them.
         public var counts: Counts?
+        /// The outcomes of the records, or nil if there were none.
+        public var records: Counts?
         /// One line for each row that was replaced or skipped.
         public var notes: [String] = []
         public var warnings: [String] = []
@@ -26,7 +28,7 @@ public struct Importer: Sendable {
         /// The number of memories that were merged into an existing memory with a different id.
         public var merged = 0
     }
-    /// The number of imported memories with each outcome.
+    /// The number of imported memories or records with each outcome.
     public struct Counts: Hashable, Sendable {
         public var created = 0
         public var replaced = 0
@@ -159,6 +161,8 @@ public struct Importer: Sendable {
     ) async throws(ToolError) -> [(String, String)] {
         var body = Array(#"{"\#(table.rawValue)":["#.utf8) + batch.rows + "]".utf8
         if let onConflict { body += Array(#","on_conflict":"#.utf8) + JSONValue.string(onConflict).encoded() }
+        // A node that does not know records then refuses them, instead of ignoring them.
+        if table == .records { body += #","format_version":\#(JSONImportSource.formatVersionMax)"#.utf8 }
         body += "}".utf8
         let request = ClientRequest(method: "POST", target: "/cluster/v1/import", body: body, idempotencyKey: key)
         let result: MemoryClient.Answer
@@ -193,14 +197,19 @@ public struct Importer: Sendable {
 extension Importer.Report {
     /// Adds the counts and notes of one response.
     fileprivate mutating func add(_ result: JSONValue) {
-        guard let created = result["created"]?.integerValue else { return }
-        var sum = counts ?? Importer.Counts()
-        sum.created += created
+        if let counted = result["records"] { records = Self.sum(records, counted) }
+        guard result["created"] != nil else { return }
+        counts = Self.sum(counts, result)
+        let lines = result["notes"]?.arrayValue?.compactMap(\.stringValue) ?? []
+        notes += lines.prefix(max(0, Importer.linesMax - notes.count))
+    }
+
+    private static func sum(_ earlier: Importer.Counts?, _ result: JSONValue) -> Importer.Counts {
+        var sum = earlier ?? Importer.Counts()
+        sum.created += result["created"]?.integerValue ?? 0
         sum.replaced += result["replaced"]?.integerValue ?? 0
         sum.unchanged += result["unchanged"]?.integerValue ?? 0
         sum.skipped += result["skipped"]?.integerValue ?? 0
-        counts = sum
-        let lines = result["notes"]?.arrayValue?.compactMap(\.stringValue) ?? []
-        notes += lines.prefix(max(0, Importer.linesMax - notes.count))
+        return sum
     }
 }

@@ -58,7 +58,7 @@ struct AuditCommand: AsyncParsableCommand {
         var cursor = before
         repeat {
             let page = try await fetch(cluster, id: nil, before: cursor, limit: 1_000)
-            for change in page["changes"]?.arrayValue ?? [] {
+            for change in page["changes"]?.arrayValue ?? [] where change["id"] != "" {
                 ids.formUnion(["id", "other"].compactMap { change[$0]?.stringValue })
             }
             cursor = page["next"]?.stringValue

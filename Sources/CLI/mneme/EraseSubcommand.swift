@@ -18,38 +18,26 @@ struct EraseSubcommand: AsyncParsableCommand {
             undone. Earlier backups and exports keep the text. The nodes continue if this command is interrupted.
             """)
 
-    /// A member that has not responded to the leader for this long is reported as down.
-    private static let silenceMilliseconds: UInt64 = 3_000
-
     @Argument(help: ArgumentHelp("Ids of the memories, or unique prefixes.", valueName: "id"))
     var ids: [String] = []
-    @Flag(name: [.short, .long], help: "Do not ask for confirmation.")
-    var yes = false
-    @Option(name: .long, help: "Seconds to wait for all nodes to finish.")
-    var wait = 600
-    @Flag(name: .long, help: "Return once the erasure has started.")
-    var noWait = false
     @Flag(name: .long, help: "Erase nothing; show the progress of recent erasures.")
     var status = false
-    @Option(name: .long, help: ClientArguments.agentHelp)
-    var agentId: String?
-    @OptionGroup var client: ClientArguments
-
-    private var isWaiting: Bool { !noWait && wait > 0 }
+    @OptionGroup var erasure: ErasureArguments
 
     func validate() throws {
         guard ids.isEmpty == status else {
             throw ValidationError(status ? "--status takes no id" : "give the id of a memory to erase, or --status")
         }
-        guard (0...86_400).contains(wait) else {
-            throw ValidationError("--wait must be 0 to 86400 seconds (got \(wait))")
-        }
     }
 
     func run() async throws {
-        let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
-        if status { return await show(try await cluster.erasures(), cluster) }
-        if !yes, SystemText.isTerminal(0) { try await confirm(cluster) }
+        let cluster = try await erasure.connect()
+        if status { return await erasure.show(try await cluster.erasures(), cluster, isStatus: true) }
+        for id in ids where erasure.asks {
+            let memory = try await cluster.memory(id: id)?.memory
+            Console.error(memory.map { "\($0.id)  \($0.namespace)  \($0.title)" } ?? "\(id)  (not a live memory)")
+        }
+        try erasure.confirm("Erase \(ids.count == 1 ? "this memory" : "these memories") with all history?")
         var reports: [ErasureReport] = []
         for id in ids {
             guard let report = try await cluster.erase(id: id, waitMilliseconds: 0) else {
@@ -58,23 +46,52 @@ struct EraseSubcommand: AsyncParsableCommand {
             }
             reports.append(report)
         }
-        if isWaiting { reports = try await waitUntilComplete(reports, cluster) }
-        if !reports.isEmpty { await show(reports, cluster) }
-        if reports.count < ids.count || isWaiting && !reports.allSatisfy(\.isComplete) {
-            throw ExitCode(ExitStatus.failure)
+        try await erasure.follow(reports, cluster)
+        if reports.count < ids.count { throw ExitCode(ExitStatus.failure) }
+    }
+}
+
+/// The options of the commands that erase, with their confirmation and their report of progress.
+struct ErasureArguments: ParsableArguments {
+    /// A member that has not responded to the leader for this long is reported as down.
+    private static let silenceMilliseconds: UInt64 = 3_000
+
+    @Flag(name: [.short, .long], help: "Do not ask for confirmation.")
+    var yes = false
+    @Option(name: .long, help: "Seconds to wait for all nodes to finish.")
+    var wait = 600
+    @Flag(name: .long, help: "Return once the erasure has started.")
+    var noWait = false
+    @Option(name: .long, help: ClientArguments.agentHelp)
+    var agentId: String?
+    @OptionGroup var client: ClientArguments
+
+    var asks: Bool { !yes && SystemText.isTerminal(0) }
+    private var isWaiting: Bool { !noWait && wait > 0 }
+
+    func validate() throws {
+        guard (0...86_400).contains(wait) else {
+            throw ValidationError("--wait must be 0 to 86400 seconds (got \(wait))")
         }
     }
 
-    private func confirm(_ cluster: MemoryClient) async throws {
-        for id in ids {
-            let memory = try await cluster.memory(id: id)?.memory
-            Console.error(memory.map { "\($0.id)  \($0.namespace)  \($0.title)" } ?? "\(id)  (not a live memory)")
-        }
-        Console.error(
-            "Erase \(ids.count == 1 ? "this memory" : "these memories") with all history? This cannot be undone. [y/N]")
+    func connect() async throws -> MemoryClient {
+        try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
+    }
+
+    func confirm(_ question: String) throws {
+        guard asks else { return }
+        Console.error("\(question) This cannot be undone. [y/N]")
         guard let response = readLine()?.lowercased(), ["y", "yes"].contains(response) else {
             throw ToolError("nothing was erased")
         }
+    }
+
+    /// Waits for erasures that have started and prints their state. It fails if they do not finish in time.
+    func follow(_ started: [ErasureReport], _ cluster: MemoryClient) async throws {
+        let reports = isWaiting ? try await waitUntilComplete(started, cluster) : started
+        if !reports.isEmpty { await show(reports, cluster, isStatus: false) }
+        if isWaiting, !reports.allSatisfy(\.isComplete) { throw ExitCode(ExitStatus.failure) }
     }
 
     /// Polls the newest erasure, because a node that has finished it has finished the earlier ones too.
@@ -114,7 +131,7 @@ struct EraseSubcommand: AsyncParsableCommand {
         }
     }
 
-    private func show(_ reports: [ErasureReport], _ cluster: MemoryClient) async {
+    func show(_ reports: [ErasureReport], _ cluster: MemoryClient, isStatus: Bool) async {
         guard !client.json else {
             let document: JSONValue = ["erasures": .array(reports.map(\.document))]
             return print(document.text)
@@ -125,8 +142,8 @@ struct EraseSubcommand: AsyncParsableCommand {
         }
         guard let newest = reports.max(by: { $0.number < $1.number }) else { return }
         if !newest.isComplete {
-            if status || isWaiting { for reason in await reasons(newest, cluster) { print("  \(reason)") } }
-            if !status { print("The nodes continue on their own; `mneme erase --status` shows the progress.") }
+            if isStatus || isWaiting { for reason in await reasons(newest, cluster) { print("  \(reason)") } }
+            if !isStatus { print("The nodes continue on their own; `mneme erase --status` shows the progress.") }
         }
         for node in newest.nodes {
             for path in node.setAside {

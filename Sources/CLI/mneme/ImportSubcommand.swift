@@ -60,11 +60,8 @@ struct ImportSubcommand: AsyncParsableCommand {
             for line in report.notes + report.errors { Console.error(line) }
             Console.write(
                 "imported \(report.memories) memories and \(report.links) links, \(report.errors.count) errors\n")
-            if let counts = report.counts {
-                Console.write(
-                    "created \(counts.created), replaced \(counts.replaced), unchanged \(counts.unchanged), "
-                        + "skipped \(counts.skipped)\n")
-            }
+            if let counts = report.counts { print(counts.text) }
+            if let counts = report.records { print("records: \(counts.text)") }
             if !report.leftOut.isEmpty { print("not imported: \(report.leftOut.joined(separator: ", "))") }
         }
         if !report.errors.isEmpty { throw ExitCode(ExitStatus.failure) }
@@ -77,12 +74,17 @@ struct ImportSubcommand: AsyncParsableCommand {
             ("left_out", strings(report.leftOut)), ("links", .integer(Int64(report.links))),
             ("notes", strings(report.notes)), ("warnings", strings(report.warnings)),
         ])
-        if let counts = report.counts {
-            document["created"] = .integer(Int64(counts.created))
-            document["replaced"] = .integer(Int64(counts.replaced))
-            document["unchanged"] = .integer(Int64(counts.unchanged))
-            document["skipped"] = .integer(Int64(counts.skipped))
-        }
+        for member in report.counts?.json.members ?? [] { document[member.key] = member.value }
+        document["records"] = report.records.map { .object($0.json) }
         return document
     }
+}
+
+extension Importer.Counts {
+    private var named: [(String, Int)] {
+        [("created", created), ("replaced", replaced), ("unchanged", unchanged), ("skipped", skipped)]
+    }
+
+    fileprivate var text: String { named.map { "\($0) \($1)" }.joined(separator: ", ") }
+    fileprivate var json: JSONObject { JSONObject(named.map { ($0, .integer(Int64($1))) }) }
 }

@@ -26,6 +26,7 @@ struct SearchCommand: AsyncParsableCommand {
     @Option(name: .long, help: "Only memories written by this agent.") var agentId: String?
     @Option(name: .long, help: "Only memories visible to an agent in this namespace.") var asAgent: String?
     @Flag(name: .long, help: "Include the namespaces below --namespace.") var subtree = false
+    @OptionGroup var metadata: FilterArgument
     @OptionGroup var read: ReadArguments
     @OptionGroup var client: ClientArguments
 
@@ -35,6 +36,7 @@ struct SearchCommand: AsyncParsableCommand {
             namespace: namespace, tier: MemoryInput.knownTier(tier), limit: limit, since: since, until: until,
             tag: tags, agentID: agentId, asAgent: asAgent)
         filter.reachesSubtree = subtree
+        filter.metadata = metadata.filter
         let page = try await client.memoryClient().search(query, filter, consistency: read.consistency)
         if client.json {
             var document = JSONObject()
@@ -79,13 +81,15 @@ struct RecallCommand: AsyncParsableCommand {
     @Flag(name: .long, help: "Do not count this recall as an access.") var noTouch = false
     @Flag(inversion: .prefixedNo, help: "Rerank the best candidates. (default: the node's setting)")
     var rerank: Bool?
+    @OptionGroup var metadata: FilterArgument
     @OptionGroup var read: ReadArguments
     @OptionGroup var client: ClientArguments
 
     func run() async throws {
         let context = words.joined(separator: " ")
-        let filter = MemoryFilter(
+        var filter = MemoryFilter(
             namespace: namespace, tier: tier, limit: limit, since: since, until: until, tag: tags, asAgent: asAgent)
+        filter.metadata = metadata.filter
         var manner = RecallManner(
             ranking: ranking, explains: explain, touches: !noTouch, reachesSubtree: subtree, reranks: rerank,
             quotes: snippet)
@@ -110,6 +114,7 @@ struct ListCommand: AsyncParsableCommand {
         discussion: """
             mneme list -n my-project --limit 50
             mneme list --tags ops --json
+            mneme list --filter '{"user":"ann","year":{"$gte":2025}}'
             """)
 
     @Option(name: .shortAndLong, help: "Only this namespace.") var namespace: String?
@@ -121,6 +126,7 @@ struct ListCommand: AsyncParsableCommand {
     @Option(name: .long, help: "Only memories with this tag.") var tags: String?
     @Option(name: .long, help: "Only memories written by this agent.") var agentId: String?
     @Flag(name: .long, help: "Include the namespaces below --namespace.") var subtree = false
+    @OptionGroup var metadata: FilterArgument
     @OptionGroup var read: ReadArguments
     @OptionGroup var client: ClientArguments
 
@@ -129,6 +135,7 @@ struct ListCommand: AsyncParsableCommand {
             namespace: namespace, tier: MemoryInput.knownTier(tier), limit: limit, offset: offset, since: since,
             until: until, tag: tags, agentID: agentId)
         filter.reachesSubtree = subtree
+        filter.metadata = metadata.filter
         let page = try await client.memoryClient().list(filter, consistency: read.consistency)
         if client.json {
             print(page.document.text)
@@ -136,6 +143,20 @@ struct ListCommand: AsyncParsableCommand {
         }
         MemoryOutput.listed(page.memories)
         page.printHint()
+    }
+}
+
+/// The option `--filter`. The node checks the operators.
+struct FilterArgument: ParsableArguments {
+    @Option(
+        name: .long, help: ArgumentHelp("Only memories whose metadata matches this filter.", valueName: "json"),
+        transform: FilterArgument.parse)
+    var filter: JSONValue?
+
+    @Sendable static func parse(_ text: String) throws -> JSONValue {
+        do { return try JSONValue.parse(text) } catch {
+            throw ValidationError(#"give a JSON object in single quotes, such as '{"user":"ann"}' (\#(error))"#)
+        }
     }
 }
 

@@ -44,7 +44,8 @@ struct WatchCommand: AsyncParsableCommand {
         let isStandard = change.kind.hasPrefix("standard")
         let parts: [String?] = [
             text("at").map { "\($0.prefix(19))Z" }, change.kind.rightPadded(to: 8),
-            isStandard ? nil : MemoryText.shortID(change.id), change.namespace, link ?? change.title, text("decision"),
+            isStandard || change.id.isEmpty ? nil : MemoryText.shortID(change.id), change.namespace,
+            link ?? change.title ?? text("key"), text("decision"),
             text("previous_namespace").map { "(moved from \($0))" }, change.agentID.map { "by \($0)" },
         ]
         return parts.compactMap { $0 }.joined(separator: "  ")

@@ -2,6 +2,24 @@ import JSON
 
 /// Untyped access to routes whose responses are passed on unchanged, such as keys, signers and the audit.
 extension MemoryClient {
+    /// Calls a route for records, and returns the body of a successful response unparsed, because values must stay as
+    /// they are.
+    package func records(_ route: String, _ body: [UInt8]) async throws(ClientError) -> [UInt8] {
+        try await sendToRecords(route, body).response.bodyBytes
+    }
+
+    func sendToRecords(_ route: String, _ body: [UInt8]) async throws(ClientError) -> Answer {
+        // Reads get a key too, because the client repeats a POST on another node only if it has one.
+        let result = try await send(
+            ClientRequest(
+                method: "POST", target: "/api/v2/" + route, body: body, idempotencyKey: IdempotencyKey.random()))
+        if result.response.status == 404 {
+            throw unexpectedResponse(result, "the node is too old for records; upgrade it")
+        }
+        if !(200..<300).contains(result.response.status) { _ = try object(result) }
+        return result
+    }
+
     /// Sends a request and returns the JSON object of a successful response. A write gets a new idempotency key, so it
     /// takes effect once even if several nodes are tried.
     /// - Parameter target: The path and query, already percent-encoded.

@@ -43,6 +43,14 @@ extension MemoryClient {
         return try erasureReport(.object(try object(result)), in: result)
     }
 
+    /// Starts the erasure of the records that `space` or `prefix`, and optionally `key`, select.
+    package func eraseRecords(_ selection: JSONValue) async throws(ClientError) -> ErasureReport {
+        var body = selection.objectValue ?? JSONObject()
+        body["wait_ms"] = 0
+        let result = try await sendToRecords("erase", JSONValue.object(body).encoded())
+        return try erasureReport(.object(try object(result)), in: result)
+    }
+
     /// Returns the current progress of an erasure.
     public func erasure(_ number: UInt64) async throws(ClientError) -> ErasureReport {
         let result = try await send(ClientRequest(method: "GET", target: "/api/v2/erasures/\(number)"))

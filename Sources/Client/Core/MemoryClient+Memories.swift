@@ -20,6 +20,8 @@ public struct MemoryFilter: Hashable, Sendable {
     /// The latest creation time, in RFC 3339 format.
     public var until: String?
     public var tag: String?
+    /// A condition on `metadata`, such as `{"user": "ann"}`. `docs/reference/filters.md` describes the operators.
+    public var metadata: JSONValue?
     /// Matches only memories written by this agent.
     public var agentID: String?
     /// The viewing namespace. Only memories whose scope makes them visible from it are returned.
@@ -48,6 +50,7 @@ public struct MemoryFilter: Hashable, Sendable {
         query.add("since", since)
         query.add("until", until)
         query.add("tags", tag)
+        query.add("filter", metadata?.text)
         query.add("agent_id", agentID)
         query.add("as_agent", asAgent)
     }
@@ -192,8 +195,10 @@ extension MemoryClient {
         filter.add(to: &query)
         query.add("budget_tokens", budgetTokens)
         manner.add(to: &query)
-        return try page(
-            from: try await send(read("/api/v1/recall" + query.text, consistency), first: first), member: "memories")
+        let result = try await send(read("/api/v1/recall" + query.text, consistency), first: first)
+        // Every release has `subtree` in a recall, and none confirms it.
+        filter.reachesSubtree = false
+        return try page(from: result, member: "memories", filter)
     }
 
     /// Deletes a memory, or queues the deletion if a policy requires approval.
@@ -243,11 +248,14 @@ extension MemoryClient {
         return MemoryPage(memories: memories, document: document, position: result.response.header("X-Mneme-Position"))
     }
 
-    /// Refuses the page of a node that has ignored `subtree`, because it lacks the memories below the namespace.
+    /// Refuses the page of a node that has ignored `subtree` or `filter`, because it holds the wrong memories.
     private nonisolated func page(
         from result: Answer, member: String, _ filter: MemoryFilter
     ) throws(ClientError) -> MemoryPage {
         let found = try page(from: result, member: member)
+        if filter.metadata != nil, found.document["filtered"] == nil {
+            throw unexpectedResponse(result, "the node is too old to filter by metadata; upgrade it")
+        }
         guard filter.reachesSubtree, found.document["subtree"] == nil else { return found }
         throw unexpectedResponse(result, "the node is too old to list or search a subtree; upgrade it")
     }

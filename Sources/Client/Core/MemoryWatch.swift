@@ -8,7 +8,7 @@ public struct MemoryChange: Hashable, Sendable {
     /// The position after this change, from which a later watch can resume.
     public var position: String
     /// For a memory: `stored`, `deleted`, `archived`, `restored`, `expired`, `purged` or `erased`. Other kinds concern
-    /// links, approvals and standards.
+    /// links, approvals and standards. `recordPut` and `recordDeleted` have `space` and `key` in `document`.
     public var kind: String
     public var id: String
     public var namespace: String?

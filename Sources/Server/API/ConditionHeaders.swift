@@ -54,6 +54,23 @@ enum VersionCondition: Hashable {
     }
 }
 
+extension APIHeaders {
+    /// Parses `If-Match` and `If-None-Match: *` of a write that creates or replaces. Returns nil without either.
+    func existenceCondition() throws(APIFailure) -> TitleCondition? {
+        if let value = try single("If-None-Match") {
+            guard value == "*", self["if-match"] == nil else {
+                throw .badRequest("If-None-Match must be *, and cannot be combined with If-Match")
+            }
+            return .absent
+        }
+        switch try VersionCondition.ifMatch(self) {
+        case .none: return nil
+        case .exists: return .exists
+        case .exactly(let version): return .version(version)
+        }
+    }
+}
+
 enum IdempotencyHeader {
     static let keyBytesMax = 128
 
@@ -123,5 +140,17 @@ enum ConsistencyHeader {
                     + "(got '\(Validation.shortened(value))')")
         }
         return bound
+    }
+}
+
+/// The `X-Max-Wait-Ms` header. A client with a short timeout sends it, to get a 503 with the reason before it gives up.
+enum WaitHeader {
+    /// - Throws: A 400 failure if the value is not a positive number.
+    static func read(_ request: APIRequest) throws(APIFailure) -> Int? {
+        guard let value = try request.headers.single("X-Max-Wait-Ms") else { return nil }
+        guard let milliseconds = Int(value), milliseconds > 0 else {
+            throw .badRequest("X-Max-Wait-Ms must be a whole number above 0 (got '\(Validation.shortened(value))')")
+        }
+        return milliseconds
     }
 }

@@ -15,8 +15,8 @@ struct OutcomeLedger {
     var oldest: Oldest?
     var owners: OutcomeOwners
     let ttlNanoseconds: Int64
-    let rowsMax: Int64
-    let bytesMax: Int64
+    private var rowsMax: Int64
+    private var bytesMax: Int64
 
     init(_ database: Database, options: StoreOptions) throws(StoreError) {
         rows = try database.integer("SELECT count(*) FROM sessions")
@@ -42,6 +42,11 @@ struct OutcomeLedger {
         return overflow || age >= ttlNanoseconds
     }
 
+    mutating func resize(rowsMax: Int64, bytesMax: Int64) {
+        (self.rowsMax, self.bytesMax) = (rowsMax, bytesMax)
+        owners.resize(rowsMax: rowsMax, bytesMax: bytesMax)
+    }
+
     var isTooLarge: Bool { rows > rowsMax || outcomeBytes > bytesMax }
 }
 
@@ -54,6 +59,7 @@ struct StoredOutcome {
 extension ApplyContext {
     /// Each command expires more than one outcome, so that the table shrinks, but few enough to stay fast.
     private static let expiredPerCommandMax = 16
+    private static let evictedPerCommandMax = 1_024
 
     func expireOutcomes() throws(StoreError) {
         guard canExpireByAge else { return }
@@ -104,10 +110,12 @@ extension ApplyContext {
             outcomeLedger.oldest = OutcomeLedger.Oldest(
                 number: number, loggedAt: logTime, outcomeBytes: Int64(outcome.count))
         }
-        // One outcome is far smaller than the total limit, so this evicts only a few rows.
-        while outcomeLedger.isTooLarge, let oldest = outcomeLedger.oldest {
+        // This usually evicts only a few rows. From feature level 10 on the limits can be lowered, so it needs a bound.
+        for _ in 0..<(meta.hasLevel10Rules ? Self.evictedPerCommandMax : .max) {
+            guard outcomeLedger.isTooLarge, let oldest = outcomeLedger.oldest else { return }
             let excess =
                 meta.hasLevel8Rules ? try outcomeLedger.owners.oldestOverShare(before: number, in: database) : nil
+            try countEviction(ofOutcome: excess?.number ?? oldest.number)
             try removeOutcome(
                 number: excess?.number ?? oldest.number, outcomeBytes: excess?.bytes ?? oldest.outcomeBytes)
         }
@@ -151,18 +159,21 @@ extension ApplyContext {
         outcomeLedger.oldest = try OutcomeLedger.oldest(statements.oldestOutcome)
     }
 
-    /// Replaces each stored outcome that can hold a memory's text and for which `replacement` returns a new one.
-    func rewriteOutcomes(_ replacement: (Outcome) -> Outcome?) throws(StoreError) {
+    /// Replaces each stored outcome of these kinds for which `replacement` returns a new one.
+    func rewriteOutcomes(of kinds: [UInt8], _ replacement: (Outcome) -> Outcome?) throws(StoreError) {
         var last: Int64 = .min
         while true {
             let page = try rows(
                 """
-                SELECT number, key, request_digest, logged_at, outcome FROM sessions
+                SELECT number, key, request_digest, logged_at FROM sessions
                 WHERE number > ?1 AND instr(?2, substr(outcome, 2, 1)) ORDER BY number LIMIT ?3
-                """, [.integer(last), .blob(OutcomeCodec.kindsWithText), .integer(Self.restampBatchSize)]
-            ) { ($0.int64(0), Idempotency(key: $0.text(1), requestDigest: $0.blob(2)), $0.int64(3), $0.blob(4)) }
-            for (number, request, loggedAt, old) in page {
+                """, [.integer(last), .blob(kinds), .integer(Self.restampBatchSize)]
+            ) { ($0.int64(0), Idempotency(key: $0.text(1), requestDigest: $0.blob(2)), $0.int64(3)) }
+            for (number, request, loggedAt) in page {
                 last = number
+                // An outcome can have megabytes, so only one is read at a time.
+                let old =
+                    try row("SELECT outcome FROM sessions WHERE number = ?1", [.integer(number)]) { $0.blob(0) } ?? []
                 let outcome: Outcome
                 do throws(CodecError) { outcome = try OutcomeCodec.decode(old) } catch {
                     throw StoreError(doing: "read the stored outcome \(number)", message: "\(error)")

@@ -21,6 +21,8 @@ public struct CommandOptions: CommandBody {
     public var namespace: String?
     /// Restricts an unlink to this relation.
     public var relation: String?
+    /// The condition of a store. It cannot be combined with `isDryRun` or `step`.
+    public var titleCondition: TitleCondition?
 
     public init() {}
 
@@ -28,6 +30,7 @@ public struct CommandOptions: CommandBody {
     /// proposed below feature level 4.
     public var areMandatory: Bool {
         viewingNamespace != nil || isDryRun || step?.cursor != nil || !tags.isEmpty || namespace != nil
+            || titleCondition != nil
     }
 
     func hasExplicitExpiry(of id: String) -> Bool { explicitExpiryIDs.contains { $0.hasSameBytes(as: id) } }
@@ -37,9 +40,14 @@ public struct CommandOptions: CommandBody {
         writer.texts(explicitExpiryIDs)
         writer.optionalText(tierDefaultExpiry)
         writer.byte(replacesRank ? 1 : 0)
-        // One byte encodes the mode: 0 for all at once, 1 for a dry run, 2 for stepwise.
-        writer.byte(isDryRun ? 1 : step == nil ? 0 : 2)
-        if !isDryRun { step?.write(to: &writer) }
+        // One byte encodes the mode: 0 for all at once, 1 for a dry run, 2 for stepwise, 3 for conditional.
+        if let titleCondition {
+            writer.byte(3)
+            titleCondition.write(to: &writer)
+        } else {
+            writer.byte(isDryRun ? 1 : step == nil ? 0 : 2)
+            if !isDryRun { step?.write(to: &writer) }
+        }
         writer.texts(tags)
         writer.optionalText(namespace)
         writer.optionalText(relation)
@@ -53,6 +61,7 @@ public struct CommandOptions: CommandBody {
         case 0: break
         case 1: isDryRun = true
         case 2: step = try RemovalStep(from: &reader)
+        case 3: titleCondition = try TitleCondition(from: &reader)
         case let other: throw reader.failure("mode: \(other) is unknown")
         }
         tags = try reader.tags()

@@ -191,10 +191,7 @@ public enum OutcomeCodec {
         case .merged(let report):
             begin(.merged)
             write(report, to: &writer)
-        case .none, .stored, .storedBatch, .updated, .deleted, .touched, .registerSet, .notFound, .versionConflict,
-            .registerConflict, .titleTaken, .idTaken, .idempotencyMismatch, .unfinished, .leased,
-            .recordsWritten, .recordConflict:
-            preconditionFailure("\(outcome) must be encoded by write(_:to:)")
+        default: preconditionFailure("\(outcome) must be encoded by write(_:to:)")
         }
     }
 

@@ -181,7 +181,7 @@ extension ApplyContext {
     func removeText(fromOutcomesOf ids: [String]) throws(StoreError) {
         guard meta.hasLevel9Rules, !ids.isEmpty else { return }
         let removed = Set(ids.map { Array($0.utf8) })
-        try rewriteOutcomes { $0.withoutText { removed.contains(Array($0.utf8)) } }
+        try rewriteOutcomes(of: OutcomeCodec.kindsWithText) { $0.withoutText { removed.contains(Array($0.utf8)) } }
     }
 
     private func isGone(_ id: String) throws(StoreError) -> Bool {
@@ -256,7 +256,7 @@ extension ApplyContext {
         }
     }
 
-    private func change(_ number: Int64) throws(StoreError) -> Change? {
+    func change(_ number: Int64) throws(StoreError) -> Change? {
         try row("SELECT \(database.changeColumns) FROM changes WHERE number = ?1", [.integer(number)]) {
             statement throws(StoreError) in try Change(statement)
         }

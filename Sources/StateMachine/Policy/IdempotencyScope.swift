@@ -10,6 +10,9 @@ extension Idempotency {
         if let version = envelope.command.expectedVersion {
             owned.requestDigest = SHA256Digest.of(requestDigest + Array(String(version).utf8))
         }
+        if let condition = envelope.options?.titleCondition {
+            owned.requestDigest = SHA256Digest.of(requestDigest + Array(condition.text.utf8))
+        }
         return owned
     }
 

@@ -39,8 +39,15 @@ public struct ListQuery: Hashable, Sendable {
     public var tag: String?
     /// Filters by author (`metadata.agent_id`).
     public var agentID: String?
+    /// A condition on `metadata`.
+    public var filter: ValueFilter?
     /// Returns only rows after this cursor, so that pages neither skip nor repeat rows.
     public var after: ListPosition?
+    public var order = ListOrder.priority
+    /// The cursor of the orders by time, in place of `after`.
+    public var afterTime: TimePosition?
+    /// Like `agentID`, but a name without a `:pid-` suffix also selects every process of that name.
+    public var author: String?
     /// Matches the title or `metadata.topic`.
     public var topic: String?
     /// Returns only memories that have never been recalled.
@@ -65,6 +72,25 @@ public struct ListQuery: Hashable, Sendable {
     }
 }
 
+/// The filters and page of a request to list archived memories.
+public struct ArchiveQuery: Hashable, Sendable {
+    public var namespace: String?
+    /// Whether `namespace` also matches its descendants.
+    public var reachesSubtree = false
+    /// Texts that must each occur in the title, content or tags, in any case and also as part of a word.
+    public var words: [String] = []
+    public var limit: Int
+    public var offset: Int
+    /// Returns only rows after this cursor.
+    public var after: TimePosition?
+    public init(namespace: String?, limit: Int, offset: Int, after: TimePosition? = nil) {
+        self.namespace = namespace
+        self.limit = limit
+        self.offset = offset
+        self.after = after
+    }
+}
+
 /// The text and filters of a full-text search.
 public struct SearchQuery: Hashable, Sendable {
     /// Free text; all words must occur.
@@ -79,6 +105,8 @@ public struct SearchQuery: Hashable, Sendable {
     public var until: String?
     public var tag: String?
     public var agentID: String?
+    /// A condition on `metadata`.
+    public var filter: ValueFilter?
     /// The namespace from which the caller views the store. Memories whose scope hides them from it are excluded.
     public var asAgent: String?
     public init(

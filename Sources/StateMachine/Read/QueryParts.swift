@@ -7,6 +7,8 @@ struct QueryParts {
         case text(String)
         case integer(Int64)
         case double(Double)
+        /// The first argument of `filter_matches`.
+        case filter(ValueFilter)
     }
 
     private(set) var conditions: [String] = []
@@ -35,6 +37,7 @@ struct QueryParts {
             case .text(let value): value
             case .integer(let value): String(value)
             case .double(let value): String(value)
+            case .filter(let filter): String(decoding: filter.json, as: UTF8.self)
             }
         }
         return ([whereClause] + values).map { Array($0.utf8) }
@@ -44,12 +47,12 @@ struct QueryParts {
         require("(memories.expires_at IS NULL OR memories.expires_at > ?)", .text(now))
     }
 
-    mutating func requireNamespace(_ namespace: String?, orBelow: Bool) {
+    mutating func requireNamespace(_ namespace: String?, orBelow: Bool, column: String = "memories.namespace") {
         guard let namespace else { return }
-        guard orBelow else { return require("memories.namespace = ?", .text(namespace)) }
+        guard orBelow else { return require("\(column) = ?", .text(namespace)) }
         // The descendants of a path sort between "path/" and "path0", because "0" follows "/" in ASCII.
         require(
-            "(memories.namespace = ? OR (memories.namespace >= ? AND memories.namespace < ?))", .text(namespace),
+            "(\(column) = ? OR (\(column) >= ? AND \(column) < ?))", .text(namespace),
             .text(namespace + "/"), .text(namespace + "0"))
     }
 
@@ -62,6 +65,10 @@ struct QueryParts {
         if let until { require("memories.created_at <= ?", .text(until)) }
         if let tag { requireTag(tag) }
         if let agentID { require("memories.agent_id = ?", .text(agentID)) }
+    }
+
+    mutating func requireMetadata(_ filter: ValueFilter?) {
+        if let filter { require("filter_matches(?, memories.metadata)", .filter(filter)) }
     }
 
     /// Requires a tag, in any Unicode normalization form.
@@ -82,6 +89,7 @@ extension Statement {
             case .text(let value): try bind(next, value)
             case .integer(let value): try bind(next, value)
             case .double(let value): try bind(next, value)
+            case .filter(let filter): try bind(next, filter)
             }
             next += 1
         }

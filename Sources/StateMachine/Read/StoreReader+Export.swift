@@ -96,7 +96,7 @@ extension StoreReader {
         var lists: [String: [ExportSource]] = ["links": [live], "archived_links": [ended]]
         lists["archived"] = archiveSources(now: now)
         lists["aliases"] = [visible(ExportSource(.aliases), ["entity_id"])]
-        lists["pending"] = [pendingSource]
+        lists["pending"] = [pendingSource(now: now)]
         if withSubscriptions, !visibilityScope.isRestricted { lists["subscriptions"] = [subscriptionSource] }
         var standards = ExportSource(.standards)
         if hasRules {
@@ -150,7 +150,7 @@ extension StoreReader {
         return [archive, expired]
     }
 
-    private var pendingSource: ExportSource {
+    private func pendingSource(now: String) -> ExportSource {
         var source = ExportSource(.pending)
         source.isDescending = true
         source.parts.requireVisible(from: visibilityScope, in: .pending)
@@ -172,6 +172,10 @@ extension StoreReader {
             object["tier_expires_at"] = terms.tierDefaultExpiry.map { .string($0) }
             if let id = row.memoryID, let version = command.action.expectedVersion {
                 object["is_version_current"] = .bool(try reader.memory(id: id)?.version == version)
+            }
+            if let condition = terms.titleCondition, case .version = condition {
+                let holder = try reader.memory(replacedBy: command.action, now: now)
+                object["is_version_current"] = .bool(condition.holds(for: holder))
             }
             return object
         }

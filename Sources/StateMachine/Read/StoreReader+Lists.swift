@@ -34,9 +34,11 @@ public struct PendingAction: Hashable, Sendable {
     public var replaced: Memory?
 
     public var isUndecided: Bool { status == PendingRow.pending }
-    /// Whether federation peers are told of the action. ai-memory v0.6.3 cannot execute an update, so peers get only
-    /// its result.
-    public var isSharedWithPeers: Bool { action != ActionKind.update.name }
+    /// Whether federation peers are told of the action. ai-memory v0.6.3 cannot execute an update or check the
+    /// condition of a store, so peers get only the result of those.
+    public var isSharedWithPeers: Bool {
+        action != ActionKind.update.name && MetadataFields.object(payload)?[TitleCondition.payloadKey] == nil
+    }
 }
 
 /// A memory that represents a named entity, with the aliases by which it can be looked up.
@@ -57,18 +59,24 @@ extension StoreReader {
     public func archived(
         namespace: String?, limit: Int, offset: Int, after: (archivedAt: String, id: String)? = nil
     ) throws(StoreError) -> [ArchivedMemory] {
-        try selectArchived(namespace: namespace, limit: limit, offset: offset, after: after).all(self)
+        let position = after.map { TimePosition(time: $0.archivedAt, id: $0.id) }
+        return try select(ArchiveQuery(namespace: namespace, limit: limit, offset: offset, after: position)).all(self)
     }
 
-    func archiveRowNumbers(
-        namespace: String?, limit: Int, offset: Int, after: (archivedAt: String, id: String)?
-    ) throws(StoreError) -> [Int64] {
+    /// The archive has no word index, so a search reads rows from the newest until its page is full.
+    func rowNumbers(_ query: ArchiveQuery) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
-        if let namespace { parts.require("namespace = ?", .text(namespace)) }
-        parts.requireVisible(from: visibilityScope, in: .archive)
-        if let after {
+        parts.requireNamespace(query.namespace, orBelow: query.reachesSubtree, column: "namespace")
+        for word in query.words {
+            let patterns = ComposedText.variants(of: word).map(Self.glob(containing:))
+            let tests = patterns.map { _ in "title GLOB ? OR tags GLOB ? OR content GLOB ?" }
             parts.require(
-                "(archived_at < ? OR (archived_at = ? AND id > ?))", .text(after.archivedAt), .text(after.archivedAt),
+                "(\(tests.joined(separator: " OR ")))", with: patterns.flatMap { [.text($0), .text($0), .text($0)] })
+        }
+        parts.requireVisible(from: visibilityScope, in: .archive)
+        if let after = query.after {
+            parts.require(
+                "archived_at <= ? AND (archived_at < ? OR id > ?)", .text(after.time), .text(after.time),
                 .text(after.id))
         }
         let statement = try database.statement(
@@ -77,7 +85,18 @@ extension StoreReader {
             ORDER BY archived_at DESC, id LIMIT ? OFFSET ?
             """)
         return try rows(
-            statement, parts.arguments + [.integer(StoreReader.limit(limit)), .integer(Int64(max(0, offset)))])
+            statement, parts.arguments + [.integer(Self.limit(query.limit)), .integer(Int64(max(0, query.offset)))])
+    }
+
+    /// Returns a GLOB pattern that lists the cases of each letter, because LIKE ignores case only in ASCII.
+    private static func glob(containing word: String) -> String {
+        let letters = word.unicodeScalars.map { scalar -> String in
+            let others = [scalar.properties.lowercaseMapping, scalar.properties.uppercaseMapping]
+                .filter { $0.unicodeScalars.count == 1 && !$0.unicodeScalars.elementsEqual([scalar]) }
+            let needsBrackets = !others.isEmpty || "*?[".unicodeScalars.contains(scalar)
+            return needsBrackets ? "[\(scalar)\(others.joined())]" : String(scalar)
+        }
+        return "*\(letters.joined())*"
     }
 
     /// Returns the number of archived memories per namespace, largest first.

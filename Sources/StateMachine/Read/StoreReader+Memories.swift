@@ -2,22 +2,24 @@
 ///
 /// A page after a cursor costs the same as the first page, and a tag filter reads only rows that may have the tag.
 extension StoreReader {
-    /// Live rows by priority, then most recently updated, then id.
+    /// Live rows in the order of the query.
     /// - Parameter now: the current time as text. Rows whose `expires_at` is at or before it are excluded.
     public func list(_ query: ListQuery, now: String) throws(StoreError) -> [Memory] {
         try memories(try rowNumbers(query, now: now))
     }
 
     func rowNumbers(_ query: ListQuery, now: String) throws(StoreError) -> [Int64] {
-        try bookmarked(query, now: now) { (query) throws(StoreError) in try walk(query, now: now) }
+        switch query.order {
+        case .priority: try bookmarked(query, now: now) { (query) throws(StoreError) in try walk(query, now: now) }
+        case .updated: try rowsByUpdate(query, now: now)
+        case .expiry: try rowsByExpiry(query, now: now)
+        }
     }
 
     private func walk(_ query: ListQuery, now: String) throws(StoreError) -> [Int64] {
         var parts = conditions(of: query, now: now)
         let table = try (query.namespace == nil ? restrictToFewRows(&parts) : nil) ?? "memories"
-        let mayHaveTag = query.tag.flatMap(prefilter(forTag:))
-        if mayHaveTag != nil { parts.require("row_passes(row)") }
-        return try database.rowPredicate.with(mayHaveTag ?? { _ in true }) { () throws(StoreError) in
+        return try withPrefilter(for: query, parts) { (parts) throws(StoreError) in
             var found = [Int64]()
             var offset = Int64(max(0, query.offset))
             for range in Self.seekRanges(of: query) {
@@ -37,14 +39,30 @@ extension StoreReader {
         }
     }
 
+    /// Runs `body` with conditions that also skip the rows that cannot have the query's tag.
+    func withPrefilter<Value>(
+        for query: ListQuery, _ conditions: QueryParts, _ body: (QueryParts) throws(StoreError) -> Value
+    ) throws(StoreError) -> Value {
+        var parts = conditions
+        let mayHaveTag = query.tag.flatMap(prefilter(forTag:))
+        if mayHaveTag != nil { parts.require("row_passes(row)") }
+        return try database.rowPredicate.with(mayHaveTag ?? { _ in true }) { () throws(StoreError) in try body(parts) }
+    }
+
     func conditions(of query: ListQuery, now: String) -> QueryParts {
         var parts = QueryParts()
         parts.requireLive(now: now)
+        if let author = query.author {
+            parts.require(
+                "(agent_id = ? OR (agent_id >= ? AND agent_id < ?))",
+                with: ["", ":pid-", ":pid."].map { .text(author + $0) })
+        }
         parts.requireNamespace(query.namespace.map(storedSpelling), orBelow: query.reachesSubtree)
         parts.requireFields(
             tier: query.tier, minPriority: query.minPriority, since: query.since, until: query.until, tag: query.tag,
             agentID: query.agentID)
         parts.requireVisible(from: visibilityScope)
+        parts.requireMetadata(query.filter)
         if query.isUnreadOnly { parts.require("access_count = 0") }
         if let inbox = query.onlyInbox {
             parts.require("(\(MessageRow.isNotMessageSQL) OR namespace = ?)", .text(inbox))

@@ -14,11 +14,14 @@ extension StoreReader {
     }
 
     /// Returns a range of the current memories that a project sees, in the order of `list`.
-    public func current(inProject project: String, _ range: Range<Int>, now: String) throws(StoreError) -> [Memory] {
+    public func current(
+        inProject project: String, _ range: Range<Int>, filter: ValueFilter? = nil, now: String
+    ) throws(StoreError) -> [Memory] {
         var chains = try SuccessorChains(database, visibility: visibilityScope, now: now)
         var found: [(row: Int64, position: ListPosition)] = []
         for namespace in NamespacePath.visible(fromProject: project) {
             var query = ListQuery(namespace: namespace, limit: range.count)
+            query.filter = filter
             let wanted = found.count + range.upperBound
             while found.count < wanted {
                 let rows = try rowNumbers(query, now: now)

@@ -31,6 +31,8 @@ public struct RecallQuery: Hashable, Sendable {
     public var tier: Tier?
     /// Tags that a memory must all have, compared exactly.
     public var tags: [String]
+    /// A condition on `metadata`.
+    public var filter: ValueFilter?
     /// Inclusive bounds on `created_at`, compared as text.
     public var since: String?
     public var until: String?

@@ -40,6 +40,7 @@ extension StoreReader {
         wanted.reach = query.reachesSubtree ? .subtree : .exact
         wanted.namespaces = namespaces
         parts.requireVisible(from: VisibilityScope(viewingNamespace: wanted.asAgent, namespaces: namespaces))
+        parts.requireMetadata(query.filter)
         let match = fullTextQuery(query.text, join: .all)
         return try bestMatches(match, parts, wanted: wanted, by: .search, now: now).map(\.row)
     }
@@ -52,12 +53,16 @@ extension StoreReader {
         query.asAgent = viewingNamespace ?? query.asAgent.map(storedSpelling)
         if query.ranking == .keyword { query.vector = nil }
         let late = query.vector == nil ? LateVectors() : query.late
-        let (view, wantedTexts) = try view(late, for: query, hasPassages: query.ranking != .compat, now: now)
+        var (view, wantedTexts) = try view(late, for: query, hasPassages: query.ranking != .compat, now: now)
         if view.vectors == nil { query.vector = nil }
         if !wantedTexts.isEmpty {
             var result = RecallResult(hits: [], tokensUsed: 0)
             result.wantedTexts = wantedTexts
             return result
+        }
+        // The in-memory indexes know no metadata. Only the keyword search of `compat` does without them.
+        if query.filter != nil, query.ranking != .compat || query.vector != nil {
+            view = try exactView(view, for: query, now: now)
         }
         var hits =
             query.ranking == .compat
@@ -104,6 +109,7 @@ extension StoreReader {
             parts.requireTag(tag)
         }
         parts.requireVisible(from: VisibilityScope(viewingNamespace: query.asAgent, namespaces: namespaces))
+        parts.requireMetadata(query.filter)
         return parts
     }
 
@@ -116,8 +122,11 @@ extension StoreReader {
         var exact = view
         var passing = [Int64]()
         view.eachPassing(RowFilter(query, now: now, directory: view.directory)) { passing.append($0) }
-        for row in passing where try rows(statement, parts.arguments + [.integer(row)]).isEmpty {
-            exact.directory.hide(row)
+        try statement.bind(parts.arguments)
+        for row in passing {
+            defer { statement.reset() }
+            try statement.bind(Int32(parts.arguments.count + 1), row)
+            if try !statement.step() { exact.directory.hide(row) }
         }
         return exact
     }

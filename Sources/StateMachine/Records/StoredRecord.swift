@@ -108,15 +108,17 @@ extension Database {
     }
 
     /// Visits the rows of a range in the order of spaces and keys, until `visit` returns false.
+    /// - Parameter onlyLive: whether to pass over expired and swept rows, which SQLite does several times faster.
     /// - Returns: whether all rows were visited.
     @discardableResult
     func scanRecords(
-        in range: RecordRange, at now: Int64, descending: Bool = false,
+        in range: RecordRange, at now: Int64, descending: Bool = false, onlyLive: Bool = false,
         _ visit: (StoredRecord, _ isLive: Bool) throws(StoreError) -> Bool
     ) throws(StoreError) -> Bool {
+        let condition = RecordRange.conditionSQL + (onlyLive ? " AND \(StoredRecord.isLiveSQL)" : "")
         let order = descending ? "s.path DESC, r.key DESC" : "s.path, r.key"
         return try scan(
-            "\(Self.selectRecords) FROM \(StoredRecord.tablesSQL) WHERE \(RecordRange.conditionSQL) ORDER BY \(order)",
+            "\(Self.selectRecords) FROM \(StoredRecord.tablesSQL) WHERE \(condition) ORDER BY \(order)",
             [.integer(now)] + range.values
         ) { statement throws(StoreError) in
             let (record, isLive) = Self.recordRow(statement)

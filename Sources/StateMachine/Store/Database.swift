@@ -70,7 +70,8 @@ final class Database {
         sqlite3_busy_timeout(handle, Self.busyMilliseconds)
         try setCheckpointsOnClose(false)
         guard rowPredicate.register(handle) == SQLITE_OK, wordRank.register(handle) == SQLITE_OK,
-            scopedRank.register(handle) == SQLITE_OK, WordTokenizer.register(handle, segmenter) == SQLITE_OK
+            scopedRank.register(handle) == SQLITE_OK, WordTokenizer.register(handle, segmenter) == SQLITE_OK,
+            FilterFunction.register(handle) == SQLITE_OK
         else {
             throw Database.error(handle, doing: "configure \(path)")
         }

@@ -68,6 +68,10 @@ final class Statement {
         try check(code)
     }
 
+    func bind(_ position: Int32, _ filter: ValueFilter) throws(StoreError) {
+        try check(FilterFunction.bind(filter, to: handle, at: position))
+    }
+
     func bindNull(_ position: Int32) throws(StoreError) {
         try check(sqlite3_bind_null(handle, position))
     }

@@ -73,7 +73,11 @@ extension StoreWorkload {
             limits.historySeconds = Int64(random.next(below: 2_000))
             limits.auditSeconds = 3_600
             limits.textBytesPerNamespace = Int64(random.next(below: 20_000))
-            return .retention(limits)
+            guard limits.textBytesPerNamespace ?? 0 >= 10_000 else { return .retention(limits) }
+            var capacity = CapacityCommand()
+            capacity.outcomes = limits.textBytesPerNamespace.map { 10 * $0 }
+            capacity.retention = limits
+            return .capacity(capacity)
         case 1: return .trimHistory(TrimHistoryCommand())
         case 2: return .removeRequest(RemoveRequestCommand(pendingID: pendingID()))
         default:
@@ -93,6 +97,10 @@ extension StoreWorkload {
         if random.next(below: 4) == 0 { options.viewingNamespace = namespace() }
         if random.next(below: 2) == 0 {
             (options.tags, options.namespace, options.relation) = ([word()], namespace(), random.pick(Self.relations))
+        }
+        if case .governed = envelope.command, random.next(below: 3) == 0 {
+            options.isDryRun = false
+            options.titleCondition = random.pick([.absent, .exists, .version(UInt64(random.next(below: 200)))])
         }
         envelope.options = options
         envelope.caller = random.pick(Self.callers + ["system"])
@@ -180,7 +188,7 @@ extension StoreWorkload {
 
     private mutating func vector() -> [UInt8] { VectorBytes.bytes(floats()) }
 
-    private mutating func floats() -> [Float] {
+    mutating func floats() -> [Float] {
         (0..<Self.model.dimension).map { _ in Float(random.next(below: 2_001)) / 1_000 - 1 }
     }
 

@@ -58,7 +58,7 @@ public struct FileSync: Sendable {
     // MARK: From the cluster
 
     private func export(into database: LegacyDatabase) async throws(ToolError) -> Int {
-        let document = try await fetch("/api/v1/export")
+        let document = try await fetch("/api/v1/export?records=false")
         let rows = (document["memories"]?.arrayValue ?? []).compactMap(SyncRow.init)
         try database.add(rows)
         let links = (document["links"]?.arrayValue ?? []).compactMap(\.objectValue)

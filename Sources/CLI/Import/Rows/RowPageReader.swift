@@ -75,7 +75,7 @@ struct RowPageReader {
     /// Fetches all rows with this timestamp from an export, because there are more of them than fit in one page.
     private mutating func allRows(at time: String) async throws(ToolError) -> [SyncRow] {
         do throws(ToolError) {
-            let all = try await fetch("/api/v1/export")["memories"]?.arrayValue ?? []
+            let all = try await fetch("/api/v1/export?records=false")["memories"]?.arrayValue ?? []
             return all.filter { $0["updated_at"]?.stringValue == time }.compactMap(SyncRow.init)
         } catch {
             warning =

@@ -9,8 +9,8 @@ import Posix
 /// The commands that move memories in and out: `export`, `import` and `sync`.
 enum TransferCommands {
     static let export = Subcommand("export", "Print all memories and links as JSON") { call in
-        let export = try await call.store().get("/api/v1/export")
-        guard call.host.isCalledAsAIMemory else { return call.print(block: export.pretty) }
+        guard call.host.isCalledAsAIMemory else { return try await call.store().printExport() }
+        let export = try await call.store().get("/api/v1/export?records=false")
         let links = export.rows("links").map { $0.keeping("created_at", "relation", "source_id", "target_id") }
         call.print(block: export.keeping("count", "exported_at", "memories").adding("links", .array(links)).pretty)
     }
@@ -29,6 +29,9 @@ enum TransferCommands {
         }
         guard var memories = export["memories"]?.arrayValue else {
             throw ToolError("standard input has no array `memories`: it is not an export")
+        }
+        guard export.rows("records").isEmpty else {
+            throw ToolError("this export has records, which only `mneme import` reads; nothing was imported")
         }
         for (index, memory) in memories.enumerated() {
             guard let key = memoryKeys.first(where: { memory[$0]?.isNull ?? true }) else { continue }
@@ -108,7 +111,7 @@ enum TransferCommands {
 extension StoreClient {
     /// Writes a consistent snapshot of the store as a database file that v0.6.3 can open.
     func writeSnapshot(to path: String) async throws {
-        try LegacySnapshot.write(try await get("/api/v1/export"), to: path)
+        try LegacySnapshot.write(try await get("/api/v1/export?records=false"), to: path)
     }
 }
 

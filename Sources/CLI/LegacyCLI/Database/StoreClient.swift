@@ -3,6 +3,7 @@ import Client
 import ClusterTools
 import Import
 import JSON
+import MCP
 import PersonalNode
 import Posix
 
@@ -112,6 +113,28 @@ struct StoreClient: Sendable {
     func importRows(_ export: JSONValue) async throws -> Importer.Report {
         try await node?.ensureRunning(until: .now + Self.startTimeout)
         return try await Importer(endpoints, onConflict: "replace", options: options).run(export: export)
+    }
+
+    /// Prints an export. Its records come first, one per line, and are never all in memory.
+    func printExport() async throws {
+        // This read starts the local node or finds one that responds, which the download then uses.
+        _ = try await get("/api/v1/memories?limit=0")
+        var splitter = ExportSplitter()
+        var hasRecords = false
+        try await client.download("/api/v1/export") { bytes in
+            var text: [UInt8] = []
+            for record in splitter.consume(bytes) {
+                text += (hasRecords ? ",\n    " : "{\n  \"records\": [\n    ").utf8 + record
+                hasRecords = true
+            }
+            Console.write(String(decoding: text, as: UTF8.self))
+            return Console.outputFailure == nil
+        }
+        guard Console.outputFailure == nil else { return }
+        var rest = try JSONValue.parse(splitter.rest).objectValue ?? JSONObject()
+        rest["records"] = nil
+        let text = JSONValue.object(rest).pretty
+        Console.write((hasRecords ? "\n  ]," + text.dropFirst() : text) + "\n")
     }
 
     /// Calls an MCP tool, for operations that have no HTTP route.

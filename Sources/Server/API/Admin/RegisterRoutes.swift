@@ -43,15 +43,10 @@ enum RegisterRoutes {
     /// Returns the expected version: n for `If-Match: "n"`, 0 (absent) for `If-None-Match: *`, or nil without a
     /// condition.
     private static func registerCondition(_ headers: APIHeaders) throws(APIFailure) -> UInt64? {
-        if let value = try headers.single("If-None-Match") {
-            guard value == "*", headers["if-match"] == nil else {
-                throw .badRequest("If-None-Match must be *, and cannot be combined with If-Match")
-            }
-            return 0
-        }
-        switch try VersionCondition.ifMatch(headers) {
-        case .none: return nil
-        case .exactly(let version): return version
+        switch try headers.existenceCondition() {
+        case nil: return nil
+        case .absent: return 0
+        case .version(let version): return version
         case .exists: throw .badRequest("If-Match: * is not supported for registers; specify a version")
         }
     }

@@ -13,14 +13,20 @@ enum ErasureDescriptions {
         "waiting_for": .list(.count), "nodes": .list(node),
     ]).named("Erasure")
 
+    private static let wait = Shape.integer.range(0...ErasureRoutes.waitMillisecondsMax).described(
+        "How long to wait for all members to finish; \(ErasureRoutes.waitMillisecondsDefault) by default.")
+
     static let all: [RouteDescription] = [
         RouteDescription(
             "POST /api/v2/memories/{id}/erase", "eraseMemory", "Remove a memory's text from the files of all nodes",
-            body: [
-                "wait_ms?": .integer.range(0...ErasureRoutes.waitMillisecondsMax).described(
-                    "How long to wait for all members to finish; \(ErasureRoutes.waitMillisecondsDefault) by default.")
-            ], responses: [200: erasure, 202: erasure]
+            body: ["wait_ms?": wait], responses: [200: erasure, 202: erasure]
         ).with(\.needsBody, false),
+        RouteDescription(
+            "POST /api/v2/erase", "eraseRecords", "Remove records from the files of all nodes",
+            body: [
+                "space?": .texts, "prefix?": .texts.described("Instead of space: this space and all below it."),
+                "key?": .text.described("Only the records with this key."), "wait_ms?": wait,
+            ], responses: [200: erasure, 202: erasure]),
         RouteDescription(
             "GET /api/v2/erasures", "listErasures", "List the most recent erasures with their progress",
             responses: [200: ["erasures": .list(erasure)]]),

@@ -39,25 +39,39 @@ enum MemoryDescriptions {
     private static let filter: Shape = [
         "namespace?": .text, "tier?": .tier, "limit?": .count.described("The default is \(MemoryRoutes.pageDefault)."),
         "min_priority?": .integer, "since?": .writtenTime, "until?": .writtenTime, "tags?": .text.described("One tag."),
-        "agent_id?": .text.described("The author."), "subtree?": subtree,
+        "agent_id?": .text.described("The author."), "subtree?": subtree, "filter?": filterText,
     ]
 
+    private static let filterText = Shape.text.described(#"A condition on `metadata` as JSON, such as {"user":"ann"}."#)
+    private static let filtered = Shape.flag.described("Confirms `filter`, which an older node ignores.")
     private static let subtree = Shape.flag.described("Include the descendants of `namespace`.")
     private static let page: Shape = [
-        "memories": .list(.memory), "count": .count,
+        "memories": .list(.memory), "count": .count, "filtered?": filtered,
         "subtree?": .flag.described("Confirms the parameter, which an older node ignores."),
         "hint?": .text.described("If nothing was found, how many memories are below `namespace`."),
     ]
 
+    private static let listing: Shape = [
+        "offset?": .count, "cursor?": .cursor,
+        "order?": .choice(ListOrder.allCases.map(\.rawValue))
+            .described("The default is `priority`. `expiry` leaves out memories that never expire."),
+        "author?": .text.described("Like `agent_id`, but also matches the name with any `:pid-` suffix."),
+        "total?": .flag.described("Count the memories of all pages."),
+    ]
+    private static let listed: Shape = [
+        "next?": .next, "total?": .count.described("At most \(PageLimits.totalMax)."),
+        "total_is_exact?": .flag.described("False if there are more than `total`."),
+    ]
+
     static let memories: [RouteDescription] = [
         RouteDescription(
-            "GET /api/v1/memories", "listMemories", "List memories by priority, then newest first",
-            query: filter.adding(["offset?": .count, "cursor?": .cursor]),
-            responses: [200: page.adding(["next?": .next])]),
+            "GET /api/v1/memories", "listMemories", "List memories by priority, last change or expiry",
+            query: filter.adding(listing), responses: [200: page.adding(listed)]),
         RouteDescription(
             "POST /api/v1/memories", "storeMemory", "Store a memory, or merge it into the memory with the same title",
-            body: creation, responses: [201: receipt, 202: queued]
-        ).with(\.isVersioned, true),
+            body: creation, responses: [201: receipt, 202: queued, 409: ["error": .text, "current?": .memory]]
+        ).with(\.headers, Shape.ifMatch.adding(["If-None-Match?": .text.described("`*`: only if the title is free.")]))
+            .with(\.isVersioned, true),
         RouteDescription(
             "POST /api/v1/memories/bulk", "storeMemories", "Store up to 1000 memories", body: .list(creation),
             responses: [200: ["created": .count, "errors": .texts]]),
@@ -88,7 +102,7 @@ enum MemoryDescriptions {
 
     private static let question: Shape = [
         "context": .text.described("The query, in free text."), "namespace?": .text,
-        "subtree?": subtree,
+        "subtree?": subtree, "filter?": filterText,
         "limit?": .count.described("10 by default, at most 50."),
         "tags?": .text.described("One tag."), "tier?": .tier, "since?": .writtenTime, "until?": .writtenTime,
         "budget_tokens?": .count.described("The most tokens that the titles and contents may have together."),
@@ -104,7 +118,7 @@ enum MemoryDescriptions {
     private static let recalled = Shape.object([
         "memories": .list(.scoredMemory), "count": .count,
         "mode": .text.described("`hybrid` or `keyword`, followed by `+rerank` if reranked."),
-        "tokens_used": .count, "budget_tokens?": .count, "reranked?": .count,
+        "tokens_used": .count, "budget_tokens?": .count, "reranked?": .count, "filtered?": filtered,
         "hint?": .text.described("Why hits may be missing: the token budget, the namespace, or no embedding model."),
     ]).named("Recalled")
 
@@ -123,8 +137,10 @@ enum MemoryDescriptions {
             responses: [200: recalled]),
         RouteDescription(
             "POST /api/v1/recall", "recallByBody", "Recall with a request body, for long queries or several tags",
-            body: question.adding(["tags?": .texts.described("A memory must have all of these tags.")]).named(
-                "Question"),
+            body: question.adding([
+                "tags?": .texts.described("A memory must have all of these tags."),
+                "filter?": .anyObject.described("A condition on `metadata`."),
+            ]).named("Question"),
             responses: [200: recalled]),
         RouteDescription(
             "POST /api/v1/check_duplicate", "checkDuplicate",
@@ -164,8 +180,11 @@ enum MemoryDescriptions {
                 200: ["expired_deleted": .count, "dry_run?": .flag, "would_delete?": .count, "deferred?": .text]
             ]),
         RouteDescription(
-            "GET /api/v1/archive", "listArchive", "List archived memories",
-            query: ["namespace?": .text, "limit?": .count, "offset?": .count, "cursor?": .cursor],
+            "GET /api/v1/archive", "listArchive", "List or search archived memories",
+            query: [
+                "namespace?": .text, "subtree?": subtree, "limit?": .count, "offset?": .count, "cursor?": .cursor,
+                "q?": .text.described("Words that must all occur in the title, content or tags, in any case."),
+            ],
             responses: [200: ["archived": .list(archived), "count": .count, "next?": .next]]),
         RouteDescription(
             "POST /api/v1/archive", "archiveMemories", "Move memories to the archive",

@@ -13,6 +13,7 @@ enum TransferDescriptions {
         "memories": .list(.memory), "links?": .list(link), "format_version?": .count, "archived?": rows,
         "archived_links?": rows, "link_history?": rows, "link_signatures?": rows, "aliases?": rows, "standards?": rows,
         "set_lives?": rows, "subscriptions?": rows, "pending?": rows, "signers?": rows,
+        "records?": rows.described("Records, in which `json` holds the text of the value."),
     ]
 
     private static let export = lists.adding(["count?": .count, "exported_at?": .time]).named("Export")
@@ -26,6 +27,7 @@ enum TransferDescriptions {
         "merged": Shape.map(.text).described(
             "Maps the id of each merged row to the id of the memory with the same title."),
         "created?": .count, "replaced?": .count, "skipped?": .count, "unchanged?": .count, "notes?": .texts,
+        "records?": ["created": .count, "replaced": .count, "skipped": .count, "unchanged": .count],
     ]).named("ImportReport")
 
     private static let presenceTimes = Shape.map(.time)
@@ -54,7 +56,8 @@ enum TransferDescriptions {
 
     static let all: [RouteDescription] = [
         RouteDescription(
-            "GET /api/v1/export", "exportAll", "Export a point-in-time snapshot of all data", responses: [200: export]),
+            "GET /api/v1/export", "exportAll", "Export a point-in-time snapshot of all data",
+            query: ["records?": .flag.described("If false, records are left out.")], responses: [200: export]),
         RouteDescription(
             "POST /api/v1/import", "importExport", "Import an export of up to \(ImportBatch.memoriesMax) memories",
             query: conflict, body: export, responses: [200: imported]),

@@ -8,8 +8,8 @@ enum WatchDescriptions {
     private static let events = Shape.text.described(
         """
         Server-sent events. Each change has its position as `id`, and as `data` a JSON object with `kind`, `id`, \
-        `namespace`, `title`, `agent_id`, `version` and `at`. A block without data reports progress. An event named \
-        `error` ends the stream.
+        `namespace`, `title`, `agent_id`, `version` and `at`, and for a record `space` and `key`. A block without data \
+        reports progress. An event named `error` ends the stream.
         """)
 
     static let all = [

@@ -3,10 +3,11 @@ import HTTPServer
 import JSON
 import Operations
 
-/// The routes that erase a memory and report the progress of erasures.
+/// The routes that erase a memory or records, and report the progress of erasures.
 enum ErasureRoutes {
     static let all = [
         Route("POST", "/api/v2/memories/{id}/erase", .admin, erase, optionHeaders: .idempotency),
+        Route("POST", "/api/v2/erase", .admin, eraseRecords, optionHeaders: .idempotency),
         Route("GET", "/api/v2/erasures", .admin, list),
         Route("GET", "/api/v2/erasures/{erasure}", .admin, get),
     ]
@@ -15,12 +16,33 @@ enum ErasureRoutes {
     static let waitMillisecondsMax = 30_000
 
     private static func erase(_ call: RouteCall) async throws -> APIResponse {
-        let wait = try call.strictFields(body: ["wait_ms"]).optionalUnsigned("wait_ms") ?? waitMillisecondsDefault
-        guard wait <= waitMillisecondsMax else {
-            throw APIFailure.badRequest("wait_ms must be at most \(waitMillisecondsMax), so nothing was erased")
-        }
+        let wait = try Self.wait(call.strictFields(body: ["wait_ms"]).optionalUnsigned("wait_ms"))
         let found = try await call.operations.erase(id: call.parameter, waitMilliseconds: wait, call.caller)
         return found.response(found.value.isComplete ? 200 : 202, document(found.value))
+    }
+
+    private static func eraseRecords(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try RecordRoutes.fields(call)
+        try fields.refuseNull("key")
+        try fields.allow(["space", "prefix", "key", "wait_ms"])
+        var selection = try fields.selection()
+        if let key = try fields.text("key") {
+            guard key.utf8.count <= RecordLimits.nameBytesMax else {
+                throw fields.failure("key", "must have at most \(RecordLimits.nameBytesMax) bytes")
+            }
+            selection = RecordSelection(
+                selection.space, isPrefix: selection.isPrefix, keyFrom: key, keyBefore: key + "\0")
+        }
+        let found = try await call.operations.erase(
+            selection, waitMilliseconds: wait(fields.count("wait_ms")), call.caller)
+        return found.response(found.value.isComplete ? 200 : 202, document(found.value))
+    }
+
+    private static func wait(_ milliseconds: Int?) throws(APIFailure) -> Int {
+        guard milliseconds ?? 0 <= waitMillisecondsMax else {
+            throw .badRequest("wait_ms must be at most \(waitMillisecondsMax), so nothing was erased")
+        }
+        return milliseconds ?? waitMillisecondsDefault
     }
 
     private static func list(_ call: RouteCall) async throws -> APIResponse {

@@ -19,24 +19,35 @@ enum MemoryRoutes {
     private static func list(_ call: RouteCall) async throws -> APIResponse {
         let query = call.query
         let cursor = try PageCursor.read(call.query)
+        guard let order = ListOrder(rawValue: try query.text("order") ?? "priority") else {
+            throw APIFailure.badRequest("order must be priority, updated or expiry")
+        }
         var list = try ListQuery(
             namespace: query.text("namespace"), tier: query.tier("tier"), limit: query.unsigned("limit") ?? pageDefault,
             offset: query.unsigned("offset") ?? 0, minPriority: query.integer("min_priority"),
             since: query.time("since"),
             until: query.time("until", isEnd: true), tag: query.text("tags"), agentID: query.text("agent_id"),
-            after: cursor??.memoryPosition())
+            after: order == .priority ? cursor??.memoryPosition() : nil)
+        list.order = order
+        list.afterTime = order == .priority ? nil : try cursor??.timePosition(in: order)
+        list.author = try query.text("author")
         list.reachesSubtree = try query.bool("subtree") ?? false
-        let page = try await call.operations.list(list, call.caller)
+        list.filter = try query.filter()
+        let page = try await call.operations.list(list, counts: query.bool("total") ?? false, call.caller)
         return try await call.response(
-            page.value.fields(hasCursor: cursor != nil, PageCursor.init)
+            page.value.fields(hasCursor: cursor != nil) { PageCursor(after: $0, in: order) }
+                .adding("total", page.value.total.map { JSONValue.count(min($0, PageLimits.totalMax)) })
+                .adding("total_is_exact", page.value.total.map { JSONValue.bool($0 <= PageLimits.totalMax) })
                 .adding("hint", page.value.hint.map(JSONValue.string))
-                .adding("subtree", list.reachesSubtree ? true : nil),
+                .adding("subtree", list.reachesSubtree ? true : nil)
+                .adding("filtered", list.filter == nil ? nil : true),
             lists: ["memories": ListMember(page.value.rows)], at: page.stamp)
     }
 
     private static func create(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.body()
-        let (input, agentID) = try createInput(fields)
+        var (input, agentID) = try createInput(fields)
+        input.condition = try call.request.headers.existenceCondition()
         let result = try await call.operations.store(input, call.caller(fields).claiming(agentID))
         switch result.value {
         case .waitsForApproval(let pendingID, _):
@@ -49,6 +60,9 @@ enum MemoryRoutes {
     }
 
     private static func createMany(_ call: RouteCall) async throws -> APIResponse {
+        guard try call.request.headers.existenceCondition() == nil else {
+            throw APIFailure.badRequest("a bulk store takes no If-Match or If-None-Match; store each memory by itself")
+        }
         let sent = try JSONBody.json(call.request)
         // One v0.6.3 SDK wraps the array in an object.
         let body = sent["memories"] ?? sent

@@ -20,13 +20,15 @@ enum SearchRoutes {
             since: query.time("since"), until: query.time("until", isEnd: true), tag: query.text("tags"),
             agentID: query.text("agent_id"), asAgent: query.text("as_agent"))
         search.reachesSubtree = try query.bool("subtree") ?? false
+        search.filter = try query.filter()
         let page = try await call.operations.search(search, call.caller)
         let fields: JSONValue = ["count": .count(page.value.count), "query": .string(search.text)]
         let rows = ListMember(page.value.rows)
         // The rows are repeated under `memories`, because one v0.6.3 SDK reads them there.
         return try await call.response(
             fields.adding("hint", page.value.hint.map(JSONValue.string))
-                .adding("subtree", search.reachesSubtree ? true : nil),
+                .adding("subtree", search.reachesSubtree ? true : nil)
+                .adding("filtered", search.filter == nil ? nil : true),
             lists: ["memories": rows, "results": rows], at: page.stamp)
     }
 
@@ -42,6 +44,7 @@ enum SearchRoutes {
         recallQuery.budgetTokens = try query.unsigned("budget_tokens")
         recallQuery.ranking = try query.text("ranking").map(ranking) ?? recallQuery.ranking
         recallQuery.tier = try query.tier("tier")
+        recallQuery.filter = try query.filter()
         recallQuery.wantsPassages = try query.bool("snippet") ?? false
         recallQuery.utcOffsetMinutes = try query.integer("utc_offset_minutes") ?? 0
         if try query.bool("subtree") == true { recallQuery.reach = .subtree }
@@ -66,6 +69,7 @@ enum SearchRoutes {
         recallQuery.budgetTokens = try fields.optionalUnsigned("budget_tokens")
         recallQuery.ranking = try fields.optionalText("ranking").map(ranking) ?? recallQuery.ranking
         recallQuery.tier = try fields.optionalTier("tier")
+        recallQuery.filter = try fields.filter()
         recallQuery.wantsPassages = try fields.optionalBool("snippet") ?? false
         recallQuery.utcOffsetMinutes = try fields.optionalInteger32("utc_offset_minutes") ?? 0
         if try fields.optionalBool("subtree") == true { recallQuery.reach = .subtree }
@@ -93,6 +97,7 @@ enum SearchRoutes {
             "tokens_used": .count(found.value.tokensUsed),
         ]
         fields = fields.adding("hint", call.operations.hint(for: recallQuery, found.value).map(JSONValue.string))
+        if recallQuery.filter != nil { fields = fields.adding("filtered", true) }
         if explains == true { fields = fields.adding("reranked", found.value.rerankedCount.map { .count($0) }) }
         let rows = ListMember.loaded(weightBytes: hits.reduce(0) { $0 + $1.memory.estimatedBytes }) { writer in
             for hit in hits {

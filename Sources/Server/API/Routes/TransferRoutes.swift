@@ -11,16 +11,17 @@ enum TransferRoutes {
     ]
     /// The route to which `mneme import` sends the rows of a v0.6.3 database, including data that a v0.6.3 JSON export
     /// omits.
-    static let databaseImport = [Route("POST", "/cluster/v1/import", .write, importDatabase)]
+    static let databaseImport = [Route("POST", "/cluster/v1/import", .write, importDatabase).acceptingLargeBodies()]
 
     private static func export(_ call: RouteCall) async throws -> APIResponse {
-        let found = try await call.operations.export(call.caller)
+        let found = try await call.operations.export(call.caller, withRecords: call.query.bool("records") ?? true)
         let export = found.value
         var lists = export.lists.mapValues { rows in ListMember(rows) { $0.raw($1.text) } }
         lists["memories"] = ListMember(export.memories)
+        lists["records"] = export.records.map { rows in ListMember(rows) { $0.record($1, quotesValue: true) } }
         let fields: JSONValue = [
             "count": .count(export.count), "exported_at": .string(export.at),
-            "format_version": .count(Export.formatVersion),
+            "format_version": .count(export.formatVersion),
         ]
         return try await call.response(fields, lists: lists, at: found.stamp)
     }
@@ -94,6 +95,8 @@ enum TransferRoutes {
             }
             request.options.replacesRank = try row.optionalBool("replaces_rank") ?? false
             request.options.tierDefaultExpiry = try row.time("tier_expires_at")
+            let condition = value["payload"]?[TitleCondition.payloadKey]?.stringValue
+            request.options.titleCondition = condition.map(TitleCondition.init(exported:))
             request.isVersionCurrent = try row.optionalBool("is_version_current")
             batch.add(request)
         }
@@ -117,9 +120,9 @@ enum TransferRoutes {
 
     private static func body(_ call: RouteCall) throws -> BodyFields {
         let fields = try BodyFields(JSONBody.json(call.request, hint: "`mneme import FILE` accepts files of any size"))
-        if let version = try fields.optionalUnsigned("format_version"), version > Export.formatVersion {
+        if let version = try fields.optionalUnsigned("format_version"), version > Export.formatVersionMax {
             throw APIFailure.badRequest(
-                "format_version \(version) is newer than this build supports (up to \(Export.formatVersion))")
+                "format_version \(version) is newer than this build supports (up to \(Export.formatVersionMax))")
         }
         if try call.isDryRun(fields) {
             throw APIFailure.badRequest("import does not support dry_run; nothing was done")
@@ -137,6 +140,19 @@ enum TransferRoutes {
         }
     }
 
+    /// Imports all records of the request or none. Returns their counts, or nil if the request has no records.
+    private static func importRecords(
+        of fields: BodyFields, rule: ConflictRule, _ call: RouteCall
+    ) async throws -> JSONValue? {
+        guard let list = fields.present("records"), list != [] else { return nil }
+        let records = try RecordFields(["records": list], at: "").objects("records").map { try $0.exportedRecord() }
+        let report = try await call.operations.importRecords(records, rule: rule, call.caller(fields))
+        return [
+            "created": .count(report.created), "replaced": .count(report.replaced),
+            "skipped": .count(report.skipped), "unchanged": .count(report.unchanged),
+        ]
+    }
+
     private static func runImport(
         _ batch: ImportBatch, _ fields: BodyFields, _ call: RouteCall
     ) async throws -> APIResponse {
@@ -148,11 +164,13 @@ enum TransferRoutes {
         var batch = batch
         try addExtendedLists(of: fields, to: &batch)
         try addSignatures(of: fields, to: &batch)
+        let records = try await importRecords(of: fields, rule: rule, call)
         let result = try await call.operations.importRows(batch, rule: rule, call.caller(fields))
         let done = result.value
         var body = JSONObject([
             ("errors", .strings(done.errors)), ("imported", .count(done.imported)), ("links", .count(done.links)),
         ])
+        body["records"] = records
         body["merged"] = .object(JSONObject(done.merged.map { ($0.id, .string($0.into)) }))
         if let report = done.details {
             body["created"] = .count(report.created)

@@ -49,6 +49,11 @@ enum WatchRoutes {
             object["target_id"] = .nullable(change.other)
         }
         if change.kind == .decided { object["decision"] = .nullable(change.detail) }
+        if let record = change.record {
+            object["space"] = .strings(record.space.labels)
+            object["key"] = .nullable(record.key)
+            object["version"] = .integer(record.version)
+        }
         return .object(object)
     }
 }

@@ -53,7 +53,7 @@ enum ProjectTools {
         "recall", .reads, "Find relevant memories of this project and global ones. Returns id, date and text.",
         [
             .text("query", "A question or topic in plain words.").required, limitArgument(10), budgetArgument,
-            namespaceArgument,
+            namespaceArgument, .filter,
             .optionalFlag("rerank", "Whether to use the reranker.").unlisted,
         ]
     ) { call in
@@ -63,6 +63,7 @@ enum ProjectTools {
         var query = RecallQuery(context: text, namespace: project, limit: 2 * limit, asAgent: call.caller.asAgent)
         (query.reach, query.requiresRelevance, query.wantsPassages) = (.project, true, true)
         query.utcOffsetMinutes = call.utcOffsetMinutes
+        query.filter = try call.filter()
         if call.featureTier == .keyword { query.ranking = .keyword }
         let found = try await call.operations.recall(
             query, touches: true, reranks: call.arguments["rerank"]?.boolValue, call.caller
@@ -75,11 +76,12 @@ enum ProjectTools {
 
     private static let list = Tool(
         "list", .reads, "Browse the memories of this project and global ones, important and new ones first.",
-        [limitArgument(20), .integer("offset", "Memories to skip."), budgetArgument, namespaceArgument]
+        [limitArgument(20), .integer("offset", "Memories to skip."), budgetArgument, namespaceArgument, .filter]
     ) { call in
         let (project, limit, offset) = try (namespace(of: call), count(of: call, or: 20), call.integer("offset") ?? 0)
-        let found = try await call.operations.current(inProject: project, offset: offset, limit: limit + 1, call.caller)
-            .value
+        let found = try await call.operations.current(
+            inProject: project, offset: offset, limit: limit + 1, filter: call.filter(), call.caller
+        ).value
         let hits = found.prefix(limit).map { RecallHit(memory: $0, score: 0) }
         let lines = try MemoryLines(hits, project: project, budgetTokens: budget(of: call)).lines
         if lines.isEmpty { return .string(nothingListed) }

@@ -66,6 +66,7 @@ struct Property: Sendable {
     static let claimant = text("agent_id").unlisted
     static let signature = object("signature").unlisted
     static let tagFilter = text("tags", "One tag.").advanced.changed { $0.acceptsList = true }
+    static let filter = object("filter", #"On metadata, such as {"user":"ann","year":{"$gte":2025}}."#)
     static let since = text("since", "Created at or after; RFC 3339.").advanced
     static let until = text("until", "Created at or before.").advanced
     static let subtree = flag("subtree", "Include the namespaces below.").advanced

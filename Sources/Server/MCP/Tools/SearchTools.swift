@@ -5,7 +5,9 @@ import Operations
 enum SearchTools {
     private static let pageDefault = 20
     private static let pageMax = 200
-    private static let filters: [Property] = [.tagFilter, .since, .until, .integer("min_priority").advanced, .subtree]
+    private static let filters: [Property] = [
+        .tagFilter, .since, .until, .integer("min_priority").advanced, .subtree, .filter.advanced,
+    ]
 
     static let recall = Tool(
         "recall", .reads,
@@ -18,7 +20,7 @@ enum SearchTools {
             .texts("context_tokens", "Recent conversation words, to bias the ranking.").advanced, .format,
             .flag("explain", "Return JSON with each score's components.").advanced,
             .optionalFlag("rerank", "Rerank the best hits with a model: slower, more exact.").advanced,
-            .flag("snippet", "Quote the best passage of each hit.").advanced, .subtree,
+            .flag("snippet", "Quote the best passage of each hit.").advanced, .subtree, .filter.advanced,
         ]
     ) { call in
         var query = try RecallQuery(
@@ -28,6 +30,7 @@ enum SearchTools {
             asAgent: call.caller.asAgent, budgetTokens: call.integer("budget_tokens"))
         if call.featureTier == .keyword { query.ranking = .keyword }
         query.tier = call.tier
+        query.filter = try call.filter()
         query.wantsPassages = call.flag("snippet")
         query.isForTable = call.table != nil
         query.utcOffsetMinutes = call.utcOffsetMinutes
@@ -68,6 +71,7 @@ enum SearchTools {
             until: call.time("until", isEnd: true), tag: call.singleTag(), agentID: call.name("agent_id"),
             asAgent: call.caller.asAgent)
         query.reachesSubtree = call.flag("subtree")
+        query.filter = try call.filter()
         return try await memories("results", call.operations.search(query, call.caller).value, limit: limit, call)
     }
 
@@ -84,6 +88,7 @@ enum SearchTools {
             minPriority: call.integer("min_priority"), since: call.time("since"),
             until: call.time("until", isEnd: true), tag: call.singleTag(), agentID: call.name("agent_id"))
         query.reachesSubtree = call.flag("subtree")
+        query.filter = try call.filter()
         return try await memories("memories", call.operations.list(query, call.caller).value, limit: limit, call)
     }
 

@@ -49,6 +49,11 @@ struct ToolCall: Sendable {
 
     func requiredName(_ key: String) throws(CallFailure) -> String { WrittenText.trimmed(try requiredText(key)) }
 
+    func filter() throws(CallFailure) -> ValueFilter? {
+        guard let value = arguments[Property.filter.name] else { return nil }
+        do { return try ValueFilter(value) } catch { throw CallFailure(error.message) }
+    }
+
     /// Returns the tag filter of a list or a search.
     func singleTag() throws(CallFailure) -> String? {
         let tags = names("tags") ?? []

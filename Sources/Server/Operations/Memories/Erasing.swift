@@ -1,4 +1,4 @@
-// Erasing a memory's text from all nodes, and following the progress of an erasure.
+// Erasing memories and records from all nodes, and following the progress of an erasure.
 
 /// An erasure, and how far each current member has come in removing the text from its files.
 public struct ErasureProgress: Sendable {
@@ -39,6 +39,30 @@ extension MemoryOperations {
         }
         let command = EraseCommand(id: try await erasableID(id, caller))
         let committed = try await submit(.erase(command), caller, needs: .admin, at: now(), mayMissQuorum: true)
+        return try await waitForErasure(committed, milliseconds: waitMilliseconds, caller)
+    }
+
+    /// Erases the records that the selection has now or had earlier, in as many commands as that takes.
+    public func erase(
+        _ selection: RecordSelection, waitMilliseconds: Int, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<ErasureProgress> {
+        try await authorizeErasure(caller)
+        try await requireLevel(FeatureLevel.records, for: "erasing records", caller)
+        var (command, sender) = (EraseRecordsCommand(selection), caller)
+        while true {
+            let committed = try await submit(.eraseRecords(command), sender, needs: .admin, at: synchronizedNow())
+            guard case .unfinished(_, let cursor) = committed.outcome else {
+                return try await waitForErasure(committed, milliseconds: waitMilliseconds, caller)
+            }
+            // A retry gets the cursor of the first step again, so it spares the records that were written since.
+            command.cursor = cursor
+            sender.idempotency = nil
+        }
+    }
+
+    private func waitForErasure(
+        _ committed: Committed, milliseconds waitMilliseconds: Int, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<ErasureProgress> {
         guard case .counted(let index) = committed.outcome else { throw refusal(committed) }
         let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: 2 * waitMilliseconds) / 2)
         while true {

@@ -28,6 +28,8 @@ public struct CreateInput: Sendable {
     public var title = ""
     public var content = ""
     public var tier = Tier.mid
+    /// What the store requires of the memory that has this title.
+    public var condition: TitleCondition?
     public var namespace = "global"
     public var tags: [String] = []
     public var priority = 5

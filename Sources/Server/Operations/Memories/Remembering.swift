@@ -45,14 +45,14 @@ extension MemoryOperations {
 
     /// Lists the memories of a namespace, its ancestors and `global` that are not superseded.
     public func current(
-        inProject namespace: String, offset: Int, limit: Int, _ caller: Caller
+        inProject namespace: String, offset: Int, limit: Int, filter: ValueFilter? = nil, _ caller: Caller
     ) async throws(OperationError) -> Stamped<[Memory]> {
         guard (0...Self.currentOffsetMax).contains(offset) else {
             throw .invalid("offset must be 0 to \(Self.currentOffsetMax); use recall to find older memories")
         }
         let range = offset..<offset + min(max(0, limit), PageLimits.rowsMax)
         return try await query("list", caller) { (reader, now) throws(StoreError) in
-            try reader.current(inProject: namespace, range, now: now.text)
+            try reader.current(inProject: namespace, range, filter: filter, now: now.text)
         }
     }
 }

@@ -37,9 +37,8 @@ extension MemoryOperations {
         var commandOptions = CommandOptions()
         commandOptions.explicitExpiryIDs = input.hasExplicitExpiry ? [command.id] : []
         commandOptions.replacesRank = input.replacesRank
-        let committed = try await submit(
-            try await governed(.store(command), by: agentID, caller, at: now), caller, at: now,
-            commandOptions: commandOptions)
+        commandOptions.titleCondition = input.condition
+        let committed = try await submit(command, by: agentID, commandOptions, caller, at: now)
         guard case .stored(let id, let version, let isNew) = committed.outcome else {
             return try pendingResult(committed, .store)
         }
@@ -59,6 +58,33 @@ extension MemoryOperations {
             authorID: isNew ? agentID : found?.row?.metadataObject["agent_id"]?.stringValue, tier: found?.row?.tier,
             similarIDs: others, quorum: committed.quorum)
         return committed.with(.done(stored))
+    }
+
+    /// Submits a store, and throws if its condition does not hold.
+    private func submit(
+        _ store: StoreCommand, by agentID: String, _ commandOptions: CommandOptions, _ caller: Caller, at now: Moment
+    ) async throws(OperationError) -> Committed {
+        let condition = commandOptions.titleCondition
+        if condition != nil { try await requireLevel(FeatureLevel.records, for: "a conditional store", caller) }
+        let command = try await governed(.store(store), by: agentID, caller, at: now)
+        let committed: Committed
+        do throws(OperationError) {
+            committed = try await submit(command, caller, at: now, commandOptions: commandOptions)
+        } catch {
+            guard let condition, error.cause == .memoryNotFound else { throw error }
+            // The key may write the memory with this title, but not read it.
+            throw OperationError(.conflict("\(condition.text) does not hold for this title"), at: error.stamp)
+        }
+        switch (condition, committed.outcome) {
+        case (.version(let expected), .versionConflict(let current)):
+            throw OperationError(.versionConflict(current: current, expected: expected), at: committed.stamp)
+        case (.absent, .versionConflict(let current)):
+            throw OperationError(.versionConflict(current: current, expected: 0), at: committed.stamp)
+        case (.some, .notFound):
+            let reason = "no memory in this namespace has this title; store it without If-Match to create it"
+            throw OperationError(.conflict(reason), at: committed.stamp)
+        default: return committed
+        }
     }
 
     /// Stores the valid inputs in one command, and returns an error message for each input that was not stored.

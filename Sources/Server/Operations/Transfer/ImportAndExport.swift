@@ -2,14 +2,18 @@
 
 /// The exported contents of the store, from one snapshot.
 public struct Export: Sendable {
-    /// The version of the export format. Version 1 is the format of v0.6.3, which has only memories and links.
-    public static let formatVersion = 2
+    /// The newest export format. Version 1 is that of v0.6.3, which has only memories and links, and 3 adds records.
+    public static let formatVersionMax = 3
 
+    /// The lowest version that has this content. Earlier releases thus import what they can, and refuse records.
+    public var formatVersion: Int { records == nil ? 2 : Self.formatVersionMax }
     public var at: String
     public var count: Int
     public var memories: Rows<Memory>
     /// Links and all other exported rows, keyed by list name.
     public var lists: [String: Rows<ExportedRow>] = [:]
+    /// Nil if there are none.
+    public var records: Rows<StoredRecord>?
 }
 
 /// The rows of one import request. Each row is validated when added. An invalid row is reported in `errors` and does
@@ -145,7 +149,7 @@ public struct ImportResult: Sendable {
 extension MemoryOperations {
     /// Exports one snapshot of the store, of any size. Subscriptions contain signing keys, so they are exported only to
     /// administrators.
-    public func export(_ caller: Caller) async throws(OperationError) -> Stamped<Export> {
+    public func export(_ caller: Caller, withRecords: Bool = true) async throws(OperationError) -> Stamped<Export> {
         try await pagedQuery("export", caller) { (reader, now) throws(StoreError) in
             let selection = try reader.selectLive(now: now.text)
             let cursors = reader.exportLists(
@@ -153,7 +157,8 @@ extension MemoryOperations {
                 agent: caller.effectiveAgentID ?? "")
             let memories = try selection.cursor.next(reader, PageLimits.loadedBytesMax)
             var export = Export(at: now.text, count: selection.count, memories: .loaded(memories.rows))
-            var isLoaded = memories.rest == nil
+            let records = withRecords ? try reader.exportedRecords(at: now.nanoseconds) : nil
+            var isLoaded = memories.rest == nil && records == nil
             var bytesLeft = PageLimits.loadedBytesMax
             for (name, cursor) in cursors where isLoaded {
                 let (rows, rest) = try cursor.next(reader, bytesLeft)
@@ -164,6 +169,7 @@ extension MemoryOperations {
             if isLoaded { return export }
             guard let state = try reader.pin() else { return nil }
             export.memories = .pinned(PinnedRows(cursor: selection.cursor, state: state))
+            export.records = records.map { .pinned(PinnedRows(cursor: $0, state: state)) }
             export.lists = cursors.mapValues { .pinned(PinnedRows(cursor: $0, state: state)) }
             return export
         }

@@ -135,6 +135,10 @@ extension ApplyContext {
         // The action is attributed to its requester, not to the approver.
         caller = queued.caller
         if let refusal = try refusal(ofApproving: queued.action, row, at: command.at) { return refusal }
+        if case .store(let store) = queued.action, let condition = requestOptions.titleCondition {
+            let holder = try titleHolder(store.namespace, store.title, at: command.at)
+            guard condition.holds(for: holder) else { return .refused(.conditionFailed, detail: condition.text) }
+        }
         if meta.hasLevel3Rules, !isFromPeer { try preserveChanges(since: row, queued.action, at: command.at) }
         switch try execute(queued.action, of: queued.caller, command, asOf: isFromPeer ? row.requestedAt : nil) {
         case .stored(let id, _, _), .deleted(let id), .promoted(let id): memoryID = id

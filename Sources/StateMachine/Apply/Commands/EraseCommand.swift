@@ -32,6 +32,11 @@ extension ApplyContext {
             return .counted(earlier)
         }
         guard try eraseText(of: id) else { return earlier.map(Outcome.counted) ?? .notFound }
+        return try addErasure(of: id)
+    }
+
+    /// Records that this entry erased something, which makes every node scrub its files.
+    func addErasure(of id: String) throws(StoreError) -> Outcome {
         if try database.integer("SELECT count(*) FROM erasures") >= EraseCommand.erasuresMax {
             try remove(.erasures, key: [.integer(try database.integer("SELECT min(entry_index) FROM erasures"))])
         }

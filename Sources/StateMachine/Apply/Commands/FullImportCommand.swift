@@ -12,7 +12,8 @@ public struct FullImportCommand: CommandDefinition {
     }
 
     var requiredLevel: UInt16 {
-        extras.requests.reduce(Self.featureLevel) { max($0, $1.pending.request.requiredLevel) }
+        if extras.requests.contains(where: { $0.options.titleCondition != nil }) { return FeatureLevel.records }
+        return extras.requests.reduce(Self.featureLevel) { max($0, $1.pending.request.requiredLevel) }
     }
 
     func write(to writer: inout ByteWriter) {
@@ -71,8 +72,14 @@ extension ApplyContext {
         // The file is untrusted, so take namespaces and ids from the command that would be executed.
         var namespaces = [sent.namespace]
         var memoryID = String?.none
+        var requestOptions = request.options
         switch command.action {
-        case .store(let store): namespaces = [try storedSpelling(store.namespace)]
+        case .store(let store):
+            namespaces = [try storedSpelling(store.namespace)]
+            if case .version = requestOptions.titleCondition, request.isVersionCurrent == true {
+                let holder = try memory(equivalentTo: namespaces[0], store.title)?.memory
+                requestOptions.titleCondition = .version(holder?.version ?? 0)
+            }
         case .delete(let delete):
             let id = report.resolvedID(delete.id)
             command.action = .delete(DeleteCommand(id: id, expectedVersion: try expectedVersion(of: id, request)))
@@ -95,7 +102,7 @@ extension ApplyContext {
         }
         var bytes = ByteWriter(capacity: 512)
         command.write(to: &bytes)
-        request.options.write(to: &bytes)
+        requestOptions.write(to: &bytes)
         let votes = sent.votes.map { PendingVotes.Vote(agentID: $0.agentID, approvedAt: $0.approvedAt) }
         let row = PendingRow(
             number: try numberBeforeAll(in: .pending), id: command.pendingID, action: command.action.kind,

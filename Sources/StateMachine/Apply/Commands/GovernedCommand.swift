@@ -103,6 +103,10 @@ extension ApplyContext {
         if case .store(let store) = command.action, let refusal = try refusal(ofSigning: store, isSent: true) {
             return refusal
         }
+        if case .store(let store) = command.action, let condition = options.titleCondition {
+            let holder = try titleHolder(store.namespace, store.title, at: store.at)
+            guard condition.holds(for: holder) else { return holder.map { .versionConflict(current: $0) } ?? .notFound }
+        }
         if decision == .allow { return try perform(command.action, caller: command.caller) }
         var request = command
         if case .update(var update) = command.action, let target {
@@ -160,10 +164,11 @@ extension ApplyContext {
         // Nodes generate ids at random, so only a malicious proposer repeats one. That must not stop the cluster.
         let isTaken = try row("SELECT 1 FROM pending WHERE id = ?1", [.text(command.pendingID)]) { _ in true } ?? false
         if isTaken { return .idTaken(id: command.pendingID) }
-        let payload: JSONObject
+        var payload: JSONObject
         switch command.action {
         case .store(let store):
             payload = store.memory(version: 0).jsonObject
+            payload[TitleCondition.payloadKey] = options.titleCondition.map { .string($0.text) }
         case .delete:
             payload = JSONObject([("id", .string(target?.id ?? "")), ("title", .string(target?.title ?? ""))])
         case .promote(let promote):

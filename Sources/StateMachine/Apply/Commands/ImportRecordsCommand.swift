@@ -1,0 +1,55 @@
+/// Stores exported records with their own times, under new versions in the order given. The outcome is a `MergeReport`.
+public struct ImportRecordsCommand: CommandDefinition {
+    static let number: UInt8 = 118
+    static let featureLevel = FeatureLevel.records
+
+    public var records: [StoredRecord]
+    public var rule: ConflictRule
+    public init(_ records: [StoredRecord], rule: ConflictRule) {
+        self.records = records
+        self.rule = rule
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.bodies(records)
+        writer.byte(rule.rawValue)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        records = try reader.bodies("records", countMax: RecordLimits.countMax, as: StoredRecord.self)
+        let raw = try reader.byte("conflict rule")
+        guard let rule = ConflictRule(rawValue: raw) else { throw reader.failure("conflict rule: \(raw) is unknown") }
+        self.rule = rule
+    }
+
+    /// Returns the reason why a key may not store one of the records, or nil if it may store all.
+    public func denialReason(of permit: Permit) -> String? {
+        records.lazy.compactMap { permit.denialReason(for: .write, in: RecordSelection($0.space)) }.first
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
+        var report = MergeReport()
+        var writer = try RecordWriter(context)
+        for record in records {
+            let row = try writer.row(record.space, record.key)
+            let count = try count(for: record, over: row.flatMap { $0.isLive ? $0.record : nil }, writer)
+            report[keyPath: count] += 1
+            guard count == \.created || count == \.replaced else { continue }
+            _ = try writer.put(record.space, record.key, record.content, over: row, withTimesOf: record)
+        }
+        try writer.finish()
+        return .merged(report)
+    }
+
+    /// Decides what becomes of a record, as the counter of the report that it belongs to.
+    private func count(
+        for record: StoredRecord, over existing: StoredRecord?, _ writer: RecordWriter
+    ) throws(StoreError) -> WritableKeyPath<MergeReport, Int> {
+        if let expiry = record.expiresNanoseconds, expiry <= writer.context.entryTime { return \.skipped }
+        guard let existing else { return \.created }
+        let (old, new) = (try writer.withContent(existing).content, record.content)
+        // Strings are also equal if they differ only in their Unicode form.
+        if old == new, old.text.hasSameBytes(as: new.text) { return \.unchanged }
+        let wins = rule == .replace || (rule == .newer && record.updatedNanoseconds > existing.updatedNanoseconds)
+        return wins ? \.replaced : \.skipped
+    }
+}

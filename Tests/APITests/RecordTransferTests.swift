@@ -1,0 +1,116 @@
+import HTTPServer
+import JSON
+import Synchronization
+import Testing
+
+@testable import TestSupport
+
+/// Records in exports, imports, erasures and the audit log.
+@Suite struct RecordTransferTests {
+    private let node: KeyedNode
+
+    init() async throws { node = try await KeyedNode.withRootKey() }
+
+    private func put(_ space: String, _ key: String, _ more: String = "'value':1") -> String {
+        "{'op':'put','space':[\(space)],'key':'\(key)',\(more)}"
+    }
+
+    @discardableResult
+    private func write(_ steps: [String], on other: KeyedNode? = nil) async -> APIResponse {
+        let body = "{'steps':[\(steps.joined(separator: ","))]}"
+        let response = await (other ?? node).call("POST /api/v2/write", body, by: "root")
+        expectSame(response.status, 200)
+        return response
+    }
+
+    /// Returns all records in the order of their versions, as the text of the response without those versions.
+    private func all(on other: KeyedNode? = nil) async -> String {
+        await (other ?? node).call("POST /api/v2/read", "{'reads':[{'prefix':[],'order':'version'}]}", by: "root").text
+            .replacing(/"version":\d+/, with: "")
+    }
+
+    private func export(_ query: String = "", by agent: String = "root") async throws -> JSONValue {
+        let response = await node.call("GET export" + query, by: agent)
+        final class Body: Sendable { let bytes = Mutex<[UInt8]>([]) }
+        let body = Body()
+        try await response.stream?(BodyWriter { piece in body.bytes.withLock { $0 += piece } })
+        return try JSONValue.parse(response.body + body.bytes.withLock { $0 })
+    }
+
+    @Test func `an import reproduces values, times and order, and appends continue after it`() async throws {
+        expectSame(try await export()["format_version"], 2)
+        let deep = String(repeating: "[", count: 600) + String(repeating: "]", count: 600)
+        let append = "{'op':'append','space':['log'],'value':0}"
+        await write([
+            put("'z'", "k"), append, put("'a/b','c'", "", #"'value':{'b':1.0, 'a':[1180591620717411303424,'\ud800']}"#),
+            put("'a'", "deep", "'value':\(deep),'text':'lantern','ttl_secs':90.5"),
+            put("'a'", "gone", "'value':1,'ttl_secs':1"),
+        ])
+        node.clock.advance(seconds: 5)
+        await write([put("'z'", "k", "'bytes':'\(String(repeating: "AP8A", count: 100_000))'"), put("'z'", "last")])
+        let file = try await export()
+        expectSame(file["format_version"], 3)
+        expectSame(try await export("?records=false")["records"], nil)
+        let copy = try await KeyedNode.withRootKey()
+        copy.clock.advance(seconds: 9)
+        let retrying = copy.with("idempotency-key", "k")
+        for (target, count) in [(retrying, "created"), (retrying, "created"), (copy, "unchanged")] {
+            expectSame(await target.expect(200, "POST import", file.text, by: "root")["records"]?[count], 5)
+        }
+        expectSame(await all(on: copy), await all())
+        #expect(await write([append], on: copy).text.contains("00000000000000000002"))
+    }
+
+    @Test func `the conflict rule decides between different records`() async throws {
+        await write([put("'a'", "k", "'value':'old'")])
+        let old = try await export().text
+        node.clock.advance(seconds: 1)
+        await write([put("'a'", "k", "'value':'new'")])
+        let new = try await export().text
+        for (file, rule, value) in [
+            (old, "newer", "new"), (old, "replace", "old"), (new, "skip", "old"), (new, "newer", "new"),
+        ] {
+            await node.expect(200, "POST import?on_conflict=\(rule)", file, by: "root")
+            #expect(await all().contains("\"\(value)\""), "\(rule)")
+        }
+        await node.expect(400, "POST import", new.replacing(#"new\""#, with: #"new\",1"#), by: "root")
+    }
+
+    @Test func `a key exports, imports and audits only its own spaces, and cannot erase`() async throws {
+        await node.grant("ada", "admin:team/**")
+        await write([put("'team','x'", "own"), put("'team/x'", "foreign"), put("'teams'", "foreign")])
+        let own = try await export(by: "ada")
+        expectSame(own.column("key", of: "records"), ["own"])
+        await node.expect(200, "POST import", own.text, by: "ada")
+        await node.expect(403, "POST import", try await export().text, by: "ada")
+        let audit = await node.expect(200, "GET /api/v2/audit", by: "ada")
+        expectSame(audit.column("other", of: "changes"), [#"["team","x","own"]"#])
+        await node.expect(403, "POST /api/v2/erase", "{'space':['team']}", by: "ada")
+    }
+
+    @Test func `an erasure takes keys out of the audit log and values out of stored outcomes`() async throws {
+        let popping = node.with("idempotency-key", "pop")
+        let pop = "{'op':'pop','space':['a','b']}"
+        await write((0..<1_200).map { put("'a'", "secret \($0)") } + [put("'a','b'", "secret", "'value':'secret'")])
+        await write([put("'a.'", "kept"), put("'a','b'", "kept")])
+        #expect(await write([pop], on: popping).text.contains("secret"))
+        for body in ["{}", "{'space':['a'],'key':null}", "{'prefix':['a'],'dry_run':true}", "{'prefix':null}"] {
+            await node.expect(400, "POST /api/v2/erase", body, by: "root")
+        }
+        await node.expect(202, "POST /api/v2/erase", "{'space':['a','b'],'key':'secret','wait_ms':0}", by: "root")
+        #expect(await !write([pop], on: popping).text.contains("secret"))
+        let (erasing, erase) = (node.with("idempotency-key", "erase"), "{'space':['a'],'wait_ms':0}")
+        await erasing.expect(202, "POST /api/v2/erase", erase, by: "root")
+        await write([put("'a'", "kept")])
+        await erasing.expect(202, "POST /api/v2/erase", erase, by: "root")
+        expectSame(await all().matches(of: /"key":"(\w*)/).map(\.1), ["kept", "kept", "kept"])
+        var cursor = "9223372036854775807"
+        var names: [String] = []
+        while !cursor.isEmpty {
+            let page = await node.expect(200, "GET /api/v2/audit?limit=1000&before=\(cursor)", by: "root")
+            names += page.column("other", of: "changes")
+            cursor = page["next"]?.stringValue ?? ""
+        }
+        #expect(names.count > 2_400 && names.count { $0.contains("kept") } == 3 && !names.joined().contains("secret"))
+    }
+}
