@@ -146,6 +146,10 @@ import Testing
         await node.expect(200, "PUT /api/v2/retention", "{'namespace_bytes':2000}", by: "root")
         let limits = await node.expect(200, "PUT /api/v2/retention", "{'history_secs':600}", by: "root")
         expectSame([limits["namespace_bytes"], limits["history_secs"]], [2000, 600])
+        await node.expect(400, "PUT /api/v2/retention", "{'outcomes':1}", by: "root")
+        await node.expect(403, "PUT /api/v2/retention", "{'outcomes':5000}", by: "red")
+        let both = await node.expect(200, "PUT /api/v2/retention", "{'outcomes':5000,'history_secs':700}", by: "root")
+        expectSame([both["outcomes"], both["history_secs"], both["stream_changes"]], [5000, 700, 100_000])
         let blue = await store("t", "first", in: "blue", by: "blue")
         _ = await store("t", "second", in: "blue", by: "blue")
         var red = ""

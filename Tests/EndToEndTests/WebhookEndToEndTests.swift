@@ -58,6 +58,11 @@ import Testing
                 #expect(row["failure_count"] == 0)
                 return row["dispatch_count"]?.integerValue == wanted.count
             }
+            let metrics = try await real.client.sendOnce(
+                ClientRequest(method: "GET", target: "/metrics"), to: real.leader())
+            let text = metrics.response.bodyText
+            #expect(text.contains("\nai_memory_subscriptions_active 1\n"))
+            #expect(text.contains("\nai_memory_webhook_dispatched_total ") && !text.contains("dispatched_total 0\n"))
         }
     }
 

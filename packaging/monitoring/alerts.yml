@@ -10,6 +10,23 @@ groups:
           summary: "{{ $labels.job }} has no leader and cannot accept writes."
           description: "Bring a majority of the nodes back online. mneme cluster status shows which nodes are unreachable."
 
+      # The second count covers service discovery that drops the targets of stopped nodes.
+      - alert: MnemeClusterDown
+        expr: (count by (job) (up{job=~"mneme.*"}) or count by (job) (max_over_time(mneme_build_info[1h]))) unless on (job) mneme_raft_is_leader
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} can be scraped."
+          description: "Bring a majority of the nodes back online. If they are running, check the API key and TLS settings that Prometheus uses."
+
+      - alert: MnemeNoFailureTolerated
+        expr: max by (job) (mneme_cluster_failures_tolerated) == 0 and max by (job) (mneme_cluster_voters_alive) < max by (job) (mneme_raft_voters)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has lost a voter, and stops if another one fails."
+          description: "mneme cluster status names the node. Start or replace it, and restart no other node until then."
+
       - alert: MnemeTwoClusters
         expr: count by (job) (count by (job, cluster_id) (mneme_build_info)) > 1 or count by (job) (count by (job, cluster_identity) (mneme_build_info{cluster_identity!=""})) > 1
         for: 1m
@@ -122,6 +139,22 @@ groups:
           summary: "The clock of {{ $labels.instance }} differs from those of the other nodes."
           description: "Synchronize the clocks, for example with NTP. Expired memories are not collected until a majority agrees on the time."
 
+      - alert: MnemeBackupTooOld
+        expr: time() - (max by (job) (mneme_backup_timestamp_seconds) > 0) > 26 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The newest verified backup of {{ $labels.job }} is more than 26 hours old."
+          description: "Read the log of the backup job: journalctl -u mneme-backup, or that of the chart's CronJob."
+
+      - alert: MnemeNoBackup
+        expr: max by (job) (mneme_backup_timestamp_seconds) == 0
+        for: 26h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has never had a verified backup."
+          description: "Run mneme backup DIRECTORY --keep COUNT on a schedule."
+
       - alert: MnemeCertificateExpiring
         expr: mneme_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m
@@ -145,6 +178,30 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} accepts requests from the network without authentication."
           description: "Create an API key with mneme keys create."
+
+      - alert: MnemeConnectionsFull
+        expr: mneme_http_connections / mneme_http_connections_max > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses more than 90 % of its client connections."
+          description: "Find the clients that leave connections open, or raise --max-connections."
+
+      - alert: MnemeRetryWindowShort
+        expr: mneme_outcomes_evicted_age_seconds < 3600 and increase(mneme_outcomes_evicted_total[10m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} forgets idempotency keys within an hour, so a later retry is applied again."
+          description: "Raise the limits with mneme retention --outcomes and --outcome-bytes."
+
+      - alert: MnemeChangeStreamShort
+        expr: mneme_changes_oldest_age_seconds < 3600 and increase(mneme_changes_evicted_total[10m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The change stream of {{ $labels.instance }} reaches back less than an hour, so slow watchers and webhooks miss changes."
+          description: "Raise the limit with mneme retention --stream-changes."
 
       - alert: MnemeFilesRunningOut
         expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) mneme_build_info

@@ -18,6 +18,13 @@ public struct ClusterStatusView: Sendable {
         results.contains { $0.report?.leaderID != nil }
     }
 
+    /// Whether every member responds to the leader, and every endpoint responded and is ready.
+    public var isHealthy: Bool {
+        health?.state == "healthy" && results.allSatisfy { $0.report != nil && $0.report?.unreadiness == nil }
+    }
+
+    private var health: ReportedHealth? { ReportedHealth(results.compactMap(\.report)) }
+
     public var table: String {
         var table = TextTable([
             ("ENDPOINT", .left), ("NODE", .right), ("MEMBER", .left), ("ROLE", .left), ("TERM", .right),
@@ -35,7 +42,8 @@ public struct ClusterStatusView: Sendable {
                     endpoint.description, "\(report.nodeID)", report.membership.isEmpty ? "-" : report.membership,
                     report.role, "\(report.term)",
                     report.leaderID.map { "\($0)" } ?? "-", "\(report.commitIndex)", "\(report.appliedIndex)",
-                    String(report.digest.prefix(8)), "\(lag)", ClusterStatusView.bytes(report.logBytes), "reachable",
+                    String(report.digest.prefix(8)), "\(lag)", ClusterStatusView.bytes(report.logBytes),
+                    report.unreadiness.map { "reachable, not ready: \($0.replacing("_", with: " "))" } ?? "reachable",
                 ])
             case .unreachable(let reason), .denied(let reason):
                 table.add([endpoint.description, "-", "-", "-", "-", "-", "-", "-", "-", "-", "-", reason])
@@ -43,7 +51,8 @@ public struct ClusterStatusView: Sendable {
         }
         let tls = TransportText.section(results.compactMap(\.report))
         let problem = clusterProblem.map { "\nERROR: \($0.escapedLine)" } ?? ""
-        return table.text + otherMembers + storage + model + tls + peers + keys + problem
+        let verdict = health.map { "\n" + "\($0.state): \($0.summary)".escapedLine } ?? ""
+        return table.text + otherMembers + verdict + storage + model + tls + peers + keys + problem
     }
 
     /// The disk usage and storage warnings of each node. Nodes that run older versions do not report them.
@@ -116,8 +125,11 @@ public struct ClusterStatusView: Sendable {
                 ["endpoint": .string(endpoint.description), "reachable": false, "reason": .string(reason)]
             }
         }
-        guard let clusterProblem else { return ["nodes": .array(nodes)] }
-        return ["error": .string(clusterProblem), "nodes": .array(nodes)]
+        var document = JSONObject()
+        document["error"] = clusterProblem.map(JSONValue.string)
+        document["health"] = health?.source.document["health"]
+        document["nodes"] = .array(nodes)
+        return .object(document)
     }
 
     private static func bytes(_ count: UInt64) -> String {

@@ -43,17 +43,22 @@ public struct Examination: Sendable {
             diagnosis.add("certificates in \(certificates)", CertificateChecks.findings(in: certificates, of: identity))
         }
         let probes = await NodeProbe.all(client)
-        for probe in probes {
+        let reports = probes.compactMap(\.report)
+        // A node that is down gets one finding, not one for its endpoint and another for its membership.
+        let failures = probes.compactMap(\.connectFailure)
+        let unreachable = failures.count <= MemberChecks.missingCount(reports) ? failures : []
+        for probe in probes where unreachable.isEmpty || probe.connectFailure == nil {
             let name = probe.report.map { "node \($0.nodeID) at " } ?? ""
             diagnosis.add("\(name)\(probe.endpoint)", NodeChecks.findings(probe, isExpected: expectsNodes))
         }
-        let reports = probes.compactMap(\.report)
         if reports.isEmpty, lacksModel {
             let text = "no embedding model is installed, so recall matches words only"
             diagnosis.add("recall by meaning", [.warning(.model, text, "mneme model fetch")])
         }
         if let first = reports.first {
-            diagnosis.add("cluster \(first.clusterID)", MemberChecks.findings(reports, ownVersion: version))
+            diagnosis.add(
+                "cluster \(first.clusterID)",
+                MemberChecks.findings(reports, ownVersion: version, unreachable: unreachable))
         }
         diagnosis.add("your agents", otherStores.map { .warning(.store, $0.text, $0.advice) })
         return diagnosis

@@ -3,40 +3,59 @@ import ClusterTools
 
 /// Cluster-wide checks that compare the status reports of all nodes.
 enum MemberChecks {
-    /// A leader hears from a healthy member many times a second.
+    /// The silence after which a member counts as failed, if the leader's release does not report that itself.
     private static let silenceMillisecondsMax: UInt64 = 3_000
     private static let lagEntriesMax: UInt64 = 10_000
 
-    /// - Parameter reports: Must not be empty.
-    static func findings(_ reports: [NodeReport], ownVersion: String) -> [Finding] {
+    /// - Parameters:
+    ///   - reports: Must not be empty.
+    ///   - unreachable: The failures of the endpoints that the finding about silent members stands for.
+    static func findings(_ reports: [NodeReport], ownVersion: String, unreachable: [String] = []) -> [Finding] {
         if let problem = MixedClusters.problem(reports) { return [.problem(.cluster, problem, MixedClusters.advice)] }
-        return members(reports) + digests(reports) + [versions(reports, own: ownVersion)]
+        return members(reports, unreachable) + digests(reports) + [versions(reports, own: ownVersion)]
     }
 
-    private static func members(_ reports: [NodeReport]) -> [Finding] {
-        guard let leader = reports.filter({ $0.role == "leader" }).max(by: { $0.term < $1.term }) else {
+    /// The members that neither the leader nor this command can reach.
+    static func missingCount(_ reports: [NodeReport]) -> Int {
+        guard MixedClusters.problem(reports) == nil else { return 0 }
+        return ReportedHealth(reports)?.silent.count { peer in !reports.contains { $0.nodeID == peer.id } } ?? 0
+    }
+
+    private static func silence(of peers: [NodeReport.Peer], _ text: String, _ unreachable: [String]) -> Finding {
+        let advice = peers.map { peer in
+            "start node \(peer.id) (raft \(peer.address)), or check the network to it; "
+                + "if its data is lost: mneme serve --join URL --replaces \(peer.id) --raft-port PORT"
+        }
+        return Finding(
+            level: unreachable.isEmpty ? .warning : .problem, check: .cluster,
+            text: ([text] + unreachable).joined(separator: "; "), advice: advice.joined(separator: "; "))
+    }
+
+    private static func members(_ reports: [NodeReport], _ unreachable: [String]) -> [Finding] {
+        let health = ReportedHealth(reports).flatMap { $0.state == "unknown" ? nil : $0 }
+        let newest = reports.filter { $0.role == "leader" }.max { $0.term < $1.term }
+        guard let view = health?.source ?? newest else {
             guard let id = reports.compactMap(\.leaderID).first else { return [] }
             return [.ok(.cluster, "node \(id) is the leader; add it to --endpoints to check all members")]
         }
+        // Each node reports the lack of a leader itself.
+        guard health?.state != "unavailable" else { return [] }
+        let silent =
+            health?.silent
+            ?? view.peers.filter { $0.id != view.nodeID && $0.lastContactMilliseconds ?? .max > silenceMillisecondsMax }
         var found: [Finding] = []
-        for peer in leader.peers where peer.id != leader.nodeID {
-            let name = "node \(peer.id) at \(peer.address)"
-            if peer.lastContactMilliseconds ?? .max > silenceMillisecondsMax {
-                let since = peer.lastContactMilliseconds.map {
-                    " for \(ProgressEstimate.text(seconds: Int($0 / 1_000)))"
-                }
-                found.append(
-                    .warning(
-                        .cluster, "the leader has not heard from \(name)\(since ?? "")",
-                        "start it; if its data is lost: mneme serve --join URL --replaces \(peer.id) --raft-port PORT"))
-            } else if let lag = peer.lagEntries, lag > lagEntriesMax {
-                found.append(
-                    .warning(
-                        .cluster, "\(name) is \(lag) entries behind",
-                        "run mneme cluster status --watch to see whether it is catching up"))
-            }
+        if !silent.isEmpty {
+            let names = silent.map { "node \($0.id)" }.joined(separator: ", ")
+            found.append(silence(of: silent, health?.summary ?? "the leader has not heard from \(names)", unreachable))
         }
-        let voters = leader.peers.count { $0.role == "voter" }
+        for peer in view.peers where !silent.contains(peer) {
+            guard let lag = peer.lagEntries, lag > lagEntriesMax else { continue }
+            found.append(
+                .warning(
+                    .cluster, "node \(peer.id) at \(peer.address) is \(lag) entries behind",
+                    "run mneme cluster status --watch to see whether it is catching up"))
+        }
+        let voters = view.peers.count { $0.role == "voter" }
         if voters == 2 {
             found.append(
                 .warning(

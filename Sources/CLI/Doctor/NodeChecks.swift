@@ -65,7 +65,7 @@ enum NodeChecks {
             return .problem(
                 .node, "the node was removed from its cluster", "stop it; to add it again, run mneme serve --join")
         }
-        guard report.leaderID != nil else {
+        guard report.leaderID != nil, report.unreadiness != "no_leader" else {
             let others = report.peers.filter { $0.id != report.nodeID }.map { "\($0.id) at \($0.address)" }
             return .problem(
                 .node, "the node knows of no leader, so it cannot accept writes",
@@ -76,6 +76,11 @@ enum NodeChecks {
                     \(others.joined(separator: ", "))
                     """
             )
+        }
+        if report.unreadiness == "catching_up" {
+            return .warning(
+                .node, "the node has not caught up with the leader, so /readyz fails",
+                "run mneme cluster status --watch to see whether its lag shrinks")
         }
         let uptime = ProgressEstimate.text(seconds: Int(report.uptimeMilliseconds / 1_000))
         return .ok(.node, "\(report.role) at index \(report.appliedIndex), up for \(uptime)")

@@ -10,6 +10,12 @@ struct NodeProbe: Sendable {
 
     var report: NodeReport? { if case .success(let report) = status { report } else { nil } }
 
+    /// The endpoint and the reason, if no connection to it could be opened.
+    var connectFailure: String? {
+        guard case .failure(.allEndpointsFailed(let failures, _)) = status else { return nil }
+        return failures.first(where: \.isConnectFailure)?.description
+    }
+
     /// Probes all endpoints concurrently, so that their timeouts overlap. The results are in endpoint order.
     static func all(_ client: MemoryClient) async -> [NodeProbe] {
         let tasks = client.endpoints.indices.map { index in Task { await probe(index, client) } }

@@ -67,6 +67,7 @@ struct ClusterStatusCommand: AsyncParsableCommand {
             mneme cluster status --endpoints 127.0.0.1:9077,127.0.0.1:9078,127.0.0.1:9079
             mneme cluster status --watch
             mneme cluster status --json
+            mneme cluster status --check
 
             LAG is the number of committed entries that a node has not applied yet. MEMBER is its role in the cluster. \
             Members that are not among the endpoints are listed below the table. The exit code is 1 if no node knows a \
@@ -75,7 +76,13 @@ struct ClusterStatusCommand: AsyncParsableCommand {
 
     @Flag(name: .shortAndLong, help: "Refresh every second until Ctrl-C.")
     var watch = false
+    @Flag(help: "Exit with 1 unless every member is alive, and every endpoint responds and is ready.")
+    var check = false
     @OptionGroup var client: ClientArguments
+
+    func validate() throws {
+        if check, watch { throw ValidationError("--check cannot be combined with --watch, which never exits") }
+    }
 
     func run() async throws {
         let endpoints = try client.parsedEndpoints()
@@ -90,7 +97,9 @@ struct ClusterStatusCommand: AsyncParsableCommand {
                 Console.write(styled: prefix + view.table.escapedBlock + "\n")
             }
             guard watch, Console.outputFailure == nil else {
-                if !view.hasLeader || view.clusterProblem != nil { throw ExitCode(ExitStatus.failure) }
+                if !view.hasLeader || view.clusterProblem != nil || (check && !view.isHealthy) {
+                    throw ExitCode(ExitStatus.failure)
+                }
                 return
             }
             try await Task.sleep(for: .seconds(1))

@@ -94,6 +94,12 @@ struct RetentionSubcommand: AsyncParsableCommand {
     var namespaceBytes: Int64?
     @Option(help: "Audit log entries that each namespace keeps beyond the change stream.")
     var namespaceChanges: Int64?
+    @Option(help: "How many outcomes of writes with an idempotency key are kept, for at most 24 hours.")
+    var outcomes: Int64?
+    @Option(help: "The total size of those outcomes, in bytes.")
+    var outcomeBytes: Int64?
+    @Option(help: "How many changes are kept for watchers, webhooks and federation.")
+    var streamChanges: Int64?
     @OptionGroup var client: ClientArguments
 
     func run() async throws {
@@ -102,6 +108,9 @@ struct RetentionSubcommand: AsyncParsableCommand {
         body["audit_secs"] = audit.map(JSONValue.integer)
         body["namespace_bytes"] = namespaceBytes.map(JSONValue.integer)
         body["namespace_changes"] = namespaceChanges.map(JSONValue.integer)
+        body["outcomes"] = outcomes.map(JSONValue.integer)
+        body["outcome_bytes"] = outcomeBytes.map(JSONValue.integer)
+        body["stream_changes"] = streamChanges.map(JSONValue.integer)
         let isChange = body.count > 0
         let limits = try await client.memoryClient().document(
             isChange ? "PUT" : "GET", "/api/v2/retention", body: isChange ? body : nil)
@@ -109,6 +118,10 @@ struct RetentionSubcommand: AsyncParsableCommand {
         func span(_ name: String) -> String { TimeSpan.text(seconds: limits[name]?.integerValue ?? 0) }
         print("earlier texts: \(span("history_secs")), and \(limits.cell("namespace_bytes")) bytes per namespace")
         print("audit log: \(span("audit_secs")), and \(limits.cell("namespace_changes")) changes per namespace")
+        // Older releases do not report these.
+        guard limits["outcomes"] != nil else { return }
+        print("idempotency keys: \(limits.cell("outcomes")) outcomes, and \(limits.cell("outcome_bytes")) bytes")
+        print("change stream: \(limits.cell("stream_changes")) changes")
     }
 }
 

@@ -24,8 +24,10 @@ struct ServeCommand: AsyncParsableCommand {
               mneme serve --join http://127.0.0.1:9077 --data-dir n4 --port 9080 --raft-port 9180
               mneme serve --join http://127.0.0.1:9077 --data-dir n5 --port 9081 --raft-port 9181 --replaces 2
 
-            The exit code is 0 if the cluster removes the node, 78 if the cluster rejects it, and 70 if its disk \
-            fails. Without --certs, the Raft port is not authenticated; see `mneme certs create`.
+            With --discover beside --peer, the same command line bootstraps the cluster, joins it or resumes.
+
+            The exit code is 0 if the cluster removes the node, 78 if the cluster rejects it or a setting cannot \
+            work, and 70 if its disk fails. Without --certs, the Raft port is not authenticated; see `mneme certs create`.
             """)
 
     @Option(name: .customLong("data-dir"), help: "Directory for the log and database; created if missing.")
@@ -35,6 +37,7 @@ struct ServeCommand: AsyncParsableCommand {
     @Option(help: "Port for HTTP clients; 0 picks a free one.")
     var port = 9077
     @OptionGroup(title: "TLS and browsers") var transport: TransportFlags
+    @OptionGroup(title: "Load balancers and connections") var listener: ListenerFlags
     @Option(
         help:
             """
@@ -64,6 +67,7 @@ struct ServeCommand: AsyncParsableCommand {
     var replaces: UInt64?
     @Flag(help: "With --join: stay a learner until promoted.")
     var learner = false
+    @OptionGroup(title: "Containers and supervisors") var discoveryFlags: DiscoveryFlags
     @Flag(help: "Serve reads under the leader lease. Set it on all nodes; it requires bounded clock drift.")
     var leaseReads = false
     @Option(help: "Seconds between removals of expired memories, 1 to 86400.")
@@ -107,7 +111,11 @@ struct ServeCommand: AsyncParsableCommand {
         if let archiveMaxDays, !(1...36_500).contains(archiveMaxDays) {
             throw ValidationError("--archive-max-days must be 1 to 36500 (got \(archiveMaxDays))")
         }
+        guard listener.probePort != port else { throw ValidationError("--probe-port must differ from --port") }
         guard electionTimeoutMs >= 50 else { throw ValidationError("--election-timeout-ms must be at least 50") }
+        guard join == nil || discoveryFlags.discover == nil else {
+            throw ValidationError("--discover cannot be combined with --join; it joins by itself if the cluster exists")
+        }
         if join == nil {
             let given = [
                 ("--priority", priority != nil), ("--replaces", replaces != nil), ("--learner", learner),
@@ -127,7 +135,9 @@ struct ServeCommand: AsyncParsableCommand {
         let authOptions = try keys.options()
         var logger = NodeOutput.logger(label: "mneme")
         logger.logLevel = Logger.Level(rawValue: logLevel) ?? .info
-        var (configuration, joinCheck) = try await identified(logger: logger)
+        if exitWithParent { ParentMonitor.exitWithParent() }
+        let (start, discovery) = try await identified(logger: logger)
+        var configuration = start.configuration
         configuration.auth = authOptions
         configuration.leaseReads = leaseReads
         configuration.collectSeconds = gcInterval
@@ -142,107 +152,72 @@ struct ServeCommand: AsyncParsableCommand {
         configuration.compactionKeepEntries = keepEntries
         configuration.electionTimeoutMilliseconds = electionTimeoutMs
         configuration.heartbeatMilliseconds = max(10, electionTimeoutMs / 10)
+        listener.fill(&configuration)
         adjust(&configuration)
-        if exitWithParent { ParentMonitor.exitWithParent() }
-        let joinMonitor = Task { [check = joinCheck.take(), logger] in
+        try await serve(configuration, check: start.check, discovery: discovery, logger: logger)
+    }
+
+    private func serve(
+        _ configuration: ServeConfiguration, check: JoinCheck?, discovery: Discovery?, logger: Logger
+    ) async throws {
+        let monitor = Task {
+            await discovery?.exitIfClusterAppears(configuration.bootstrap)
             guard let check, let other = await check.waitForRestoredCluster() else { return }
             // Skip the graceful shutdown, so that no further write is acknowledged.
             logger.critical("stopping at once: \(check.refusal(other))")
             NodeOutput.drain()
             _exit(ServeCommand.rejectedExitCode)
         }
-        defer { joinMonitor.cancel() }
+        defer { monitor.cancel() }
         let end: StopReason
         do {
             end = try await NodeServer(configuration: configuration, logger: logger).run()
+        } catch  where NodeServer.isCausedBySettings(error) {
+            ProcessLifecycle.end(ServeCommand.rejectedExitCode, saying: "Error: \(error)")
         } catch {
             throw ServeFailure(message: "\(error)")
         }
+        if end == .removed { try await discovery?.idleUntilStopped() }
         if case .refused(let reason) = end {
+            if discovery?.isBootstrapping(configuration.bootstrap) == true { Discovery.exitToJoin() }
             ProcessLifecycle.end(ServeCommand.rejectedExitCode, saying: "Error: \(reason)")
         }
     }
 
     /// EX_CONFIG: a restart would fail in the same way, so a supervisor should not retry.
-    private static let rejectedExitCode: Int32 = 78
+    static let rejectedExitCode: Int32 = 78
 
-    /// Determines the node's identity from its directory, else from the cluster that it joins, else from the flags.
-    /// - Returns: the configuration, and the check of `--join` against an existing directory, which continues while the
-    ///   node runs.
-    private func identified(logger: Logger) async throws -> (ServeConfiguration, JoinCheck?) {
+    /// Determines the node's identity, which may require joining a cluster.
+    private func identified(logger: Logger) async throws -> (NodeStartup.Outcome, Discovery?) {
         var flags = ServeFlags(
             dataDirectory: dataDirectory, host: host, port: port, nodeID: nodeID, clusterName: clusterID, peers: peers,
             raftPort: raftPort, advertise: advertise)
         flags.raftHost = raftHost
         transport.fill(&flags)
+        let role = NewMember(address: "", priority: priority, isLearner: learner, replaces: replaces)
+        let startup = NodeStartup(flags: flags, role: role, logger: logger)
         do {
-            var bootstrap = try ServeConfiguration.readBootstrap(of: flags)
-            var check = bootstrap.flatMap { joinCheck(flags, $0, logger: logger) }
-            var unused: ExistingDirectory?
-            if let other = await check?.findOtherCluster(), let failed = check.take() {
-                guard failed.directory.isUnusedInitialMember else {
-                    ProcessLifecycle.end(ServeCommand.rejectedExitCode, saying: "Error: \(failed.refusal(other))")
-                }
-                _ = try SetAsideCheck.run(dataDirectory)
-                unused = failed.directory
-                bootstrap = nil
-            }
-            if bootstrap == nil { try flags.inferNodeIDFromCertificate() }
-            if bootstrap == nil, let join { bootstrap = try await joined(flags, join) }
-            if let path = try unused?.setAside() {
-                logger.notice(
-                    """
-                    \(dataDirectory) belonged to a node that never took part in its cluster, so the directory was \
-                    moved to \(path)
-                    """
-                )
-            }
-            return (try ServeConfiguration(flags: flags, bootstrap: bootstrap), check)
+            if let join { return (try await startup.joining(through: survey(of: join, flag: "--join")), nil) }
+            guard let nodes = discoveryFlags.discover else { return (try startup.alone(), nil) }
+            let discovery = try Discovery(
+                startup, options: discoveryFlags, survey: survey(of: nodes, flag: "--discover"))
+            return (try await discovery.run(), discovery)
         } catch let problem as ServeConfiguration.Problem {
             if problem.isUsage { throw ValidationError(problem.description) }
+            if problem.isPermanent { ProcessLifecycle.end(ServeCommand.rejectedExitCode, saying: "Error: \(problem)") }
             throw ServeFailure(message: problem.description)
         }
     }
 
-    private func joinEndpoints(_ flags: ServeFlags, _ join: String) throws -> [Endpoint] {
-        let trust = ClientTrust.ofEnvironment ?? flags.certificates.map(ClientTrust.directory)
-        var members = try Endpoint.list(parsing: join, trust: trust)
-        for index in members.indices { members[index].allowsProxy = false }
-        return members
-    }
-
-    private func joinCheck(_ flags: ServeFlags, _ bootstrap: BootstrapRecord, logger: Logger) -> JoinCheck? {
-        guard let join else { return nil }
-        do {
-            let endpoints = try joinEndpoints(flags, join)
-            return JoinCheck(
-                path: dataDirectory, bootstrap: bootstrap, endpoints: endpoints,
-                apiKey: try ClientOptions.environmentKey ?? keys.sharedKey(), logger: logger)
-        } catch {
-            logger.warning("cannot check which cluster --join leads to: \(error)")
-            return nil
+    private func survey(of nodes: String, flag: String) throws -> ClusterSurvey {
+        let trust = ClientTrust.ofEnvironment ?? transport.certs.map(ClientTrust.directory)
+        var endpoints: [Endpoint]
+        do { endpoints = try Endpoint.list(parsing: nodes, trust: trust) } catch {
+            throw ValidationError("\(flag): \(error)")
         }
-    }
-
-    private func joined(_ flags: ServeFlags, _ join: String) async throws -> BootstrapRecord {
-        let address = try flags.joinAddress()
-        let endpoints: [Endpoint]
-        do { endpoints = try joinEndpoints(flags, join) } catch {
-            throw ValidationError("--join: \(error)")
-        }
-        let ticket: ClusterJoin.JoinResult
-        do {
-            let cluster = ClusterJoin(endpoints: endpoints)
-            if flags.certificates != nil { try flags.checkCertificates(joining: await cluster.name()) }
-            ticket = try await cluster.join(
-                NewMember(
-                    id: flags.nodeID, address: address, priority: priority, isLearner: learner, replaces: replaces))
-        } catch {
-            throw ServeFailure(message: "\(error)")
-        }
-        return try flags.joined(
-            nodeID: ticket.nodeID, clusterName: ticket.clusterID, identity: ticket.identity, address: address,
-            seeds: ticket.members.map { ($0.id, $0.address) })
+        for index in endpoints.indices { endpoints[index].allowsProxy = false }
+        let apiKey = try ClientOptions.environmentKey ?? keys.sharedKey()
+        return ClusterSurvey(endpoints: endpoints, apiKey: apiKey, trust: trust)
     }
 }
 

@@ -15,6 +15,8 @@ public actor MemoryClient {
     /// The maximum hedge delay. It is longer than an election, so that a healthy cluster rarely receives a request
     /// twice.
     private static let hedgeMillisecondsMax: Int64 = 2_000
+    /// How long a node may wait for a majority before it refuses a read.
+    private static let nodeWaitMilliseconds: Int64 = 5_000
 
     let eventLoop: any EventLoop
     /// The open or pending connection to each endpoint, shared by all calls.
@@ -86,7 +88,7 @@ public actor MemoryClient {
                 guard remaining >= Self.attemptMillisecondsMin || isFirst else { break }
                 isFirst = false
                 let timeout = max(1, min(options.attemptTimeoutMilliseconds, remaining))
-                let message = try prepared(request, for: endpoints[index])
+                let message = try prepared(Self.limitingWait(request, to: timeout), for: endpoints[index])
                 race.begin(index) { await self.attempt(request, message, index: index, timeoutMilliseconds: timeout) }
                 if let winner = try await race.wait(milliseconds: hedgeMilliseconds, for: index) { return winner }
             }
@@ -100,6 +102,16 @@ public actor MemoryClient {
         }
         let key = race.mayHaveTakenEffect ? request.idempotencyKey : nil
         throw .allEndpointsFailed(race.failures, mayHaveTakenEffect: key)
+    }
+
+    /// Asks the node to give up shortly before a brief attempt times out. It would otherwise still be waiting for a
+    /// leader, and appear to be silent.
+    private static func limitingWait(_ request: ClientRequest, to timeoutMilliseconds: Int64) -> ClientRequest {
+        guard timeoutMilliseconds <= nodeWaitMilliseconds else { return request }
+        var request = request
+        let wait = max(1, timeoutMilliseconds - max(attemptMillisecondsMin, timeoutMilliseconds / 10))
+        request.headers.append(ClientRequest.Header("X-Max-Wait-Ms", "\(wait)"))
+        return request
     }
 
     /// The hedge delay: how long to wait for one endpoint before also trying the next. It is chosen so that all

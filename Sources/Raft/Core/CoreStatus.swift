@@ -59,6 +59,9 @@ public struct CoreStatus: Hashable, Sendable {
     /// The number of messages dropped because no correct member would send them. A nonzero value should be
     /// investigated.
     public var ignoredMessages: UInt64
+    /// The members that do not respond to the leader. Nil without a leader, or if it does not report them. `RaftNode`
+    /// sets it.
+    public var silentMembers: [NodeID]?
 }
 
 extension RaftCore {
@@ -69,6 +72,11 @@ extension RaftCore {
     public func isSilent(_ peer: NodeID) -> Bool {
         guard let peerIndex = indexOfPeer(peer) else { return true }
         return peers[peerIndex].silentTicks >= options.electionTimeoutTicks
+    }
+
+    /// Leader only: the members that have not responded for an election timeout, or not yet in this term.
+    public var silentMembers: [NodeID] {
+        peers.indices.filter { peers[$0].departure == nil && isSilent(peerAt: $0) }.map { peers[$0].peer }
     }
 
     public var status: CoreStatus {

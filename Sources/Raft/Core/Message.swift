@@ -135,6 +135,8 @@ public struct Heartbeat: Hashable, Sendable {
     /// The highest index at which a majority of the voters is known to have the leader's state digest, or zero if
     /// unknown.
     public var majorityDigestIndex: LogIndex
+    /// The members that do not respond to the leader, or nil if it does not report them. The core ignores it.
+    public var silentMembers: [NodeID]?
     public init(
         commit: LogIndex, round: UInt64, sent: LogIndex = .zero, state: StateChecksum = .none,
         majorityDigestIndex: LogIndex = .zero

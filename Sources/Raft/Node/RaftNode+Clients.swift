@@ -44,11 +44,19 @@ extension RaftNode {
 
     /// Fetches the core's current status. `complete` runs on the core queue.
     public func currentStatus(_ complete: @escaping @Sendable (CoreStatus) -> Void) {
-        queues.core.submit { [self] in complete(core.status) }
+        queues.core.submit { [self] in complete(statusOnCoreQueue) }
     }
 
     /// The core's current status. Read it only on the core queue, or between events in the single-threaded simulator.
-    public var statusOnCoreQueue: CoreStatus { core.status }
+    public var statusOnCoreQueue: CoreStatus {
+        var status = core.status
+        if status.role == .leader {
+            status.silentMembers = core.silentMembers
+        } else if status.leader != nil, reportedSilence.term == status.term {
+            status.silentMembers = reportedSilence.members
+        }
+        return status
+    }
 
     /// Nanoseconds since this node last heard from a leader or, as the leader, from a quorum. Writes acknowledged
     /// before that time are missing here only until they arrive and are applied. If there has been no contact, this is
@@ -60,7 +68,7 @@ extension RaftNode {
     }
 
     func publishStatus() {
-        let status = core.status
+        let status = statusOnCoreQueue
         if status.role == .leader, let silenceTicks = status.quorumSilenceTicks {
             // Ticks can be late but never early, so this understates the age of the contact by at most one tick.
             let now = clock.monotonicNanoseconds()

@@ -81,6 +81,8 @@ public final class RaftNode: @unchecked Sendable {
     var sender: SnapshotSender
     var receiver = SnapshotReceiver()
     var comparison = StateComparison()
+    /// The silent members in the leader's last heartbeat.
+    private(set) var reportedSilence: (term: Term, members: [NodeID]?) = (.zero, nil)
     var nextReclaimNanoseconds: UInt64 = 0
     private var nextHousekeepingNanoseconds: UInt64 = 0
     var commitAtSnapshotRefusal = LogIndex.zero
@@ -263,6 +265,9 @@ public final class RaftNode: @unchecked Sendable {
             received(reply, message)
         case .heartbeat(let heartbeat):
             claimedLeader = (message.from, message.term)
+            if message.term >= reportedSilence.term, core.acceptsSender(of: message) {
+                reportedSilence = (message.term, heartbeat.silentMembers)
+            }
             compare(heartbeat, of: message)
         case .heartbeatReply(let reply):
             compare(reply, of: message)
@@ -379,22 +384,5 @@ public final class RaftNode: @unchecked Sendable {
             statusChanged = false
             publishStatus()
         }
-    }
-}
-
-/// Posts events from the log writer and the applier to the node that owns them. This is a reference cycle, which the
-/// node breaks when it stops. A weak reference would slow down every other reference to the node.
-private final class CoreEventSink: Sendable {
-    private let mailbox: Mailbox
-    private let node = Mutex<RaftNode?>(nil)
-
-    init(mailbox: Mailbox) { self.mailbox = mailbox }
-
-    func attach(_ node: RaftNode) { self.node.withLock { $0 = node } }
-    func close() { node.withLock { $0 = nil } }
-
-    func put(_ event: NodeEvent) {
-        guard mailbox.put({ $0.events.append(event) }) else { return }
-        node.withLock { $0 }?.wake()
     }
 }

@@ -1,4 +1,5 @@
 import Logging
+import MnemeHTTPClient
 import NIOCore
 import NIOPosix
 import Raft
@@ -6,8 +7,8 @@ import TLS
 
 /// The outbound connection to one peer. It dials, performs the handshake, sends messages and redials with backoff.
 ///
-/// It is confined to the transport's event loop. It drops messages while the peer is not connected, and buffers at most
-/// `writeBufferBytesMax` bytes.
+/// It is confined to the transport's event loop. It drops messages while the peer is not connected, and queues at most
+/// `writeBufferBytesMax` bytes besides the write in progress.
 final class PeerLink {
     private enum Phase {
         case idle
@@ -17,13 +18,11 @@ final class PeerLink {
         case ready(any Channel)
         case stopped
     }
-    /// Buffered messages are flushed before the end of the turn once they reach this size.
-    private static let writeBytes = 256 << 10
+    /// The size at which a write takes no further frame, and the most unsent bytes that the kernel should hold.
+    private static let writeBytes = 128 << 10
 
     let peer: NodeID
     var statistics: PeerStatistics
-    /// The message layout version negotiated in the handshake.
-    private var layout = MessageCodec.version
     private let core: TransportCore
     /// The peer's address according to the cluster configuration.
     private var known: PeerAddress
@@ -43,8 +42,10 @@ final class PeerLink {
     private var rejection: HandshakeRefusal.Reason?
     private var readySince: NIODeadline?
     private var problem: String?
-    private var unwritten = ByteBuffer()
-    private var unwrittenMessages: UInt64 = 0
+    /// Whether the current dial failed because nothing responded at the address.
+    private var isUnanswered = false
+    private var queue = SendQueue()
+    private var buffer = ByteBuffer()
     /// Bytes passed to the channel but not yet written to the kernel.
     private var writingBytes = 0
 
@@ -57,16 +58,14 @@ final class PeerLink {
 
     var currentStatistics: PeerStatistics {
         var result = statistics
-        result.bytesQueued = queuedBytes
+        result.bytesQueued = queue.bytes + writingBytes
         result.isPlain = (result.isConnected && tls == .unused) || core.inbound[peer]?.isEncrypted == false
         return result
     }
 
-    private var queuedBytes: Int { unwritten.readableBytes + writingBytes }
-
     // MARK: Sending
 
-    /// Encodes the message into the write buffer, or drops it if the link is down or the buffer is full.
+    /// Queues the message, or drops it if the link is down or the queue is full.
     ///
     /// - Returns: true if the link now needs a `flush` and did not before.
     func enqueue(_ message: Message) -> Bool {
@@ -74,48 +73,37 @@ final class PeerLink {
             statistics.messagesDropped += 1
             return false
         }
-        let frameBytes: Int
+        let wasEmpty = queue.count == 0
         do throws(WireError) {
-            frameBytes = try MessageCodec.frameBytes(
-                message, layout: layout, bodyBytesMax: core.options.frameBytesMax)
+            statistics.messagesDropped += UInt64(try queue.add(message))
         } catch {
             statistics.messagesDropped += 1
             core.logger.error("cannot send a message", metadata: ["peer": "\(peer)", "reason": "\(error)"])
-            return false
         }
-        // An empty queue accepts any message, so that a buffer limit below the frame limit cannot block a large one
-        // forever.
-        guard queuedBytes == 0 || queuedBytes + frameBytes <= core.options.writeBufferBytesMax else {
-            statistics.messagesDropped += 1
-            return false
-        }
-        let wasEmpty = unwrittenMessages == 0
-        unwritten.writeWithUnsafeMutableBytes(minimumWritableBytes: frameBytes) { memory in
-            MessageCodec.encodeFrame(
-                message, layout: layout, into: UnsafeMutableRawBufferPointer(rebasing: memory[..<frameBytes]))
-            return frameBytes
-        }
-        unwrittenMessages += 1
-        if unwritten.readableBytes >= PeerLink.writeBytes { flush() }
-        return wasEmpty && unwrittenMessages > 0
+        if queue.hasBacklog { flush() }
+        return wasEmpty && queue.count > 0
     }
 
+    /// Starts the next write, unless one is in progress. The rest stays in the queue, where it can be overtaken.
     func flush() {
-        guard case .ready(let channel) = phase, unwrittenMessages > 0 else { return }
-        let bytes = unwritten.readableBytes
-        let mine = generation
-        writingBytes += bytes
-        statistics.messagesSent += unwrittenMessages
-        statistics.bytesSent += UInt64(bytes)
-        unwrittenMessages = 0
-        channel.writeAndFlush(unwritten).assumeIsolated().whenComplete { _ in
-            if self.generation == mine { self.writingBytes -= bytes }
+        guard case .ready(let channel) = phase, writingBytes == 0, queue.count > 0 else { return }
+        // If the kernel accepted the whole previous write, the buffer is uniquely referenced again and is reused.
+        if buffer.capacity > 4 * PeerLink.writeBytes { buffer = ByteBuffer() } else { buffer.clear() }
+        while buffer.readableBytes < PeerLink.writeBytes, let frame = queue.next() {
+            buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: frame.frameBytes) { memory in
+                frame.encode(into: UnsafeMutableRawBufferPointer(rebasing: memory[..<frame.frameBytes]))
+                return frame.frameBytes
+            }
+            if frame.endsMessage { statistics.messagesSent += 1 }
         }
-        // If the kernel accepted the whole write, the buffer is uniquely referenced again and can be reused.
-        if unwritten.capacity > 2 * PeerLink.writeBytes {
-            unwritten = channel.allocator.buffer(capacity: PeerLink.writeBytes)
-        } else {
-            unwritten.clear()
+        let mine = generation
+        writingBytes = buffer.readableBytes
+        statistics.bytesSent += UInt64(writingBytes)
+        channel.writeAndFlush(buffer).assumeIsolated().whenComplete { _ in
+            guard self.generation == mine else { return }
+            self.writingBytes = 0
+            // A separate task lets the core's timers run between the writes of a large message.
+            if self.queue.count > 0 { self.core.eventLoop.assumeIsolated().execute { self.flush() } }
         }
     }
 
@@ -126,6 +114,7 @@ final class PeerLink {
         generation += 1
         let mine = generation
         phase = .dialling
+        isUnanswered = false
         problem = nil
         refusal = nil
         rejection = nil
@@ -141,7 +130,8 @@ final class PeerLink {
                     self.greet(channel)
                 case .failure(let error):
                     guard self.generation == mine, case .dialling = self.phase else { return }
-                    self.problem = "\(error)"
+                    self.problem = ConnectFailure.text(for: error)
+                    self.isUnanswered = true
                     self.closed(generation: mine)
                 }
             }
@@ -204,6 +194,7 @@ final class PeerLink {
         let timeout = core.eventLoop.assumeIsolated().scheduleTask(in: limit) {
             guard self.generation == mine, case .greeting = self.phase else { return }
             self.problem = "no response to the handshake within \(self.core.options.handshakeTimeoutMilliseconds) ms"
+            self.isUnanswered = true
             channel.close(promise: nil)
         }
         phase = .greeting(channel, timeout: timeout)
@@ -268,7 +259,10 @@ final class PeerLink {
             }
             timeout.cancel()
             statistics.protocolVersion = welcome.protocolVersion
-            layout = MessageCodec.layout(protocolVersion: welcome.protocolVersion)
+            queue = SendQueue(
+                protocolVersion: welcome.protocolVersion, messageBytesMax: core.options.frameBytesMax,
+                bytesMax: core.options.writeBufferBytesMax)
+            SocketOptions.limitUnsentBytes(of: channel, to: PeerLink.writeBytes)
             if welcome.protocolVersion >= Hello.runsVersion {
                 let present = ControlFrame.present(core.runs?.peerMarks.items ?? [])
                 channel.writeAndFlush(present.frame(allocator: channel.allocator), promise: nil)
@@ -354,6 +348,7 @@ final class PeerLink {
     private func connectionFailed() {
         statistics.failedDials += 1
         statistics.dialProblem = problem
+        statistics.isUnreachable = isUnanswered
         // Warn only about the first of consecutive failures and about each new refusal.
         let isNewRefusal = refusal != nil && refusal != loggedRefusal
         loggedRefusal = refusal
@@ -385,10 +380,10 @@ final class PeerLink {
     }
 
     private func dropUnwritten() {
-        statistics.messagesDropped += unwrittenMessages
+        statistics.messagesDropped += UInt64(queue.count)
         statistics.isConnected = false
-        unwrittenMessages = 0
-        unwritten = ByteBuffer()
+        queue = SendQueue()
+        buffer = ByteBuffer()
         writingBytes = 0
     }
 

@@ -12,6 +12,8 @@ public struct PeerStatistics: Hashable, Sendable {
     public var isPlain = false
     /// Why the latest dial failed; nil once one has succeeded.
     public var dialProblem: String?
+    /// Whether `dialProblem` is that nothing responded, as opposed to a failed handshake.
+    public var isUnreachable = false
     /// The protocol version of the outbound connection, or nil before the first one.
     public var protocolVersion: UInt16?
     /// The incarnation (data directory id) that the peer reported, or nil before the first connection.

@@ -11,7 +11,7 @@ public struct Hello: Hashable, Sendable {
     public static let magic: [UInt8] = Array("MnemRaft".utf8)
     /// The newest protocol version that this build supports. It increases when older nodes could not read the new
     /// messages.
-    public static let protocolVersion: UInt16 = 6
+    public static let protocolVersion: UInt16 = 7
     /// The oldest supported version, which is that of the first release. Two nodes use the newest version that both
     /// support.
     public static let protocolVersionMin: UInt16 = 3
@@ -23,6 +23,8 @@ public struct Hello: Hashable, Sendable {
     public static let runsVersion: UInt16 = 4
     /// The first version that distinguishes clusters with the same name.
     public static let claimsVersion: UInt16 = 5
+    /// The first version that splits large messages into fragments.
+    public static let fragmentsVersion: UInt16 = 7
     public static let clusterIDBytes = 16
 
     /// The protocol versions that the dialer supports.

@@ -44,6 +44,7 @@ extension MessageCodec {
             var heartbeat = Heartbeat(commit: commit, round: round, sent: sent)
             if layout >= 4 { heartbeat.state = try stateChecksum(&reader, "heartbeat.state") }
             if layout >= 5 { heartbeat.majorityDigestIndex = LogIndex(try reader.uint64("heartbeat.agreed")) }
+            if layout >= 6 { heartbeat.silentMembers = try members(&reader, "heartbeat.silent") }
             return .heartbeat(heartbeat)
         case .heartbeatReply: return .heartbeatReply(try heartbeatReply(&reader, layout: layout))
         case .forward: return .forward(ForwardRequest(proposals: try proposals(&reader)))
@@ -78,6 +79,13 @@ extension MessageCodec {
     ) throws(WireError) -> StateChecksum {
         let index = LogIndex(try reader.uint64(field))
         return StateChecksum(index: index, digestPrefix: try reader.uint64(field))
+    }
+
+    private static func members(_ reader: inout WireReader, _ field: StaticString) throws(WireError) -> [NodeID]? {
+        guard try reader.boolean(field) else { return nil }
+        var members: [NodeID] = []
+        for _ in 0..<(try reader.count(field, elementBytesMin: 8)) { members.append(NodeID(try reader.uint64(field))) }
+        return members
     }
 
     private static func heartbeatReply(_ reader: inout WireReader, layout: UInt8) throws(WireError) -> HeartbeatReply {

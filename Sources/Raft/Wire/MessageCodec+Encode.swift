@@ -52,6 +52,7 @@ extension MessageCodec {
             writer.uint64(heartbeat.sent.rawValue)
             if layout >= 4 { encode(heartbeat.state, to: &writer) }
             if layout >= 5 { writer.uint64(heartbeat.majorityDigestIndex.rawValue) }
+            if layout >= 6 { encode(heartbeat.silentMembers, to: &writer) }
         case .heartbeatReply(let reply):
             encode(reply, to: &writer)
             if layout >= 5 { encode(reply.state, to: &writer) }
@@ -98,6 +99,13 @@ extension MessageCodec {
         writer.uint64(reply.matched.rawValue)
         writer.uint8((reply.isRejectingEntries ? 1 : 0) | (reply.storageIsLow ? 2 : 0))
         writer.uint64(reply.promiseNanoseconds)
+    }
+
+    private static func encode(_ members: [NodeID]?, to writer: inout WireWriter) {
+        writer.uint8(members == nil ? 0 : 1)
+        guard let members else { return }
+        writer.uint32(UInt32(members.count))
+        for member in members { writer.uint64(member.rawValue) }
     }
 
     private static func encode(_ state: StateChecksum, to writer: inout WireWriter) {

@@ -6,15 +6,16 @@
 /// not crash on any input.
 public enum MessageCodec {
     /// The newest layout of the messages below.
-    public static let version: UInt8 = 5
+    public static let version: UInt8 = 6
     /// The oldest layout that is still decoded, and encoded for peers that support no newer one.
     public static let versionMin: UInt8 = 3
 
-    /// Returns the message layout for a negotiated protocol version. Version 5 changed only the handshake.
+    /// Returns the message layout for a negotiated protocol version. Versions 5 and 7 changed no message.
     public static func layout(protocolVersion: UInt16) -> UInt8 {
         switch protocolVersion {
         case ...3: versionMin
         case 4, 5: 4
+        case 6: 5
         default: version
         }
     }
@@ -95,8 +96,13 @@ public enum MessageCodec {
     ///
     /// - Throws: `.frameTooLarge` (at `Frame.largestBodyBytesMax`) or `.fieldTooLong`.
     public static func encode(_ message: Message, layout: UInt8 = version) throws(WireError) -> [UInt8] {
-        let size =
-            try frameBytes(message, layout: layout, bodyBytesMax: Frame.largestBodyBytesMax) - Frame.headerBytes
+        _ = try frameBytes(message, layout: layout, bodyBytesMax: Frame.largestBodyBytesMax)
+        return bytes(of: message, layout: layout)
+    }
+
+    /// Encodes a message that `frameBytes` has accepted, without a frame header.
+    static func bytes(of message: Message, layout: UInt8) -> [UInt8] {
+        let size = encodedBytes(message, layout: layout)
         return [UInt8](unsafeUninitializedCapacity: size) { buffer, initialized in
             encode(message, layout: layout, into: UnsafeMutableRawBufferPointer(buffer))
             initialized = size
@@ -116,7 +122,9 @@ public enum MessageCodec {
             case .matched: return 1 + 8
             case .conflict: return 1 + 8 + positionBytes + 8
             }
-        case .heartbeat: return 16 + 8 + (layout >= 4 ? 16 : 0) + (layout >= 5 ? 8 : 0)
+        case .heartbeat(let heartbeat):
+            let silentBytes = 1 + (heartbeat.silentMembers.map { 4 + 8 * $0.count } ?? 0)
+            return 16 + 8 + (layout >= 4 ? 16 : 0) + (layout >= 5 ? 8 : 0) + (layout >= 6 ? silentBytes : 0)
         case .heartbeatReply: return 8 + 2 + 8 + 1 + 8 + (layout >= 5 ? 16 : 0)
         case .forward(let request):
             var total = 4 + request.proposals.count * proposalFixedBytes

@@ -18,9 +18,10 @@ public struct MemoryAPI: Sendable {
     ///   - permissions: The maximum permissions of any caller of this API instance.
     ///   - browsers: Decides which requests from web pages are rejected.
     ///   - traces: The log for traced requests. If nil, `traceparent` is ignored.
+    ///   - listener: The options of the HTTP listener, whose connections the metrics report.
     public init(
         _ operations: MemoryOperations, permissions: Access = .all, browsers: BrowserPolicy = BrowserPolicy(),
-        traces: TraceLog? = nil
+        traces: TraceLog? = nil, listener: HTTPServerOptions = HTTPServerOptions()
     ) {
         self.browsers = browsers
         self.operations = operations
@@ -29,7 +30,7 @@ public struct MemoryAPI: Sendable {
         let mcpHandler = MCPHandler(operations)
         let mcp = Route.mcp { await mcpHandler.respond(to: $0.request, $0.caller) }
         router = Router(Route.all + [mcp])
-        counters = RequestCounters(labels: (Route.all + [mcp]).map(\.label))
+        counters = RequestCounters(labels: (Route.all + [mcp]).map(\.label), listener: listener)
     }
 
     /// Authenticates the request, dispatches it to its route, and records a trace if one was requested.
@@ -50,6 +51,23 @@ public struct MemoryAPI: Sendable {
         return response
     }
 
+    /// Responds on the probe port, which serves only `/livez` and `/readyz`, because it has no TLS.
+    public func respondToProbe(_ request: APIRequest) async -> APIResponse {
+        guard ProbeRoutes.paths.contains(request.path) else {
+            return APIFailure.error(404, "this is the probe port, which serves only /livez and /readyz").response
+        }
+        return await respond(to: request)
+    }
+
+    /// Returns whether to receive a large body for this request head. Only a caller that can be authenticated may make
+    /// the node hold one.
+    public func allowsLargeBody(_ head: APIRequest) -> Bool {
+        guard case .route(let route, _, _) = router.match(method: head.method, path: head.path) else { return false }
+        let credentials = Credentials(head)
+        return route.acceptsLargeBodies && operations.recognizes(credentials)
+            && (browsers.refusal(of: head) == nil || !credentials.secrets.isEmpty)
+    }
+
     private func authenticateAndDispatch(
         _ request: APIRequest, tracedIndexes entries: TracedIndexes?
     ) async -> APIResponse {
@@ -59,6 +77,7 @@ public struct MemoryAPI: Sendable {
         var caller = unauthenticatedCaller(request)
         caller.tracedIndexes = entries
         let credentials = Credentials(request)
+        if ProbeRoutes.paths.contains(request.path) { return await dispatch(request, match, caller) }
         // A cross-site page can use the browser's address and client certificate, but has no API key. So a request that
         // the browser policy rejects is allowed only if it has a valid key.
         let pageRefusal = browsers.refusal(of: request).map { APIFailure.error(403, $0).response }
@@ -107,7 +126,8 @@ public struct MemoryAPI: Sendable {
             do {
                 response = try await route.handler(
                     RouteCall(
-                        request, parameter: parameter, try authorize(authenticated, for: request, route), operations,
+                        try Self.applyingBodyLimit(of: route, to: request), parameter: parameter,
+                        try authorize(authenticated, for: request, route), operations,
                         counters))
             } catch {
                 response = APIResponse(error)
@@ -115,6 +135,18 @@ public struct MemoryAPI: Sendable {
             counters.count(route: index, status: response.status, duration: ContinuousClock.now - start)
             return response
         }
+    }
+
+    private static func applyingBodyLimit(of route: Route, to received: APIRequest) throws(APIFailure) -> APIRequest {
+        guard route.acceptsLargeBodies, received.bodyBytesMax < APIRequest.largeBodyBytesMax else { return received }
+        guard !received.bodyExceedsLimit else {
+            throw APIFailure(
+                ServiceError.unavailable(
+                    reason: "this node learned of the key only after it had discarded the large body: send it again"))
+        }
+        var request = received
+        request.bodyBytesMax = APIRequest.largeBodyBytesMax
+        return request
     }
 
     private func unrouted(_ response: APIResponse) -> APIResponse {
@@ -142,6 +174,7 @@ public struct MemoryAPI: Sendable {
         case .idempotency: caller.idempotency = try IdempotencyHeader.read(request)
         case .ignored: break
         }
+        caller.waitMillisecondsMax = try WaitHeader.read(request) ?? .max
         caller.lease = try LeaseHeader.read(request, for: route)
         return caller
     }

@@ -10,6 +10,7 @@ import Raft
 import RaftAdapter
 import RaftTCP
 import StateMachine
+import TLS
 import WebConsole
 
 /// Runs one node: opens its data directory, connects log, store, network and HTTP, and shuts them down in order.
@@ -53,8 +54,7 @@ public final class NodeServer: Sendable {
     public func run(
         until stopSignal: AsyncStream<Void>? = nil, ready: (@Sendable (Int) -> Void)? = nil
     ) async throws -> StopReason {
-        var httpOptions = HTTPServerOptions()
-        httpOptions.connectionsMax = try DescriptorLimit.connectionsMax(wanted: httpOptions.connectionsMax)
+        var httpOptions = try makeListenerOptions()
         let tls = try CertificateReloader(configuration, logger: logger)
         httpOptions.allowsPlain = tls.allowsPlainClients
         var directory = try DataDirectory.open(configuration)
@@ -66,6 +66,10 @@ public final class NodeServer: Sendable {
             chooseModels: models.isOff ? nil : { models.begin($0, stored: $1) })
         let machine = MemoryMachine(store: store)
         let replicated = try NodeRecovery.configuration(of: machine.appliedPosition())?.configuration
+        if store.applied().index > 0, try directory.isLogMissing {
+            store.close()
+            throw directory.missingLog
+        }
         if let replicated, replicated.wasRemoved(NodeID(configuration.nodeID)) {
             store.close()
             return .refused(StopReason.removedText)
@@ -90,7 +94,7 @@ public final class NodeServer: Sendable {
         let clockSync = runtime.makeClockSyncJob(service, node, logger: logger)
         let listeners = makeListeners(
             runtime.makeAPI(
-                service, node, federation, clockSync, connectionsMax: httpOptions.connectionsMax, logger: logger),
+                service, node, federation, clockSync, listener: httpOptions, logger: logger),
             options: httpOptions, tls: tls,
             loops: runtime.clientLoops, raftAddress: raftAddress, ready: ready)
         var background = runtime.startBackground(service, node, federation, clockSync, logger: logger)
@@ -111,6 +115,23 @@ public final class NodeServer: Sendable {
         try await runtime.stop()
         logger.info("stopped")
         return end
+    }
+
+    /// Whether `run` failed because of a setting or a file that a setting names, so that a restart would fail too.
+    public static func isCausedBySettings(_ error: any Error) -> Bool {
+        error is ModelProblem || error is EmbeddingError || error is TLSError
+            || (error as? ServeConfiguration.Problem)?.isPermanent == true
+    }
+
+    private func makeListenerOptions() throws -> HTTPServerOptions {
+        var options = HTTPServerOptions()
+        let limit = try DescriptorLimit.connectionsMax(wanted: configuration.connectionsMax ?? options.connectionsMax)
+        if let wanted = configuration.connectionsMax, limit < wanted {
+            logger.warning(
+                "--max-connections is \(wanted), but the open file limit leaves room for \(limit); raise ulimit -n")
+        }
+        options.connectionsMax = limit
+        return options
     }
 
     private func openModels() throws -> (NodeModels, NodeReranker) {
@@ -182,7 +203,9 @@ public final class NodeServer: Sendable {
             group.addTask { await ending.value() }
             // The first task to finish stops the others: a signal, the cluster, or a listener that failed to bind.
             let end = try await group.next() ?? nil
+            ending.beginStopping()
             if end == .removed { try await leave(node) }
+            if end == .stopped { try await drain(node) }
             // In-flight requests get a grace period, so that a stalled client cannot keep the node running.
             group.addTask {
                 for http in listeners { try await http.stop() }
@@ -199,6 +222,15 @@ public final class NodeServer: Sendable {
         }
     }
 
+    /// Keeps serving until load balancers have seen `/readyz` fail. A leader hands over first, to spare an election.
+    private func drain(_ node: RaftNode) async throws {
+        guard configuration.shutdownDelay > .zero else { return }
+        logger.info("no longer ready; serving for \(configuration.shutdownDelay) more")
+        let status = node.status
+        if status.role == .leader, status.configuration.voters.count > 1 { node.transferLeadership(to: nil) }
+        try await Task.sleep(for: configuration.shutdownDelay)
+    }
+
     /// Stops a removed node after one election timeout. The delay lets the last commit reach the other members, and
     /// lets the client that requested the removal get its response. Stopping then fails the remaining in-flight
     /// requests, which could never complete, so that their clients can move on.
@@ -213,6 +245,8 @@ public final class NodeServer: Sendable {
         _ api: MemoryAPI, options: HTTPServerOptions, tls: CertificateReloader, loops: MultiThreadedEventLoopGroup,
         raftAddress: PeerAddress?, ready: (@Sendable (Int) -> Void)?
     ) -> [HTTPServer] {
+        var options = options
+        options.allowsLargeBody = { api.allowsLargeBody($0) }
         let local = configuration.personal.map { personal in
             [personal.makeServer(options: options, loops: loops, logger: logger) { await api.respond(to: $0) }]
         }
@@ -237,7 +271,22 @@ public final class NodeServer: Sendable {
                 tls.recordPlainClient(request.source)
                 return await api.respond(to: request)
             })
-        return (local ?? []) + [http]
+        return (local ?? []) + [http] + makeProbeListener(api, loops: loops)
+    }
+
+    /// A separate listener, so that probes need no client certificate and do not wait behind clients. Its connections
+    /// come out of `DescriptorLimit.reserve`.
+    private func makeProbeListener(_ api: MemoryAPI, loops: MultiThreadedEventLoopGroup) -> [HTTPServer] {
+        guard let port = configuration.probePort else { return [] }
+        var options = HTTPServerOptions(idleTimeoutSeconds: 10, headTimeoutSeconds: 10, bodyTimeoutSeconds: 2)
+        options.connectionsMax = 32
+        options.bodyBytesMax = 0
+        var logger = logger
+        logger[metadataKey: "listener"] = "probes"
+        let probes = HTTPServer(
+            host: configuration.host, port: port, options: options, eventLoopGroup: loops, logger: logger,
+            handler: { await api.respondToProbe($0) })
+        return [probes]
     }
 }
 

@@ -29,6 +29,9 @@ public struct Caller: Sendable {
     public var lease: LeaseCondition?
     /// The deadline for all waits of this request. The timeouts in `OperationOptions` apply as well.
     public var deadline: ContinuousClock.Instant?
+    /// The longest that one step of this request waits for the cluster (`X-Max-Wait-Ms`). Unlike `deadline`, it does
+    /// not end a request of many steps while those succeed.
+    public var waitMillisecondsMax = Int.max
     /// Collects the log indexes that the request writes and reads. Set only if the request is traced.
     public var tracedIndexes: TracedIndexes?
 

@@ -28,6 +28,8 @@ public struct OperationOptions: Sendable {
     public var waitForNewModel: @Sendable () async -> Void = {}
     /// Names the command that installs the node's missing embedding model, or returns nil.
     public var modelHint: @Sendable () -> String? = { nil }
+    /// Returns why the node should get no requests now, or nil if it is ready.
+    public var unreadiness: @Sendable () async -> Unreadiness? = { nil }
     /// The approximate number of bytes written by one command of a large removal.
     public var removalStepBytes: Int
     /// The maximum number of watches and MCP listeners on this node.

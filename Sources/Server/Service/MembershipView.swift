@@ -29,6 +29,8 @@ public struct MembershipView: Hashable, Sendable {
         public var matchIndex: UInt64?
         public var lagEntries: UInt64?
         public var lastContactMilliseconds: UInt64?
+        /// Whether the member responds to the leader. Nil if this node does not know.
+        public var isAlive: Bool?
         public init(id: UInt64, address: String, role: MemberRole, priority: UInt8, incarnation: UInt64) {
             self.id = id
             self.address = address
@@ -47,14 +49,17 @@ public struct MembershipView: Hashable, Sendable {
     /// Whether the cluster is in joint consensus, between the two steps of a voter change.
     public var isJoint: Bool
     public var nextFreeID: UInt64
+    /// The ids below `nextFreeID` that no node has had.
+    public var skippedIDs: [ClosedRange<UInt64>]
     public var featureLevel: UInt16
     /// The members, in ascending order of id.
     public var members: [Member]
 
     public init(
         clusterName: String, nodeID: UInt64, term: UInt64, leaderID: UInt64?, isJoint: Bool, nextFreeID: UInt64,
-        featureLevel: UInt16, members: [Member], identity: UInt64 = 0
+        featureLevel: UInt16, members: [Member], identity: UInt64 = 0, skippedIDs: [ClosedRange<UInt64>] = []
     ) {
+        self.skippedIDs = skippedIDs
         self.identity = identity
         self.clusterName = clusterName
         self.nodeID = nodeID

@@ -111,6 +111,9 @@ public struct NodeStatus: Sendable {
     public var storage: StorageReport?
     public var transport: TransportReport?
     public var leaders = LeaderReport()
+    public var health = ClusterHealth(.unknown, voters: 0)
+    /// The webhook requests that this node has sent since it started, and how many of them failed.
+    public var webhookAttempts: (sent: UInt64, failed: UInt64) = (0, 0)
     /// This node's membership state: a `MemberRole` name, `removed`, or `unknown` until it has received a
     /// configuration.
     public var membership: String

@@ -2,6 +2,7 @@ import Logging
 import NIOCore
 import Service
 import StateMachine
+import Synchronization
 
 /// Delivers webhook events. The leader sends them and commits each subscriber's cursor, its position in the stream of
 /// changes, to the Raft log.
@@ -36,11 +37,12 @@ public final class WebhookDispatcher: Sendable {
     private let logger: Logger
     private let pause: Duration
     private let send: Send
+    private let counters: WebhookCounters
 
     /// - Parameter pause: The interval between two polls of the change stream.
     init(
         service: any MemoryService, isLeader: @escaping @Sendable () -> Bool, clock: any TimeSource, logger: Logger,
-        pause: Duration = .milliseconds(500), send: @escaping Send
+        pause: Duration = .milliseconds(500), counters: WebhookCounters = WebhookCounters(), send: @escaping Send
     ) {
         self.service = service
         self.isLeader = isLeader
@@ -48,15 +50,18 @@ public final class WebhookDispatcher: Sendable {
         self.logger = logger
         self.pause = pause
         self.send = send
+        self.counters = counters
     }
 
     /// Creates a dispatcher that delivers over HTTP.
     public convenience init(
         service: any MemoryService, isLeader: @escaping @Sendable () -> Bool, loops: any EventLoopGroup,
-        resolvers: ResolverPool, clock: any TimeSource, logger: Logger
+        resolvers: ResolverPool, counters: WebhookCounters, clock: any TimeSource, logger: Logger
     ) {
         let sender = WebhookSender(loops: loops, resolvers: resolvers)
-        self.init(service: service, isLeader: isLeader, clock: clock, logger: logger) { await sender.send($0, to: $1) }
+        self.init(service: service, isLeader: isLeader, clock: clock, logger: logger, counters: counters) {
+            await sender.send($0, to: $1)
+        }
     }
 
     /// Runs until the task is cancelled and all of its child tasks have finished.
@@ -112,7 +117,9 @@ public final class WebhookDispatcher: Sendable {
     private func attempt(_ due: WebhookScheduler.Due) async -> Event {
         let message = WebhookMessage(
             due.item.delivery, secretHash: due.subscription.secretHash, nowNanoseconds: clock.wallNanoseconds())
-        return .attemptFinished(due, await send(message, due.subscription.url))
+        let result = await send(message, due.subscription.url)
+        counters.count(result)
+        return .attemptFinished(due, result)
     }
 
     private func recordAttempt(
@@ -152,5 +159,21 @@ public final class WebhookDispatcher: Sendable {
         guard let failure else { return progress.scheduler.markCommitted(update) }
         progress.mayCommit = false
         logger.notice("cannot persist the delivery progress of \(update.count) webhooks yet: \(failure)")
+    }
+}
+
+/// Counts the webhook requests that a node has sent, and those that were not accepted.
+public final class WebhookCounters: Sendable {
+    private let counts = Mutex<(sent: UInt64, failed: UInt64)>((0, 0))
+
+    public init() {}
+
+    public var current: (sent: UInt64, failed: UInt64) { counts.withLock { $0 } }
+
+    func count(_ result: WebhookResult) {
+        counts.withLock {
+            $0.sent += 1
+            if result != .delivered { $0.failed += 1 }
+        }
     }
 }

@@ -9,8 +9,8 @@ struct OutcomeOwners {
         var searchStart = Int64.min
     }
 
-    private let rowsShare: Int64
-    private let bytesShare: Int64
+    private var rowsShare: Int64
+    private var bytesShare: Int64
     private var usage: [[UInt8]: Usage] = [:]
     private var overShare = Set<[UInt8]>()
 
@@ -21,6 +21,13 @@ struct OutcomeOwners {
         defer { statement.reset() }
         while try statement.step() { add(key: statement.text(0), rows: 1, bytes: statement.int64(1)) }
     }
+
+    mutating func resize(rowsMax: Int64, bytesMax: Int64) {
+        (rowsShare, bytesShare) = (rowsMax / 2, bytesMax / 2)
+        overShare = Set(usage.filter { exceedsShare($0.value) }.keys)
+    }
+
+    private func exceedsShare(_ held: Usage) -> Bool { held.rows > rowsShare || held.bytes > bytesShare }
 
     /// A stored key ends with a line feed and its owner; see `Idempotency.owned(by:)`.
     private static func owner(ofKey key: String) -> [UInt8] {
@@ -34,7 +41,7 @@ struct OutcomeOwners {
         held.rows += rows
         held.bytes += bytes
         usage[owner] = held.rows > 0 ? held : nil
-        if held.rows > rowsShare || held.bytes > bytesShare {
+        if exceedsShare(held) {
             overShare.insert(owner)
         } else {
             overShare.remove(owner)

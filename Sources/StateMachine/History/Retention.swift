@@ -1,6 +1,6 @@
 // How long the store keeps its history, from feature level 9 on.
 //
-// The newest `ChangeLimits.countMax` changes are kept without a gap, for the consumers of the stream. Older changes,
+// The newest `Capacity.streamChanges` changes are kept without a gap, for the consumers of the stream. Older changes,
 // and all earlier texts, count against limits of their own namespace, so that no writer can displace the history of
 // another namespace.
 

@@ -18,6 +18,7 @@ public final class MemoryStore: @unchecked Sendable {
     private let peers: ObservedValue<PeerProgress>
     private let time: ObservedValue<AgreedTime>
     private let leaseChange: Atomic<UInt64>
+    private let evicted = Mutex(Evictions())
     private let models: Mutex<ModelState>
     private let recent = Mutex(RecentDigests())
     let keys = PublishedKeys()
@@ -168,6 +169,9 @@ public final class MemoryStore: @unchecked Sendable {
     /// A log index at or after the last change to any lease. Thread-safe.
     public func lastLeaseChange() -> UInt64 { leaseChange.load(ordering: .acquiring) }
 
+    /// What the size limits have removed, for metrics. Thread-safe.
+    public func evictions() -> Evictions { evicted.withLock { $0 } }
+
     /// Registers an observer of the agreed time.
     /// - Parameter observer: called with the current value, then on the apply queue after each change. It must not
     ///   block.
@@ -227,6 +231,8 @@ public final class MemoryStore: @unchecked Sendable {
         peers.publish(context.peerProgress)
         time.publish(context.agreedTime)
         leaseChange.store(context.lastLeaseChange, ordering: .releasing)
+        let evictions = context.evictions
+        evicted.withLock { $0 = evictions }
     }
 
     // MARK: snapshots

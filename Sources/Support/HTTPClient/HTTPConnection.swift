@@ -207,8 +207,8 @@ public final class HTTPConnection: Sendable {
 private func release(_ descriptor: CInt) { if descriptor >= 0 { close(descriptor) } }
 
 /// Converts connection errors to readable messages.
-enum ConnectFailure {
-    static func text(for error: any Error) -> String {
+package enum ConnectFailure {
+    package static func text(for error: any Error) -> String {
         if let error = error as? NIOConnectionError {
             if let first = error.connectionErrors.first { return text(for: first.error) }
             if let dns = error.dnsAError ?? error.dnsAAAAError {

@@ -1,5 +1,6 @@
 import Logging
 import NIOCore
+import Synchronization
 
 /// The state that all connections of one listener share: the connection limit, the memory budget, the timeout timer and
 /// shutdown.
@@ -11,6 +12,7 @@ final class ConnectionSet: ChannelDuplexHandler {
 
     /// One timer checks all deadlines, because a timer per request costs more than parsing the request.
     private static let sweepInterval = TimeAmount.milliseconds(500)
+    private static let warningInterval = TimeAmount.minutes(1)
 
     let options: HTTPServerOptions
     let handler: HTTPServer.Handler
@@ -25,6 +27,10 @@ final class ConnectionSet: ChannelDuplexHandler {
     private var holdings: [ObjectIdentifier: Int] = [:]
     private var listener: ChannelHandlerContext?
     private var isAcceptWithheld = false
+    /// The connections that may make room, the longest idle last. Listed at most once per sweep, because that sorts them.
+    private var idle: [(key: ObjectIdentifier, since: NIODeadline)] = []
+    private var mayListIdle = true
+    private var nextWarning = NIODeadline.distantPast
     private var timer: Scheduled<Void>?
     private var waiters: [EventLoopPromise<Void>] = []
 
@@ -53,7 +59,8 @@ final class ConnectionSet: ChannelDuplexHandler {
     }
 
     func read(context: ChannelHandlerContext) {
-        isAcceptWithheld = members.count >= options.connectionsMax
+        let room = options.connectionsMax - members.count
+        isAcceptWithheld = room < 0 || (room == 0 && longestIdle() == nil)
         if !isAcceptWithheld { context.read() }
     }
 
@@ -62,11 +69,49 @@ final class ConnectionSet: ChannelDuplexHandler {
     func add(_ connection: ServerConnection) {
         members[ObjectIdentifier(connection)] = connection
         if timer == nil { scheduleSweep() }
+        options.counters.openCount.add(1, ordering: .relaxed)
+        if members.count >= options.connectionsMax { warnOfLimit() }
+        if members.count > options.connectionsMax { evictLongestIdle() }
+    }
+
+    private func evictLongestIdle() {
+        guard let oldest = longestIdle() else { return }
+        options.counters.evictedCount.add(1, ordering: .relaxed)
+        oldest.close()
+    }
+
+    /// A connection counts as idle only after `stallMilliseconds`, so that a new one has time to send its request.
+    private func longestIdle() -> ServerConnection? {
+        while let (key, since) = idle.last {
+            if let connection = members[key], connection.isIdle, connection.lastProgress == since { return connection }
+            idle.removeLast()
+        }
+        guard mayListIdle else { return nil }
+        mayListIdle = false
+        let limit = NIODeadline.now() - .milliseconds(options.stallMilliseconds)
+        idle = members.compactMap {
+            $0.value.isIdle && $0.value.lastProgress < limit ? ($0.key, $0.value.lastProgress) : nil
+        }
+        idle.sort { $0.since > $1.since }
+        return longestIdle()
+    }
+
+    private func warnOfLimit() {
+        guard nextWarning <= .now() else { return }
+        nextWarning = .now() + Self.warningInterval
+        logger.warning(
+            """
+            all \(options.connectionsMax) connections are in use: a new one replaces the longest idle one, or waits if \
+            none is idle. To allow more clients, raise --max-connections and the open file limit
+            """
+        )
     }
 
     func remove(_ connection: ServerConnection) {
         hold(0, for: connection)
-        members[ObjectIdentifier(connection)] = nil
+        if members.removeValue(forKey: ObjectIdentifier(connection)) != nil {
+            options.counters.openCount.subtract(1, ordering: .relaxed)
+        }
         if isAcceptWithheld, let listener { read(context: listener) }
         notifyIfEnded()
     }
@@ -75,6 +120,10 @@ final class ConnectionSet: ChannelDuplexHandler {
         timer = loop.assumeIsolated().scheduleTask(in: Self.sweepInterval) {
             let now = NIODeadline.now()
             for connection in self.members.values where connection.deadline < now { connection.close() }
+            self.mayListIdle = true
+            // The listener accepts a few connections at a time, so it can exceed the limit slightly.
+            for _ in 0..<max(0, self.members.count - self.options.connectionsMax) { self.evictLongestIdle() }
+            if self.isAcceptWithheld, let listener = self.listener { self.read(context: listener) }
             self.timer = nil
             if !self.members.isEmpty { self.scheduleSweep() }
         }

@@ -35,6 +35,18 @@ tests:
       - {series: 'process_open_fds{job="mneme", instance="a"}', values: 100x60}
       - {series: 'process_max_fds{job="mneme", instance="a"}', values: 1000x60}
       - {series: 'mneme_peer_lag_seconds{job="mneme", instance="a", peer="p"}', values: 5x60}
+      - {series: 'mneme_raft_voters{job="mneme", instance="a"}', values: 3x60}
+      - {series: 'mneme_cluster_voters_alive{job="mneme", instance="a"}', values: 3x60}
+      - {series: 'mneme_cluster_failures_tolerated{job="mneme", instance="a"}', values: 1x60}
+      - {series: 'mneme_http_connections{job="mneme", instance="a"}', values: 80x60}
+      - {series: 'mneme_http_connections_max{job="mneme", instance="a"}', values: 100x60}
+      - {series: 'mneme_outcomes_evicted_total{job="mneme", instance="a"}', values: 7x60}
+      - {series: 'mneme_outcomes_evicted_age_seconds{job="mneme", instance="a"}', values: 36x60}
+      - {series: 'mneme_changes_evicted_total{job="mneme", instance="a"}', values: 0x60}
+      - {series: 'mneme_changes_oldest_age_seconds{job="mneme", instance="a"}', values: 36x60}
+      - {series: 'mneme_raft_voters{job="mneme-other", instance="c"}', values: 1x60}
+      - {series: 'mneme_cluster_voters_alive{job="mneme-other", instance="c"}', values: 1x60}
+      - {series: 'mneme_cluster_failures_tolerated{job="mneme-other", instance="c"}', values: 0x60}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 55m
@@ -74,13 +86,31 @@ tests:
       - {series: 'process_open_fds{job="mneme", instance="a"}', values: 900x60}
       - {series: 'process_max_fds{job="mneme", instance="a"}', values: 1000x60}
       - {series: 'mneme_peer_lag_seconds{job="mneme", instance="a", peer="p"}', values: 1000x60}
+      - {series: 'mneme_raft_voters{job="mneme", instance="a"}', values: 3x60}
+      - {series: 'mneme_cluster_voters_alive{job="mneme", instance="a"}', values: 2x60}
+      - {series: 'mneme_cluster_failures_tolerated{job="mneme", instance="a"}', values: 0x60}
+      - {series: 'mneme_http_connections{job="mneme", instance="a"}', values: 100x60}
+      - {series: 'mneme_http_connections_max{job="mneme", instance="a"}', values: 100x60}
+      - {series: 'mneme_outcomes_evicted_total{job="mneme", instance="a"}', values: 0+100x60}
+      - {series: 'mneme_outcomes_evicted_age_seconds{job="mneme", instance="a"}', values: 36x60}
+      - {series: 'mneme_changes_evicted_total{job="mneme", instance="a"}', values: 0+256x60}
+      - {series: 'mneme_changes_oldest_age_seconds{job="mneme", instance="a"}', values: 36x60}
+      # One cluster whose targets all fail, and one whose targets have disappeared.
+      - {series: 'up{job="mneme-stopped", instance="e"}', values: 0x60}
+      - {series: 'mneme_build_info{job="mneme-gone", instance="f"}', values: 1x10}
+      - {series: 'mneme_raft_is_leader{job="mneme-gone", instance="f"}', values: 1x10}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 55m
         exp_samples:
           - {labels: '{alertname="MnemeNoLeader"}', value: 1}
+          - {labels: '{alertname="MnemeClusterDown"}', value: 2}
+          - {labels: '{alertname="MnemeNoFailureTolerated"}', value: 1}
+          - {labels: '{alertname="MnemeConnectionsFull"}', value: 1}
+          - {labels: '{alertname="MnemeRetryWindowShort"}', value: 1}
+          - {labels: '{alertname="MnemeChangeStreamShort"}', value: 1}
           - {labels: '{alertname="MnemeTwoClusters"}', value: 2}
-          - {labels: '{alertname="MnemeNodeDown"}', value: 1}
+          - {labels: '{alertname="MnemeNodeDown"}', value: 2}
           - {labels: '{alertname="MnemeNodeCutOff"}', value: 1}
           - {labels: '{alertname="MnemeFollowerSilent"}', value: 1}
           - {labels: '{alertname="MnemeNodeBehind"}', value: 1}
@@ -98,3 +128,18 @@ tests:
           - {labels: '{alertname="MnemeOpenToNetwork"}', value: 1}
           - {labels: '{alertname="MnemeFilesRunningOut"}', value: 1}
           - {labels: '{alertname="MnemeFederationBehind"}', value: 1}
+  - interval: 1m
+    input_series:
+      - {series: 'mneme_backup_timestamp_seconds{job="old", instance="a"}', values: 60x1700}
+      - {series: 'mneme_backup_timestamp_seconds{job="none", instance="b"}', values: 0x1700}
+      - {series: 'mneme_backup_timestamp_seconds{job="good", instance="c"}', values: 60x1700}
+      - {series: 'mneme_backup_timestamp_seconds{job="good", instance="d"}', values: 86400x1700}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing", alertname=~".*Backup.*"})
+        eval_time: 25h
+        exp_samples: []
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing", alertname=~".*Backup.*"})
+        eval_time: 27h
+        exp_samples:
+          - {labels: '{alertname="MnemeBackupTooOld", job="old"}', value: 1}
+          - {labels: '{alertname="MnemeNoBackup", job="none"}', value: 1}

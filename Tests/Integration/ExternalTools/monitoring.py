@@ -1,4 +1,4 @@
-"""Lets Prometheus watch three real nodes with the files of packaging/monitoring, and then kills two of them.
+"""Lets Prometheus watch three real nodes with the files of packaging/monitoring, and then kills them one by one.
 
 usage: monitoring.py MNEME [--without-prometheus]   the flag checks only the names of metrics, and a trace
 """
@@ -13,8 +13,8 @@ sys.dont_write_bytecode = True
 from nodes import ROOT, Nodes, fetch, free_ports, until
 
 FILES = ROOT + "/packaging/monitoring/"
-# Only a node with certificates, a model or federated stores has these.
-OPTIONAL = re.compile(r"mneme_(tls_|vectors|peer_)")
+# Only a node with certificates, a model, federated stores or evicted outcomes has these.
+OPTIONAL = re.compile(r"mneme_(outcomes_evicted_age|tls_|vectors|peer_)")
 
 
 def text(path):
@@ -110,7 +110,8 @@ def check_alerts(nodes, ask):
     assert not {name for name in firing() if "Slow" not in name and "Disk" not in name}, firing()
     print(f"{len(rules())} rules are loaded, and quiet for a whole cluster")
     leader = nodes.leader()
-    for step, expected in ((1, {"MnemeNodeDown", "MnemeFollowerSilent"}), (2, {"MnemeNoLeader"})):
+    degraded = {"MnemeNodeDown", "MnemeFollowerSilent", "MnemeNoFailureTolerated"}
+    for step, expected in ((1, degraded), (2, {"MnemeNoLeader"}), (3, {"MnemeClusterDown"})):
         nodes.processes[(leader + step) % 3].kill()
         until(f"{expected} with {step} down", lambda: expected <= firing())
         print(f"with {step} of 3 nodes killed:", ", ".join(sorted(firing())))

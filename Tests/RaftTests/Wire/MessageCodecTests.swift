@@ -34,7 +34,7 @@ struct MessageCodecTests {
             body: .voteRequest(
                 VoteRequest(last: LogPosition(index: LogIndex(5), term: Term(0x0607)), isTransfer: true)))
         let zeros = [UInt8](repeating: 0, count: 7)
-        let start: [UInt8] = [3, 5] + [1] + zeros + [3, 2] + zeros.dropLast()
+        let start: [UInt8] = [3, 6] + [1] + zeros + [3, 2] + zeros.dropLast()
         let header: [UInt8] = start + [4] + zeros + [8, 9] + zeros.dropLast()
         let expected: [UInt8] = header + [5] + zeros + [7, 6] + zeros.dropLast() + [1]
         #expect(try MessageCodec.encode(message) == expected)
@@ -93,6 +93,18 @@ struct MessageCodecTests {
             let message = RaftMessage(from: NodeID(1), to: NodeID(2), term: Term(3), body: sent)
             let bytes = try MessageCodec.encode(message, layout: 4)
             #expect(try bytes.count == count && MessageCodec.decode(bytes).body == received)
+        }
+    }
+
+    @Test("the silent members are sent from protocol version 7 on")
+    func silentMembers() throws {
+        var heartbeat = Heartbeat(commit: .zero, round: 2)
+        let older = MessageBody.heartbeat(heartbeat)
+        heartbeat.silentMembers = [NodeID(3), NodeID(9)]
+        let message = RaftMessage(from: NodeID(1), to: NodeID(2), term: Term(3), body: .heartbeat(heartbeat))
+        for (version, body, count) in [(UInt16(6), older, 82), (7, message.body, 103)] {
+            let bytes = try MessageCodec.encode(message, layout: MessageCodec.layout(protocolVersion: version))
+            #expect(try bytes.count == count && MessageCodec.decode(bytes).body == body)
         }
     }
 

@@ -73,11 +73,13 @@ enum WireSamples {
                         rejected: LogIndex(random.number()), hint: position(&random),
                         lastIndex: LogIndex(random.number()))))
         case 7:
-            return .heartbeat(
-                Heartbeat(
-                    commit: LogIndex(random.number()), round: random.number(), sent: LogIndex(random.number()),
-                    state: StateChecksum(index: LogIndex(random.number()), digestPrefix: random.number()),
-                    majorityDigestIndex: LogIndex(random.number())))
+            var heartbeat = Heartbeat(
+                commit: LogIndex(random.number()), round: random.number(), sent: LogIndex(random.number()),
+                state: StateChecksum(index: LogIndex(random.number()), digestPrefix: random.number()),
+                majorityDigestIndex: LogIndex(random.number()))
+            let count = random.next() % 4
+            if count < 3 { heartbeat.silentMembers = (0..<count).map { _ in NodeID(random.number()) } }
+            return .heartbeat(heartbeat)
         case 8:
             let level = UInt16(truncatingIfNeeded: random.next())
             return .heartbeatReply(

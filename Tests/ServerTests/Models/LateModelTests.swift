@@ -81,6 +81,8 @@ import Testing
                 try #require(ContinuousClock.now < deadline, "the backlog was not embedded")
                 try await Task.sleep(for: .milliseconds(20))
             }
+            let metrics = try await client.send(ClientRequest(method: "GET", target: "/metrics")).response.bodyText
+            #expect(metrics.contains("\nai_memory_hnsw_size 1\n"))
         }
     }
 

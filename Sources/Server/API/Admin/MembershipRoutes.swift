@@ -96,8 +96,13 @@ enum MembershipRoutes {
             "feature_level": .integer(Int64(view.featureLevel)),
             "joint": .bool(view.isJoint), "leader_id": .number(view.leaderID),
             "members": .array(view.members.map(document)), "next_free_id": .number(view.nextFreeID),
-            "node_id": .number(view.nodeID), "term": .number(view.term),
+            "node_id": .number(view.nodeID), "skipped_ids": .array(view.skippedIDs.map(document)),
+            "term": .number(view.term),
         ]
+    }
+
+    private static func document(_ ids: ClosedRange<UInt64>) -> JSONValue {
+        ["first": .number(ids.lowerBound), "last": .number(ids.upperBound)]
     }
 
     /// Encodes an identifier as 16 hexadecimal digits. Zero means not yet known, and is encoded as null.
@@ -109,6 +114,7 @@ enum MembershipRoutes {
     static func document(_ member: MembershipView.Member) -> JSONValue {
         var object = JSONObject()
         object["address"] = .string(member.address)
+        object["alive"] = member.isAlive.map(JSONValue.bool) ?? .null
         object["id"] = .number(member.id)
         object["incarnation"] = hexadecimal(member.incarnation)
         object["lag_entries"] = .number(member.lagEntries)

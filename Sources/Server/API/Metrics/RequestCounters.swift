@@ -1,3 +1,4 @@
+import HTTPServer
 import Synchronization
 
 /// Request counts, status classes and latencies for each route.
@@ -16,10 +17,12 @@ final class RequestCounters: Sendable {
     }
 
     private let labels: [String]
+    private let listener: HTTPServerOptions
     private let state: Mutex<State>
 
     /// - Parameter labels: One label per route, in the order of the indexes passed to `count`.
-    init(labels: [String]) {
+    init(labels: [String], listener: HTTPServerOptions = HTTPServerOptions()) {
+        self.listener = listener
         self.labels = labels
         state = Mutex(State(rows: Array(repeating: Row(), count: labels.count)))
     }
@@ -37,6 +40,13 @@ final class RequestCounters: Sendable {
     /// Writes the metrics, omitting routes that have had no requests.
     func write(to text: inout PrometheusText) {
         let (rows, unrouted, failures) = state.withLock { ($0.rows, $0.unrouted, $0.similarTitlesFailures) }
+        text.family("mneme_http_connections", .gauge, "Open client connections.")
+        text.sample("mneme_http_connections", listener.counters.open)
+        text.family(
+            "mneme_http_connections_evicted_total", .counter, "Idle connections closed to make room for new ones.")
+        text.sample("mneme_http_connections_evicted_total", listener.counters.evicted)
+        text.family("mneme_http_connections_max", .gauge, "The limit on client connections.")
+        text.sample("mneme_http_connections_max", listener.connectionsMax)
         let duration = "mneme_http_request_seconds"
         text.family(duration, .histogram, "Time from parsing a request to its response.")
         for (label, row) in zip(labels, rows) where row.durations.count > 0 {

@@ -9,11 +9,14 @@ enum ClusterDescriptions {
         "incarnation": .text.orNull, "replaces?": .count,
         "match_index": .count.orNull.described("Reported only by the leader."),
         "lag_entries": .count.orNull, "last_contact_ms": .count.orNull,
+        "alive?": .flag.orNull.described("Whether the member responds to the leader. Every node reports it."),
     ]).named("Member")
 
     private static let membership = Shape.object([
         "cluster_id": .text, "cluster_identity": .text.orNull, "node_id": .count, "leader_id": .count.orNull,
         "term": .count, "joint": .flag, "feature_level": .count, "next_free_id": .count, "members": .list(member),
+        "skipped_ids": Shape.list(["first": .count, "last": .count]).described(
+            "The ranges of ids below `next_free_id` that no node has had."),
     ]).named("Membership")
 
     private static let wait: Shape = [

@@ -27,6 +27,9 @@ enum HistoryDescriptions {
         "audit_secs": .count.described("How long changes and decided approval requests are kept."),
         "namespace_bytes": .count.described("The total size of the earlier texts of one namespace."),
         "namespace_changes": .count.described("Audit log entries that each namespace keeps beyond the change stream."),
+        "outcomes": .count.described("How many outcomes of writes with an idempotency key are kept."),
+        "outcome_bytes": .count.described("The total size of those outcomes."),
+        "stream_changes": .count.described("How many changes are kept for watchers, webhooks and federation."),
     ]
     private static func retention(suffix: String = "") -> Shape {
         limits.reduce([:]) { $0.adding([$1.key + suffix: $1.value]) }

@@ -1,9 +1,20 @@
+import Operations
+
 /// The OpenAPI descriptions of the health, status, metrics, digest and MCP routes.
 enum NodeDescriptions {
     private static let health = Shape.object([
         "status": .choice(["ok", "error"]), "service": .text, "version": .text, "embedder_ready": .flag,
         "federation_enabled": .flag,
     ]).named("Health")
+
+    private static let unreadiness = Shape.choice(Unreadiness.allCases.map(\.rawValue))
+    private static let passed: Shape = ["status": .text]
+
+    private static let clusterHealth = Shape.object([
+        "state": .choice(ClusterHealth.State.allCases.map(\.rawValue)), "summary": .text, "voters": .count,
+        "voters_alive": .count.orNull, "failures_tolerated": .count.orNull, "silent": .list(.count), "ready": .flag,
+        "not_ready_reason": .text.orNull,
+    ]).named("ClusterHealth")
 
     private static let capabilities: Shape = [
         "schema_version": .text, "tier": .text, "version": .text, "features": .map(.flag), "models": .anyObject,
@@ -61,7 +72,7 @@ enum NodeDescriptions {
         "last_index": .count, "digest": .text, "log_bytes": .count, "uptime_ms": .count,
         "peers": .list(ClusterDescriptions.member), "keys": KeyDescriptions.authStatus, "storage": storage.orNull,
         "vectors": vectors.orNull, "tls": tls.orNull, "elections": .list(election), "leader_state": leaderState.orNull,
-        "version?": .text, "cluster_identity?": .text.orNull, "model?": model,
+        "version?": .text, "cluster_identity?": .text.orNull, "model?": model, "health?": clusterHealth,
         "clock": ["error_ms": .integer, "disputed": .flag, "agreed_seconds_ago": .count.orNull],
         "federation": Shape.object(["quorum_writes": .count, "peers": .list(peer)]).orNull,
     ]).named("NodeStatus")
@@ -87,6 +98,11 @@ enum NodeDescriptions {
         RouteDescription(
             "GET /api/v1/health", "getHealth", "Check this node's health; needs no key and no leader",
             responses: [200: health, 503: health]),
+        RouteDescription(
+            "GET /livez", "getLiveness", "Check that this node runs; needs no key", responses: [200: passed]),
+        RouteDescription(
+            "GET /readyz", "getReadiness", "Check that this node knows a leader and has caught up; needs no key",
+            responses: [200: passed, 503: ["status": .text, "reason": unreadiness, "error": .text]]),
         RouteDescription(
             "GET /api/v1/capabilities", "getCapabilities", "Read this node's features and models",
             responses: [200: capabilities]),

@@ -77,13 +77,19 @@ enum HistoryRoutes {
 
     private static func setRetention(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.strictFields(
-            body: ["history_secs", "audit_secs", "namespace_bytes", "namespace_changes"], needsBody: true,
+            body: [
+                "history_secs", "audit_secs", "namespace_bytes", "namespace_changes", "outcomes", "outcome_bytes",
+                "stream_changes",
+            ], needsBody: true,
             refusesNull: true)
-        var input = RetentionCommand()
-        input.historySeconds = try fields.optionalInteger64("history_secs")
-        input.auditSeconds = try fields.optionalInteger64("audit_secs")
-        input.textBytesPerNamespace = try fields.optionalInteger64("namespace_bytes")
-        input.changesPerNamespace = try fields.optionalInteger64("namespace_changes")
+        var input = CapacityCommand()
+        input.outcomes = try fields.optionalInteger64("outcomes")
+        input.outcomeBytes = try fields.optionalInteger64("outcome_bytes")
+        input.streamChanges = try fields.optionalInteger64("stream_changes")
+        input.retention.historySeconds = try fields.optionalInteger64("history_secs")
+        input.retention.auditSeconds = try fields.optionalInteger64("audit_secs")
+        input.retention.textBytesPerNamespace = try fields.optionalInteger64("namespace_bytes")
+        input.retention.changesPerNamespace = try fields.optionalInteger64("namespace_changes")
         return response(try await call.operations.setRetention(input, call.caller))
     }
 
@@ -93,14 +99,17 @@ enum HistoryRoutes {
             .response(200, ["id": .string(call.parameter), "removed": true])
     }
 
-    private static func response(_ limits: Stamped<Retention>) -> APIResponse {
-        limits.response(
+    private static func response(_ limits: Stamped<(Retention, Capacity)>) -> APIResponse {
+        let (retention, capacity) = limits.value
+        return limits.response(
             200,
             [
-                "audit_secs": .integer(limits.value.auditSeconds),
-                "history_secs": .integer(limits.value.historySeconds),
-                "namespace_bytes": .integer(limits.value.textBytesPerNamespace),
-                "namespace_changes": .integer(limits.value.changesPerNamespace),
+                "audit_secs": .integer(retention.auditSeconds),
+                "history_secs": .integer(retention.historySeconds),
+                "namespace_bytes": .integer(retention.textBytesPerNamespace),
+                "namespace_changes": .integer(retention.changesPerNamespace),
+                "outcome_bytes": .integer(capacity.outcomeBytes), "outcomes": .integer(capacity.outcomes),
+                "stream_changes": .integer(capacity.streamChanges),
             ])
     }
 

@@ -28,7 +28,14 @@ enum InfoRoutes {
     /// Returns all metrics, sorted by name: the v0.6.3 families first, then Mneme's own.
     private static func metrics(_ call: RouteCall) async throws -> APIResponse {
         var text = PrometheusText()
-        CompatibleMetrics.write(memories: await call.operations.memoryCount(call.caller), to: &text)
+        CompatibleMetrics.write(
+            counts: await call.operations.metricCounts(call.caller), await call.operations.status(call.caller),
+            to: &text)
+        if let seconds = await call.operations.lastBackupSeconds(call.caller) {
+            let name = "mneme_backup_timestamp_seconds"
+            text.family(name, .gauge, "When the newest verified backup was made, or 0 if there is none.")
+            text.sample(name, seconds)
+        }
         return await NodeRoutes.metrics(after: text, call)
     }
 

@@ -4,6 +4,7 @@ import Operations
 import Raft
 import RaftTCP
 import StateMachine
+import TextFormats
 
 /// The validated settings of `mneme serve`.
 ///
@@ -13,6 +14,12 @@ public struct ServeConfiguration: Sendable {
     public var dataDirectory: String
     public var host: String
     public var port: Int
+    /// The port of a plain HTTP listener that serves only `/livez` and `/readyz`, or nil for none.
+    public var probePort: Int?
+    /// The wanted limit on client connections, or nil for the default. The open file limit can lower it.
+    public var connectionsMax: Int?
+    /// How long the node keeps serving after it was asked to stop, while `/readyz` already fails.
+    public var shutdownDelay = Duration.zero
     /// This node's identity and the members that it starts with.
     public var bootstrap: BootstrapRecord
     /// Whether `--peer` was given, in which case its members are compared with the cluster's configuration.
@@ -58,7 +65,10 @@ public struct ServeConfiguration: Sendable {
         public var description: String
         /// Whether the command line is invalid on its own, regardless of the data directory's contents.
         public var isUsage: Bool
-        public init(_ description: String, isUsage: Bool = true) {
+        /// Whether a restart with the same settings would fail in the same way.
+        public var isPermanent: Bool
+        public init(_ description: String, isUsage: Bool = true, isPermanent: Bool = true) {
+            self.isPermanent = isPermanent
             self.description = description
             self.isUsage = isUsage
         }
@@ -132,7 +142,8 @@ public struct ServeConfiguration: Sendable {
     private static func check(_ flags: ServeFlags, _ found: BootstrapRecord) throws(Problem) {
         let name = flags.clusterName ?? found.clusterName
         let id = flags.nodeID ?? found.nodeID
-        guard found.clusterName.isEmpty || name == found.clusterName, id == found.nodeID else {
+        guard found.clusterName.isEmpty || RestoredName.matches(name, cluster: found.clusterName), id == found.nodeID
+        else {
             throw Problem(
                 """
                 --data-dir \(flags.dataDirectory) belongs to node \(found.nodeID) of cluster '\(found.clusterName)', \
@@ -149,7 +160,7 @@ public struct ServeConfiguration: Sendable {
         do {
             return try DataDirectory.readBootstrap(at: flags.dataDirectory, nodeID: flags.nodeID ?? 1)
         } catch {
-            throw Problem("\(error)", isUsage: false)
+            throw Problem("\(error)", isUsage: false, isPermanent: false)
         }
     }
 

@@ -1,4 +1,5 @@
 import RaftTCP
+import Webhooks
 
 /// A node's identity, settings and shared components outside Raft. The values are fixed while the node runs.
 struct NodeContext: Sendable {
@@ -15,4 +16,5 @@ struct NodeContext: Sendable {
     var transport: TCPTransport
     var leaders: LeaderMonitor
     var logSyncs: SyncTimes
+    var webhooks = WebhookCounters()
 }

@@ -11,8 +11,8 @@ import Synchronization
 /// appended to the log, because retrying a write with an unknown outcome could apply it twice (bug 70 in
 /// docs/internals/bug-catalogue.md).
 final class ReplicatedMemoryService: MemoryService {
-    private let node: RaftNode
-    private let store: MemoryStore
+    let node: RaftNode
+    let store: MemoryStore
     private let readers: ReadScheduler
     private let touches: TouchQueue
     let context: NodeContext
@@ -51,9 +51,9 @@ final class ReplicatedMemoryService: MemoryService {
         // Check that the command decodes before proposing it: an undecodable entry would stop every node.
         let command = CommandCodec.encode(envelope)
         do throws(CodecError) { _ = try CommandCodec.decode(command) } catch { throw .invalid(reason: "\(error)") }
-        guard command.count <= context.commandBytesMax else {
-            throw .tooLarge(bytes: command.count, bytesMax: context.commandBytesMax)
-        }
+        // Members of earlier feature levels cannot read a command above the ordinary limit.
+        let bytesMax = level >= FeatureLevel.records ? context.commandBytesMax : NodeOptions.ordinaryCommandBytesMax
+        guard command.count <= bytesMax else { throw .tooLarge(bytes: command.count, bytesMax: bytesMax) }
         let giveUp = min(deadline, context.clock.monotonicNanoseconds() + Self.leaderWaitNanoseconds)
         while true {
             let now = context.clock.monotonicNanoseconds()
@@ -68,7 +68,7 @@ final class ReplicatedMemoryService: MemoryService {
             case .refused(.overloaded):
                 throw .overloaded(reason: "too many writes are waiting for the log")
             case .refused(.tooLarge):
-                throw .tooLarge(bytes: command.count, bytesMax: context.commandBytesMax)
+                throw .invalid(reason: "the leader's disk is too small for a write of \(command.count) bytes: split it")
             case .refused(.stopping):
                 throw .unavailable(reason: "this node is stopping")
             case .refused(.diskFull):
@@ -129,10 +129,6 @@ final class ReplicatedMemoryService: MemoryService {
         guard let found = applied?.configuration.identity, found != 0 else { return 0 }
         identity.store(found, ordering: .relaxed)
         return found
-    }
-
-    private func vectorReport(of model: String?) -> VectorReport? {
-        store.hasVectors(of: model) ? store.vectorReport(of: model) : nil
     }
 
     func lastLeaseChange() -> UInt64? { store.lastLeaseChange() }
@@ -342,50 +338,5 @@ final class ReplicatedMemoryService: MemoryService {
             no leader is known in term \(status.term.rawValue): node \(context.nodeID) is \(status.role.rawValue), and \
             an election needs \(voters / 2 + 1) of \(voters) voters that can reach each other
             """
-    }
-
-    // MARK: Status
-
-    func status() async -> NodeStatus {
-        // Read the applied index first, so that the commit index read afterwards is never lower.
-        let applied = store.applied()
-        let core = await withCheckedContinuation { continuation in
-            node.currentStatus { continuation.resume(returning: $0) }
-        }
-        let view = MembershipState(core, tickMilliseconds: context.tickMilliseconds).view(
-            clusterName: context.clusterName, nodeID: context.nodeID)
-        let own = NodeID(context.nodeID)
-        let ownRole = view.member(context.nodeID)?.role.rawValue
-        var status = NodeStatus(
-            nodeID: context.nodeID, clusterID: context.clusterName, role: core.role.rawValue, term: core.term.rawValue,
-            leaderID: core.leader?.rawValue, commitIndex: core.commit.rawValue, appliedIndex: applied.index,
-            lastIndex: core.lastIndex.rawValue, firstIndex: core.base.index.rawValue + 1,
-            digest: hexadecimal(applied.digest), logBytes: node.gauges.current.logBytes,
-            uptimeMilliseconds: (context.clock.monotonicNanoseconds() - context.startedNanoseconds) / 1_000_000,
-            membership: ownRole ?? (core.configuration.wasRemoved(own) ? "removed" : "unknown"), members: view.members)
-        status.clusterIdentity = view.identity
-        status.storage = await context.storage.report(node.gauges)
-        status.transport = await context.certificates.report(context.transport)
-        status.leaders = context.leaders.report(leaderID: status.leaderID, digests: store.recentDigests())
-        status.models = store.modelState()
-        status.vectors = vectorReport(of: status.models.current)
-        status.nextVectors = status.models.next.flatMap(vectorReport(of:))
-        status.clock = NodeStatus.Clock(
-            errorMilliseconds: context.clock.errorNanoseconds / 1_000_000,
-            agreedSecondsAgo: context.clock.agreementAgeNanoseconds.map { $0 / 1_000_000_000 },
-            isDisputed: store.agreedTime().isDisputed)
-        return status
-    }
-
-    func metricsText() async -> String {
-        let storage = await context.storage.report(node.gauges)
-        let tls = await context.certificates.metricsText(context.transport)
-        return ClusterMetrics.text(
-            core: node.status, applied: store.applied(), gauges: node.gauges.current,
-            vectors: vectorReport(of: store.modelState().current),
-            pendingVectors: store.vectorReport(of: store.modelState().current).pending, nodeID: context.nodeID)
-            + ClusterMetrics.text(storage, problems: node.gauges.problems.current, nodeID: context.nodeID)
-            + NodeOutput.metricsText(nodeID: context.nodeID) + tls
-            + HealthMetrics.text(await status(), featureLevel: node.featureLevel, logSyncs: context.logSyncs.current)
     }
 }

@@ -152,8 +152,11 @@ final class CertificateReloader: Sendable {
         // This fails only if the transport has stopped, and then there are no peers to report.
         for peer in (try? await transport.statistics) ?? [] {
             if peer.isPlain { report.plainNodes.append(peer.node.rawValue) }
-            guard forNodes != nil, !peer.isConnected else { continue }
-            report.problems.append("no connection to node \(peer.node.rawValue): \(peer.dialProblem ?? "dialling")")
+            // A peer that is down says nothing about certificates. The cluster's health reports it.
+            guard forNodes != nil, !peer.isConnected, !peer.isUnreachable, let problem = peer.dialProblem else {
+                continue
+            }
+            report.problems.append("no connection to node \(peer.node.rawValue): \(problem)")
         }
         return report
     }

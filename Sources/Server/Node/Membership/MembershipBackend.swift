@@ -64,6 +64,6 @@ extension MembershipState {
                 Progress(
                     id: $0.peer.rawValue, matchIndex: $0.match.rawValue,
                     silentMilliseconds: UInt64(max(0, $0.silentTicks)) * tickMilliseconds)
-            })
+            }, silent: core.silentMembers)
     }
 }

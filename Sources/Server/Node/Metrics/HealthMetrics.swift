@@ -1,9 +1,10 @@
 import API
 import Foundation
 import Service
+import StateMachine
 import Version
 
-/// The metrics that the alert rules use: leadership, followers, clock, disk latency and the process itself.
+/// The metrics that the alert rules use: leadership, members, clock, disk latency, retention and the process itself.
 enum HealthMetrics {
     static func text(_ status: NodeStatus, featureLevel: UInt16, logSyncs: DurationHistogram) -> String {
         var text = PrometheusText()
@@ -28,6 +29,15 @@ enum HealthMetrics {
         gauge(
             "clock_offset_seconds", "How far this machine's clock is ahead of the cluster's.",
             Double(status.clock.errorMilliseconds) / 1_000)
+        if let margin = status.health.margin {
+            gauge("cluster_voters_alive", "Voters that respond to the leader.", Double(margin.votersAlive))
+            gauge("cluster_failures_tolerated", "How many more voters may fail.", Double(margin.failuresTolerated))
+        }
+        text.family("mneme_cluster_member_alive", .gauge, "1 while the member responds to the leader.")
+        for member in status.members {
+            guard let isAlive = member.isAlive else { continue }
+            text.sample("mneme_cluster_member_alive", labels: node + [("member", "\(member.id)")], isAlive ? 1 : 0)
+        }
         gauge("feature_level", "The cluster's feature level, which every member supports.", Double(featureLevel))
         followers("lag_entries", "On the leader: log entries by which the follower is behind.") {
             $0.lagEntries.map { Double($0) }
@@ -40,6 +50,33 @@ enum HealthMetrics {
         text.samples("mneme_raft_log_sync_seconds", labels: node, logSyncs)
         gauge("raft_voters", "Number of voting members.", Double(status.members.count { $0.role == .voter }))
         ProcessMetrics.write(to: &text)
+        return String(decoding: text.bytes, as: UTF8.self)
+    }
+
+    /// How far back retries and the readers of the change stream can reach.
+    static func text(
+        _ oldest: OldestRetained?, _ evictions: Evictions, nowNanoseconds now: Int64, nodeID: UInt64
+    ) -> String {
+        var text = PrometheusText()
+        func metric(_ name: String, _ kind: PrometheusText.Kind, _ help: String, _ value: Int64?) {
+            text.family("mneme_" + name, kind, help)
+            if let value { text.sample("mneme_" + name, labels: [("node", "\(nodeID)")], value) }
+        }
+        func age(_ time: Int64?) -> Int64 { time.map { max(0, now / 1_000_000_000 - $0 / 1_000_000_000) } ?? 0 }
+        metric(
+            "changes_evicted_total", .counter, "Changes that left the stream because it was full.", evictions.changes)
+        metric(
+            "changes_oldest_age_seconds", .gauge, "Age of the oldest change in the stream.",
+            oldest.map { age($0.changeNanoseconds) })
+        metric(
+            "outcomes_evicted_age_seconds", .gauge, "Age of the outcome that was last evicted, at that time.",
+            evictions.lastOutcomeAgeSeconds)
+        metric(
+            "outcomes_evicted_total", .counter, "Outcomes of idempotent writes evicted before their expiry.",
+            evictions.outcomes)
+        metric(
+            "outcomes_oldest_age_seconds", .gauge, "Age of the oldest outcome of an idempotent write.",
+            oldest.map { age($0.outcomeNanoseconds) })
         return String(decoding: text.bytes, as: UTF8.self)
     }
 }

@@ -28,10 +28,16 @@ final class StopSignal: Sendable {
     }
     private let state = Mutex(State())
     private let removed = Atomic<Bool>(false)
+    private let stopping = Atomic<Bool>(false)
     private let logger: Logger
 
     /// Whether the cluster removed this node. The other members no longer respond to it.
     var isRemoved: Bool { removed.load(ordering: .relaxed) }
+
+    /// Whether a shutdown has begun. The node may still serve clients for a while.
+    var isStopping: Bool { stopping.load(ordering: .relaxed) }
+
+    func beginStopping() { stopping.store(true, ordering: .relaxed) }
 
     init(logger: Logger) { self.logger = logger }
 

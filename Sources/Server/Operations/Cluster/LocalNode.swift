@@ -38,6 +38,9 @@ extension MemoryOperations {
         } != nil
     }
 
+    /// Returns why a load balancer should not use this node now, or nil if it is ready. It needs no key.
+    public func unreadiness() async -> Unreadiness? { await options.unreadiness() }
+
     /// Counts policies, subscriptions and pending actions. Returns zeros if the read fails or the caller cannot read
     /// all namespaces.
     public func governanceCounts(_ caller: Caller) async -> (policies: Int, subscriptions: Int, pending: Int) {
@@ -47,9 +50,11 @@ extension MemoryOperations {
         } ?? (0, 0, 0)
     }
 
-    /// Returns the number of memories, or nil if the read fails.
-    public func memoryCount(_ caller: Caller) async -> Int? {
-        await readIfPossible("count", caller) { (reader) throws(StoreError) in try reader.count() }
+    /// Returns the numbers of memories and subscriptions, or nil if the read fails.
+    public func metricCounts(_ caller: Caller) async -> (memories: Int, subscriptions: Int)? {
+        await readIfPossible("count", caller) { (reader) throws(StoreError) in
+            (try reader.count(), try reader.subscriptionCount())
+        }
     }
 
     /// Returns this node's own status.

@@ -65,19 +65,24 @@ extension MemoryOperations {
         return try await query("undo plan", caller) { (reader, _) throws(StoreError) in try reader.undoPlan(request) }
     }
 
-    /// Returns the cluster's limits on history.
-    public func retention(_ caller: Caller) async throws(OperationError) -> Stamped<Retention> {
+    /// Returns the cluster's limits on history, outcomes and the change stream.
+    public func retention(_ caller: Caller) async throws(OperationError) -> Stamped<(Retention, Capacity)> {
         try await requireLevel(FeatureLevel.history, for: "retention", caller)
-        return try await query("retention", caller) { (reader, _) throws(StoreError) in try reader.retention() }
+        return try await query("retention", caller) { (reader, _) throws(StoreError) in
+            (try reader.retention(), try reader.capacity())
+        }
     }
 
-    /// Changes the cluster's limits on history, and returns all of them.
+    /// Changes some of these limits, and returns all of them.
     public func setRetention(
-        _ change: RetentionCommand, _ caller: Caller
-    ) async throws(OperationError) -> Stamped<Retention> {
+        _ change: CapacityCommand, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<(Retention, Capacity)> {
         try check(change.validationError)
-        _ = try await submitCounting(.retention(change), caller, needs: .admin, at: now())
-        return try await read("retention", caller) { (reader) throws(StoreError) in try reader.retention() }
+        let command: Command = change.changesOnlyRetention ? .retention(change.retention) : .capacity(change)
+        _ = try await submitCounting(command, caller, needs: .admin, at: now())
+        return try await read("retention", caller) { (reader) throws(StoreError) in
+            (try reader.retention(), try reader.capacity())
+        }
     }
 
     /// Removes an approval request that has been decided.

@@ -25,7 +25,9 @@ public struct RetentionCommand: CommandDefinition {
     }
 
     /// Names the first limit that is out of range, or is nil if all are valid.
-    public var validationError: String? {
+    public var validationError: String? { Self.problem(in: limits) }
+
+    static func problem(in limits: [(name: String, value: Int64?, range: ClosedRange<Int64>)]) -> String? {
         limits.first { $0.value.map($0.range.contains) == false }
             .map { "\($0.name) must be \($0.range.lowerBound) to \($0.range.upperBound)" }
     }

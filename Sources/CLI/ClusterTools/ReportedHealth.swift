@@ -1,0 +1,34 @@
+import Client
+
+/// The cluster's health, from the `health` field of the best informed node's status.
+public struct ReportedHealth: Sendable {
+    /// `healthy`, `degraded`, `unavailable` or `unknown`.
+    public var state: String
+    public var summary: String
+    /// The members that do not respond to the leader.
+    public var silent: [NodeReport.Peer]
+    /// The node whose status this is.
+    public var source: NodeReport
+
+    /// Prefers a node that knows a leader, because one that is cut off knows nothing about the others.
+    /// - Returns: Nil if no node reports health, as those of older releases do not.
+    public init?(_ reports: [NodeReport]) {
+        func rank(_ report: NodeReport) -> (Int, UInt64, Int) {
+            (report.leaderID == nil ? 0 : 1, report.term, report.role == "leader" ? 1 : 0)
+        }
+        guard let best = reports.filter({ $0.document["health"] != nil }).max(by: { rank($0) < rank($1) }) else {
+            return nil
+        }
+        let health = best.document["health"]
+        let ids = (health?["silent"]?.arrayValue ?? []).map(\.text)
+        state = health?["state"]?.stringValue ?? "unknown"
+        summary = health?["summary"]?.stringValue ?? ""
+        silent = best.peers.filter { ids.contains("\($0.id)") }
+        source = best
+    }
+}
+
+extension NodeReport {
+    /// Why the node's `/readyz` fails, such as `catching_up`. Nil if it is ready or does not report it.
+    public var unreadiness: String? { document["health"]?["not_ready_reason"]?.stringValue }
+}

@@ -1,0 +1,83 @@
+import Raft
+import Service
+import StateMachine
+
+/// The node's readiness, status and metrics. None of them needs a leader.
+extension ReplicatedMemoryService {
+    /// A ready node has every write that was acknowledged longer ago than this. Probes therefore cause at most about
+    /// one quorum check in this time, however many there are.
+    private static let readyAgeMillisecondsMax: UInt64 = 1_000
+    /// Below one second, which is the default timeout of a Kubernetes probe.
+    private static let readyWaitMilliseconds = 800
+
+    /// Returns nil if the node is ready: a majority has just confirmed a commit index, and the node has applied it.
+    func unreadiness() async -> Unreadiness? {
+        if context.stopSignal.isStopping { return .stopping }
+        guard hasLeaderWithMajority else { return .noLeader }
+        do throws(ServiceError) {
+            _ = try await readBarrier(
+                .stale(ageMillisecondsMax: Self.readyAgeMillisecondsMax),
+                timeoutMilliseconds: Self.readyWaitMilliseconds)
+            return nil
+        } catch {
+            return hasLeaderWithMajority ? .catchingUp : .noLeader
+        }
+    }
+
+    private var hasLeaderWithMajority: Bool {
+        MembershipState(node.status, tickMilliseconds: context.tickMilliseconds).health.state != .unavailable
+    }
+
+    func status() async -> NodeStatus {
+        // Read the applied index first, so that the commit index read afterwards is never lower.
+        let applied = store.applied()
+        let core = await withCheckedContinuation { continuation in
+            node.currentStatus { continuation.resume(returning: $0) }
+        }
+        let membership = MembershipState(core, tickMilliseconds: context.tickMilliseconds)
+        let view = membership.view(clusterName: context.clusterName, nodeID: context.nodeID)
+        let own = NodeID(context.nodeID)
+        let ownRole = view.member(context.nodeID)?.role.rawValue
+        var status = NodeStatus(
+            nodeID: context.nodeID, clusterID: context.clusterName, role: core.role.rawValue, term: core.term.rawValue,
+            leaderID: core.leader?.rawValue, commitIndex: core.commit.rawValue, appliedIndex: applied.index,
+            lastIndex: core.lastIndex.rawValue, firstIndex: core.base.index.rawValue + 1,
+            digest: hexadecimal(applied.digest), logBytes: node.gauges.current.logBytes,
+            uptimeMilliseconds: (context.clock.monotonicNanoseconds() - context.startedNanoseconds) / 1_000_000,
+            membership: ownRole ?? (core.configuration.wasRemoved(own) ? "removed" : "unknown"), members: view.members)
+        status.clusterIdentity = view.identity
+        status.health = membership.health
+        status.webhookAttempts = context.webhooks.current
+        status.storage = await context.storage.report(node.gauges)
+        status.transport = await context.certificates.report(context.transport)
+        status.leaders = context.leaders.report(leaderID: status.leaderID, digests: store.recentDigests())
+        status.models = store.modelState()
+        status.vectors = vectorReport(of: status.models.current)
+        status.nextVectors = status.models.next.flatMap(vectorReport(of:))
+        status.clock = NodeStatus.Clock(
+            errorMilliseconds: context.clock.errorNanoseconds / 1_000_000,
+            agreedSecondsAgo: context.clock.agreementAgeNanoseconds.map { $0 / 1_000_000_000 },
+            isDisputed: store.agreedTime().isDisputed)
+        return status
+    }
+
+    func metricsText() async -> String {
+        let storage = await context.storage.report(node.gauges)
+        let tls = await context.certificates.metricsText(context.transport)
+        // The other metrics must be served even if the store cannot be read.
+        let oldest = try? await read { (reader) throws(StoreError) in try reader.oldestRetained() }
+        let retention = HealthMetrics.text(
+            oldest, store.evictions(), nowNanoseconds: context.clock.wallNanoseconds(), nodeID: context.nodeID)
+        return ClusterMetrics.text(
+            core: node.status, applied: store.applied(), gauges: node.gauges.current,
+            vectors: vectorReport(of: store.modelState().current),
+            pendingVectors: store.vectorReport(of: store.modelState().current).pending, nodeID: context.nodeID)
+            + ClusterMetrics.text(storage, problems: node.gauges.problems.current, nodeID: context.nodeID)
+            + NodeOutput.metricsText(nodeID: context.nodeID) + tls + retention
+            + HealthMetrics.text(await status(), featureLevel: node.featureLevel, logSyncs: context.logSyncs.current)
+    }
+
+    private func vectorReport(of model: String?) -> VectorReport? {
+        store.hasVectors(of: model) ? store.vectorReport(of: model) : nil
+    }
+}

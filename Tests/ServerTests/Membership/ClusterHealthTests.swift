@@ -1,0 +1,40 @@
+import Raft
+import Service
+import Testing
+
+@testable import Server
+
+/// The health that a node derives from the configuration and the leader's silent members.
+struct ClusterHealthTests {
+    private func health(
+        voters: [UInt64], outgoing: [UInt64] = [], silent: [UInt64]?, leader: UInt64? = 1
+    ) -> ClusterHealth {
+        let configuration = Configuration(
+            members: (1...6).map { RaftCoreMember(id: NodeID($0), address: "") }, voters: voters.map { NodeID($0) },
+            outgoing: outgoing.map { NodeID($0) }, usedThrough: NodeID(6), skipped: [], featureLevel: 1, identity: 1)
+        return MembershipState(
+            configuration: configuration, term: 1, leaderID: leader, lastIndex: 1, progress: [],
+            silent: silent?.map { NodeID($0) }
+        ).health
+    }
+
+    @Test func `only silent voters reduce the failures that are tolerated`() {
+        let five: [UInt64] = [1, 2, 3, 4, 5]
+        #expect(health(voters: five, silent: []).summary == "5 of 5 voters are alive, and 2 may fail")
+        #expect(
+            health(voters: five, silent: [2, 6]).summary
+                == "nodes 2, 6 are not responding; 4 of 5 voters are alive, and 1 more may fail")
+        #expect(health(voters: five, silent: [6]).state == .degraded)
+        #expect(health(voters: five, silent: [2, 3, 4]).state == .unavailable)
+        #expect(health(voters: [1, 2, 3, 4], silent: [2]).margin?.failuresTolerated == 0)
+    }
+
+    @Test func `a joint change needs both majorities`() {
+        #expect(health(voters: [1, 2, 4], outgoing: [1, 2, 3], silent: [3]).margin?.failuresTolerated == 0)
+    }
+
+    @Test func `nothing is claimed without a leader, or under one that does not report`() {
+        #expect(health(voters: [1, 2, 3], silent: nil, leader: nil) == ClusterHealth(.unavailable, voters: 3))
+        #expect(health(voters: [1, 2, 3], silent: nil) == ClusterHealth(.unknown, voters: 3))
+    }
+}
