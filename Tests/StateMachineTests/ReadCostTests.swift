@@ -44,6 +44,40 @@ import struct RaftCore.SplitMix64
         #expect(try list(skipping).rows == Array(all[22..<31]))
     }
 
+    @Test(arguments: [ListOrder.updated, .expiry], [nil, "large", "small"])
+    func `a list by time returns every row once and reads little more than a page`(
+        order: ListOrder, root: String?
+    )
+        throws
+    {
+        try fill {
+            storing(
+                "m\($0)", namespace: $0 % 100 == 1 ? "small/a" : "large/\($0 % 3)", priority: 1 + $0 * 7 % 10,
+                at: Int64($0 / 3), expiresAt: $0 % 5 == 0 ? nil : time(Int64(9_000 + $0 * 37 % 1_000)))
+        }
+        var query = ListQuery(namespace: root, limit: Self.rowCount)
+        query.reachesSubtree = root != nil
+        let (all, stepsOfAll) = try list(ListQuery(limit: Self.rowCount))
+        let key = { (memory: Memory) in order == .updated ? memory.updatedAt : memory.expiresAt ?? "" }
+        let expected = all.filter { $0.namespace.hasPrefix(root ?? "") && key($0) != "" }.sorted {
+            key($0) == key($1) ? $0.id < $1.id : (key($0) < key($1)) == (order == .expiry)
+        }
+        (query.order, query.limit) = (order, 25)
+        var paged = [Memory]()
+        while paged.count < expected.count {
+            query.afterTime = paged.last.map { TimePosition(time: key($0), id: $0.id) }
+            let page = try list(query)
+            try #require(!page.rows.isEmpty && page.steps < stepsOfAll / 10, "\(page.steps) of \(stepsOfAll)")
+            paged += page.rows
+        }
+        #expect(paged == expected)
+        for limit in [10, Self.rowCount] {
+            let count = try test.read { reader throws(StoreError) in try reader.count(query, now: time(0), limit: limit)
+            }
+            #expect(count == min(limit, expected.count))
+        }
+    }
+
     @Test func `a rare tag is found without reading the tags of other rows`() throws {
         let alike = try collidingTag("rare")
         try fill { storing("m\($0)", tags: $0 == 7 ? ["rare"] : $0 == 8 ? [alike] : ["a", "b", "c"]) }

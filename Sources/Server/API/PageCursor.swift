@@ -44,8 +44,9 @@ struct PageCursor: Hashable {
 
     init(keys: [JSONValue]) { self.keys = keys }
 
-    init(after memory: Memory) {
-        keys = [.integer(Int64(memory.priority)), .string(memory.updatedAt), .string(memory.id)]
+    init(after memory: Memory, in order: ListOrder) {
+        let first: JSONValue = order == .priority ? .integer(Int64(memory.priority)) : .string(order.rawValue)
+        keys = [first, .string(order == .expiry ? memory.expiresAt ?? "" : memory.updatedAt), .string(memory.id)]
     }
     init(after row: ArchivedMemory) { keys = [.string(row.archivedAt), .string(row.memory.id)] }
     init(after action: PendingAction) { keys = [.integer(action.number)] }
@@ -56,11 +57,15 @@ struct PageCursor: Hashable {
         else { throw .badRequest("cursor belongs to a different list") }
         return ListPosition(priority: priority, updatedAt: updatedAt, id: id)
     }
-    func archivePosition() throws(APIFailure) -> (archivedAt: String, id: String) {
+    func timePosition(in order: ListOrder) throws(APIFailure) -> TimePosition {
+        guard keys.first?.stringValue == order.rawValue else { throw .badRequest("cursor belongs to a different list") }
+        return try PageCursor(keys: Array(keys.dropFirst())).archivePosition()
+    }
+    func archivePosition() throws(APIFailure) -> TimePosition {
         guard keys.count == 2, let at = keys[0].stringValue, let id = keys[1].stringValue else {
             throw .badRequest("cursor belongs to a different list")
         }
-        return (at, id)
+        return TimePosition(time: at, id: id)
     }
     func pendingPosition() throws(APIFailure) -> Int64 {
         guard keys.count == 1, let number = keys[0].integerValue else {

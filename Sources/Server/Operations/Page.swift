@@ -22,11 +22,14 @@ public struct Page<Row: SizedRow>: Sendable {
     public var continuation: Row?
     /// Why an empty page may lack rows that the caller expects.
     public var hint: String?
+    /// The number of rows on all pages, if it was requested. Counting stops just above `PageLimits.totalMax`.
+    public var total: Int?
 }
 
 /// The size limits of pages and of streamed chunks.
 public enum PageLimits {
     public static let rowsMax = 1_000
+    public static let totalMax = 10_000
     /// Pages larger than this are streamed instead of being held in memory.
     static let loadedBytesMax = 2 << 20
     static let chunkBytes = 192 << 10

@@ -69,10 +69,8 @@ extension StoreReader {
     public func selectLive(now: String) throws(StoreError) -> Selection<Memory> { selection(try exportOrder(now: now)) }
 
     /// Selects the rows that `archived` would return, without loading them.
-    public func selectArchived(
-        namespace: String?, limit: Int, offset: Int, after: (archivedAt: String, id: String)?
-    ) throws(StoreError) -> Selection<ArchivedMemory> {
-        let numbers = try archiveRowNumbers(namespace: namespace, limit: limit, offset: offset, after: after)
+    public func select(_ query: ArchiveQuery) throws(StoreError) -> Selection<ArchivedMemory> {
+        let numbers = try rowNumbers(query)
         return Self.selection(numbers, "SELECT \(ArchivedMemory.columns) FROM archive WHERE rowid = ?1") {
             (statement, _) in ArchivedMemory(statement)
         }

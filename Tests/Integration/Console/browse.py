@@ -22,7 +22,8 @@ from stage import PATIENCE_SECONDS, ROOT, Node, Program, chromium, cluster, new_
 
 PICTURES = pathlib.Path(os.environ.get("CONSOLE_PICTURES", ROOT / ".build/console-pictures"))
 PICTURES_OF_DOCS = {"console": "recall-light", "console-conflict": "conflict", "console-graph": "graph-light",
-                    "console-cluster": "cluster-dark", "console-history": "history-light"}
+                    "console-cluster": "cluster-dark", "console-history": "history-light",
+                    "console-overview": "overview-light", "console-records": "record-light"}
 MARKUP = '<img src=x onerror="document.title=1"><b>&amp;</b>'
 LOOKS = {"light": {}, "dark": {"color_scheme": "dark"}, "narrow": {"viewport": {"width": 360, "height": 740}}}
 browser = None
@@ -388,6 +389,8 @@ class Changing(OwnNode):
         self.press("Acting as reader")
         self.examine("identity")
         self.press("Cancel")
+        page.get_by_role("link", name="Agents").click()
+        self.sees("may list keys")
         page.get_by_role("link", name="Cluster").click()
         self.sees("permission denied")
         self.node.call("DELETE", f"/cluster/v1/keys/{reader['id']}")
@@ -502,6 +505,242 @@ class Sharing(OwnNode):
         self.sees("No lease is held")
 
 
+class Reviewing(OwnNode):
+    """What agents have learned and will lose: the overview, lists, the archive, links, agents and the graph."""
+
+    def titles(self, *titles):
+        expect(self.page.locator(".row .title")).to_have_text([re.compile(title) for title in titles])
+
+    def test_the_pages_are_accessible_in_light_dark_and_narrow(self):
+        self.node.call("POST", "agents", {"agent_id": "ai:planner", "agent_type": "ai:planner", "capabilities": ["plan"]})
+        sample.fill(self.node)
+        sample.add_recent(self.node)
+        for look, options in LOOKS.items():
+            page = self.open(self.node.url, **options)
+            expect(page.locator(".expiring li").first).to_be_in_viewport()
+            expect(page.locator(".row .title").first).to_be_in_viewport()
+            self.examine(f"overview-{look}")
+            page.locator(".row", has_text="Staging runbook").click()
+            expect(page.locator(".markdown pre code")).to_have_css("font-family", re.compile("monospace"))
+            expect(page.locator(".markdown th")).to_have_text(["step", "owner", "minutes"])
+            self.examine(f"markdown-{look}")
+            self.press("Add a link")
+            self.examine(f"link-{look}")
+            self.press("Cancel")
+            for section, text in [("Archive", "Old staging address"), ("Agents", "without a key")]:
+                page.get_by_role("link", name=section, exact=True).click()
+                self.sees(text)
+                self.examine(f"{section.lower()}-{look}")
+
+    def test_lists_are_sorted_filtered_and_counted_and_a_memory_is_kept(self):
+        self.node.call("POST", "memories/bulk", [{"title": f"Note {number}", "content": "c", "tier": "long", "priority": 9}
+                                                 for number in range(326)])
+        sample.add_recent(self.node)
+        page = self.open(self.node.url)
+        self.sees("330 memories")
+        expect(page.locator(".row").first).to_contain_text(re.compile("^Payments.*ai:oncall.*short.*in 5 hours#incident"))
+        expect(page.locator("main")).not_to_contain_text("pid-")
+        page.get_by_role("link", name="Show all 3").click()
+        self.titles("Payments", "Ada is away", "invoices")
+        self.press("Keep Ada is away this week")
+        self.titles("Payments", "invoices")
+        page.get_by_label("Order").select_option("By priority")
+        expect(page.locator(".row .title").first).to_contain_text("Note")
+        page.get_by_role("link", name="ai:reviewer", exact=True).click()
+        self.titles("invoices")
+        page.get_by_label("Agent", exact=True).fill("ai:planner")
+        self.titles("Ada is away", "runbook")
+        page.get_by_label("Tag", exact=True).fill("release")
+        self.titles("runbook")
+        page.get_by_label("Namespace", exact=True).fill("people")
+        self.sees("No memories here")
+
+    def test_recall_and_search_are_filtered_by_agent(self):
+        for title, agent in [("Lantern one", "ada:pid-7"), ("Lantern two", "adam")]:
+            self.node.store(title, agent=agent)
+        for mode in ("recall", "search"):
+            self.open(self.node.url, f"memories?q=lantern&agent=ada&mode={mode}")
+            self.titles("Lantern one")
+
+    def test_an_expired_or_forgotten_memory_is_found_and_restored(self):
+        sample.add_recent(self.node)
+        memory_id = self.node.store(MARKUP, MARKUP, tier="short", ttl_secs=1)
+        until("expiry", lambda: self.node.call("POST", "gc") and self.node.call("GET", "archive")["count"] == 3)
+        page = self.open(self.node.url, "archive")
+        expect(page.locator(".badge.warn")).to_have_text(["expired", "forgotten", "forgotten"])
+        expect(page.locator("main img")).to_have_count(0)
+        self.press(f"Restore {MARKUP}")
+        self.sees("is restored")
+        self.assertEqual(self.memory(memory_id)["content"], MARKUP)
+        page.get_by_role("searchbox").fill("überg NOON")
+        expect(page.locator("main h2")).to_have_text(["Übergabe on Mondays"])
+        page.get_by_label("Namespace", exact=True).fill("people")
+        self.sees("Nothing found")
+
+    def test_a_link_is_made_and_ended(self):
+        old, new = self.node.store("Fridays"), self.node.store("Tuesdays")
+        page = self.open(self.node.url, f"memories?id={new}")
+        self.press("Add a link")
+        page.get_by_label("Relation").select_option("supersedes")
+        page.get_by_role("radio", name="Fridays").check()
+        self.press("Link")
+        self.sees("The memories are linked")
+        self.press("End supersedes Fridays")
+        self.press("End the link")
+        self.sees("ended just now")
+        [link] = self.node.call("GET", f"kg/timeline?source_id={new}")["events"]
+        self.assertEqual([link["target_id"], link["relation"], bool(link["valid_until"])], [old, "supersedes", True])
+
+    def test_keys_are_listed_without_their_secrets(self):
+        key = self.node.call("POST", "/cluster/v1/keys", {"agent_id": "root", "grants": [{"may": ["admin"], "in": "**"}]})
+        page = self.open(self.node.url, "agents")
+        page.get_by_label("API key").fill(key["secret"])
+        page.keyboard.press("Enter")
+        expect(page.get_by_role("row", name="root")).to_contain_text("admin in **")
+        expect(page.locator("main")).not_to_contain_text(key["secret"])
+        self.examine("keys")
+
+    def test_a_graph_of_17_memories_fits_its_frame_and_zooms(self):
+        ids = [self.node.store(f"Memory {number} has a title of WIDE WORDS {'and more ' * (number % 5)}")
+               for number in range(17)]
+        for number in range(1, 17):
+            ends = (ids[0 if number < 7 else number % 6 + 1], ids[number])
+            self.node.call("POST", "links", dict(zip(("source_id", "target_id"), ends[::1 if number % 3 else -1])))
+        outside = """() => [...document.querySelectorAll('.box rect')].filter((rect) => {
+          const [box, frame] = [rect, rect.closest('.graph')].map((element) => element.getBoundingClientRect());
+          return box.left < frame.left || box.right > frame.right || box.top < frame.top || box.bottom > frame.bottom;
+        }).length"""
+        for look in ("light", "narrow"):
+            page = self.open(self.node.url, f"graph?id={ids[0]}", **LOOKS[look])
+            expect(page.locator(".box")).to_have_count(17)
+            expect(page.locator(".graph")).to_have_attribute("style", re.compile("height"))
+            width = page.locator(".box rect").first.bounding_box()["width"]
+            self.assertEqual([page.evaluate(outside), width > 140], [0, True])
+            self.examine(f"graph-17-{look}")
+            self.press("Zoom in")
+            self.press("Zoom in")
+            self.assertGreater(page.locator(".box rect").first.bounding_box()["width"], width * 1.5)
+            self.assertGreater(page.evaluate(outside), 0)
+            self.press("Fit")
+            self.assertEqual(page.evaluate(outside), 0)
+
+
+class Markdown(OwnNode):
+    def run_with_renderer(self, body, argument=None):
+        return self.open(self.node.url).evaluate(
+            "async (argument) => { const { markdown } = await import(new URL('markdown.js', location.href));" + body + "}",
+            argument)
+
+    def test_examples(self):
+        examples = {
+            "a *b* **c *d*** ~~e~~ ``x`*y*`` \\*z*":
+                "<p>a <em>b</em> <strong>c <em>d</em></strong> <s>e</s> <code>x`*y*</code> *z*</p>",
+            "2*3*4 a_b_c __init__ team/** **/*.js\nnext": "<p>2*3*4 a_b_c __init__ team/** **/*.js\nnext</p>",
+            "````\n```\n\t<b>\n````\n# H\n---": "<pre><code>```\n\t&lt;b&gt;</code></pre>\n<h3>H</h3>\n<hr>",
+            "- a\n  - b\n\n> 1. c": "<ul><li><p>a</p>\n<ul><li><p>b</p>\n</li></ul>\n</li></ul>\n"
+                                    "<blockquote><ol><li><p>c</p>\n</li></ol>\n</blockquote>",
+            "a|b\n-|-\n1\\|2|3|4": "<div><table><thead><tr><th>a </th><th>b </th></tr></thead>"
+                                   "<tbody><tr><td>1|2 </td><td>3 </td><td>4 </td></tr></tbody></table></div>",
+            "[a](https://x.test/b_(c)) http://x.test/.": '<p><a href="https://x.test/b_(c)">a</a> '
+                                                         '<a href="http://x.test/">http://x.test/</a>.</p>',
+            "![cat](https://x.test/c.png)": '<p><a href="https://x.test/c.png">Image: cat</a></p>',
+            "[a](JavaScript:f()) [b](data:,x) [c](/d)": "<p>[a](JavaScript:f()) [b](data:,x) [c](/d)</p>",
+        }
+        found = self.run_with_renderer("return argument.map((text) => markdown(text).innerHTML.trim());", list(examples))
+        self.assertEqual([re.sub(r' (?!href)\w+="[^"]*"', "", html) for html in found], list(examples.values()))
+
+    def test_random_texts_keep_their_words_and_make_only_safe_elements(self):
+        self.assertEqual(self.run_with_renderer(r"""
+          let seed = 1;
+          const next = (bound) => (seed = (seed * 48271) % 2147483647) % bound;
+          const pieces = ['Ж', 'Ж', ' ', '    ', '\t', '\n', '\n', '\r', '*', '**', '_', '~~', '`', '\n```\n', '[', '![', ']',
+            '](', ')', '](https://x.test)', '](javascript:f)', 'http://x.test ', '|', '\n-|-\n', '- ', '1. ', '> ', '# ',
+            '\\', '<img src=x onerror=f>', '<script>', '&lt;', '\u2028', '\0', '\ud800'];
+          const tags = /^(P|H3|HR|PRE|CODE|EM|STRONG|S|A|UL|OL|LI|BLOCKQUOTE|DIV|TABLE|THEAD|TBODY|TR|TH|TD)$/;
+          const isSafe = (element) => tags.test(element.tagName) && !element.matches('a a')
+            && (element.tagName !== 'A' || /^https?:$/.test(element.protocol))
+            && element.getAttributeNames().every((name) => /^(href|title|target|rel|class|dir|tabindex|start|value)$/.test(name));
+          const letters = (text) => text.split('Ж').length;
+          return Array.from({ length: 5000 }, () => Array.from({ length: next(60) }, () => pieces[next(pieces.length)]).join(''))
+            .filter((text) => {
+              const made = markdown(text);
+              // The word after an opening fence names a language, and the target of a link is not part of its text.
+              const keepsAll = !/```|~~~|\]\(http:/.test(text.replaceAll('\n```\n', '\n'));
+              return ![...made.querySelectorAll('*')].every(isSafe) || (keepsAll && letters(made.textContent) !== letters(text));
+            }).slice(0, 3).map((text) => JSON.stringify(text));"""), [])
+
+    def test_long_repetitions_end_with_bounded_depth(self):
+        """At quadratic cost, these texts would take hours."""
+        units = ["[", "[](", "[a](b", "*a ", "*a* ", "> ", "- ", "`", "` `` ", " ", "|", "a|b\n", "|-", "\n", "-\n", "#",
+                 "http://.", "_", "1. a\n", "~", "\\"]
+        depths = self.run_with_renderer("""
+          const depth = (element) => {
+            let most = 0;
+            for (const child of element.children) most = Math.max(most, depth(child));
+            return most + 1;
+          };
+          const texts = argument.map((unit) => `a|b\\n\\n${unit.repeat(200000 / unit.length)}x`);
+          return [...texts, `${'*a '.repeat(30000)}${' a*'.repeat(30000)}`].map((text) => depth(markdown(text)));""", units)
+        self.assertLess(max(depths), 50)
+
+
+class Records(OwnNode):
+    def write(self, steps):
+        self.node.call("POST", "/api/v2/write", f'{{"steps":[{steps}]}}'.encode(), "ada")
+
+    def test_spaces_are_browsed_in_light_dark_and_narrow(self):
+        sample.add_records(self.node)
+        for look, options in LOOKS.items():
+            page = self.open(self.node.url, "records", **options)
+            expect(page.locator(".spaces li")).to_have_text(["langgraph3 records", "sessions1 record"])
+            self.examine(f"records-{look}")
+            page.locator(".spaces").get_by_role("link", name="langgraph").click()
+            expect(page.locator(".row .title")).to_have_text(["step-0003", "ada", "grace"])
+            page.locator(".row", has_text="ada").click()
+            expect(page.locator("pre.value").first).to_contain_text('"age": 36')
+            self.examine(f"record-{look}")
+
+    def test_records_are_found_by_words_key_and_filter_and_paged(self):
+        sample.add_records(self.node)
+        page = self.open(self.node.url, "records")
+        for mode, text, key in [("Words", "compilers", "grace"), ("Key", "tick", "ticket-1182"),
+                                ("Filter", '{"age": {"$gt": 30}}', "ada")]:
+            page.get_by_role("radio", name=mode).check()
+            page.get_by_role("searchbox").fill(text)
+            expect(page.locator(".row .title")).to_have_text([key])
+        page.get_by_role("searchbox").fill('{"age"')
+        self.sees("not valid JSON")
+        page.get_by_role("searchbox").fill("")
+        self.write(",".join(['{"op":"append","space":["log"],"value":1}'] * 30))
+        self.press("Next")
+        expect(page.locator(".row")).to_have_count(9)
+
+    def test_a_value_is_shown_exactly_and_deleted_only_if_unchanged(self):
+        value = '{"2":1180591620717411303424,"1":[1.0,{}],"value":"<img src=x>\\"}"}'
+        put = f'{{"op":"put","space":["a/b"],"key":"","value":{value}}}'
+        self.write(put + ',{"op":"put","space":["raw"],"key":"blob","bytes":"AP8="}')
+        page = self.open(self.node.url, "records")
+        page.locator(".row", has_text="blob").click()
+        expect(page.locator("pre.value")).to_have_text("00 ff")
+        page.locator(".row", has_text='"a/b"').click()
+        page.reload()
+        expect(page.locator("pre.value")).to_have_text(
+            '{ "2": 1180591620717411303424, "1": [ 1.0, {} ], "value": "<img src=x>\\"}" }')
+        with page.expect_download() as download:
+            self.press("Download")
+        self.assertEqual(pathlib.Path(download.value.path()).read_text(), value)
+        self.press("Delete")
+        self.write(put)
+        self.press("Delete")
+        self.sees("so it was not deleted")
+        self.press("Cancel")
+        expect(page.locator("[aria-busy]")).to_have_count(0)
+        self.press("Delete")
+        self.press("Delete")
+        self.sees("No such record")
+        expect(page.locator(".row .title")).to_have_text(["blob"])
+
+
 class Following(OwnNode):
     """Live updates."""
 
@@ -604,11 +843,11 @@ class Operating(Visit):
         self.sees("Same as the leader’s")
         self.examine("follower")
         nodes[first - 1].process.kill()
-        self.sees(re.compile(f"Node [^{first}] leads|Node {first} does not answer"))
+        self.sees(re.compile(f"Node [^{first}] leads|Node {first} is not responding"))
         expect(page.get_by_role("group", name="Elections").get_by_role("row").nth(2)).to_be_visible()
         leader = until("a leader", lambda: next((node for node in others if node.status()["role"] == "leader"), None))
         self.open(leader.url, "cluster", color_scheme="dark", viewport={"width": 1280, "height": 920})
-        self.sees(f"Node {first} does not answer the leader")
+        self.sees(f"Node {first} is not responding")
         self.examine("cluster-dark")
         next(node for node in others if node is not leader).process.kill()
         self.sees("knows of no leader")
@@ -616,6 +855,28 @@ class Operating(Visit):
         self.sees("knows of no leader")
         leader.process.kill()
         self.sees("Below is the last that it said")
+
+    def test_a_follower_shows_that_the_other_follower_is_dead(self):
+        nodes = self.enterContext(cluster())
+        _, follower, other = sorted(nodes, key=lambda node: node.status()["role"] != "leader")
+        page, other_id = self.open(follower.url, "cluster"), other.status()["node_id"]
+        self.sees("1 more may fail")
+        other.process.kill()
+        self.sees(f"Node {other_id} is not responding")
+        expect(page.get_by_role("group", name="Members").get_by_role("row", name=f"Node {other_id} ")).to_contain_text("silent")
+        expect(page.locator(".tiles")).to_contain_text("2 of 3No more may fail")
+        expect(page.locator(".notice.good")).to_have_count(0)
+        self.examine("degraded")
+
+    def test_the_newest_backup_is_shown(self):
+        node = self.enterContext(Node("--no-embeddings"))
+        node.store("Lantern")
+        self.open(node.url, "cluster")
+        self.sees("No backup is recorded")
+        command = self.enterContext(Program("backup", ".", "--keep", "2", "--endpoints", node.url))
+        self.assertEqual(command.process.wait(PATIENCE_SECONDS), 0, command.output.read_text())
+        self.sees("Up to entry")
+        self.examine("backup")
 
     def test_the_leader_shows_a_member_falling_behind_and_catching_up(self):
         nodes = self.enterContext(cluster())
@@ -628,10 +889,10 @@ class Operating(Visit):
         slow.process.send_signal(signal.SIGSTOP)
         for number in range(12):
             leader.store(f"Note {number}")
-        expect(row.get_by_role("cell").nth(3)).to_have_text(re.compile(r"[1-9]\d entries"))
+        expect(row.get_by_role("cell").nth(4)).to_have_text(re.compile(r"[1-9]\d entries"))
         expect(row).to_contain_text("silent")
         slow.process.send_signal(signal.SIGCONT)
-        expect(row.get_by_role("cell").nth(3)).to_have_text("0 entries")
+        expect(row.get_by_role("cell").nth(4)).to_have_text("0 entries")
 
     def test_a_node_without_a_port_is_shown_to_whoever_has_the_printed_address(self):
         with Program("personal", "status", "--json") as status:

@@ -37,6 +37,38 @@ LINKS = [
     ("rollback", "related_to", "checklist", 52, None), ("freeze", "contradicts", "day", 40, 18),
     ("outage", "related_to", "migrations", 80, None),
 ]
+RUNBOOK = """Run this **before** each release, from `ops/`:
+
+```sh
+make migrate ENV=staging   # takes about a minute
+make smoke ENV=staging
+```
+
+| step | owner | minutes |
+|---|---|--:|
+| Migrate | platform | 1 |
+| Smoke test | *on call* | 12 |
+
+## If it fails
+
+1. Stop the rollout.
+2. Tell support, as [the handbook](https://example.com/handbook) says.
+"""
+# Hours to live, namespace, author, title, content, tags.
+RECENT = [
+    (None, "acme/eng/release", "ai:planner", "Staging runbook", RUNBOOK, ["runbook", "release"]),
+    (150, "acme/eng/database", "ai:reviewer:pid-311", "The invoices index is being rebuilt",
+     "Queries on `invoices` are slow until Thursday.", ["postgres"]),
+    (70, "people/ada", "ai:planner", "Ada is away this week", "Send reviews to Grace.", []),
+    (5, "acme/ops/incidents", "ai:oncall:pid-4102", "Payments time out in one region",
+     "The provider has confirmed it. Retries succeed after **two seconds**.", ["incident"]),
+]
+RECORDS = [
+    (["langgraph", "store", "users"], "ada", {"name": "Ada", "age": 36, "likes": ["small changes", "tea"]}),
+    (["langgraph", "store", "users"], "grace", {"name": "Grace", "age": 29, "likes": ["compilers"]}),
+    (["langgraph", "checkpoints", "thread-7"], "step-0003", {"next": ["review"], "messages": 12}),
+    (["sessions", "support"], "ticket-1182", {"role": "user", "content": "Where is my refund?"}),
+]
 
 
 def id_of(name):
@@ -66,3 +98,20 @@ def fill(node):
                "ai:planner", namespace="acme/security")
     node.store("Report leaked tokens at once", "Revoke the token first, then tell the security channel.",
                "ai:oncall", namespace="acme/security")
+
+
+def add_recent(node):
+    """Memories of the last days, most of which expire, and two archived ones."""
+    for hours, namespace, author, title, content, tags in RECENT:
+        life = {"tier": "short" if hours < 24 else "mid", "ttl_secs": hours * 3600} if hours else {"tier": "long"}
+        node.store(title, content, author, namespace=namespace, tags=tags, **life)
+    node.store("Old staging address", "It was `staging.example.com`, until the move.", namespace="acme/old", tags=["dns"])
+    node.store("Übergabe on Mondays", "The handover is at noon.", "grace", namespace="acme/old/ops")
+    for namespace in ("acme/old", "acme/old/ops"):
+        node.call("POST", "forget", {"namespace": namespace}, "ada")
+
+
+def add_records(node):
+    steps = [{"op": "put", "space": space, "key": key, "value": value, "text": " ".join(value.get("likes", [key]))}
+             for space, key, value in RECORDS]
+    node.call("POST", "/api/v2/write", {"steps": steps}, "ada")

@@ -77,7 +77,7 @@ class Node(Program):
         headers = {"Content-Type": "application/json", "X-Agent-Id": agent, "X-API-Key": self.key}
         request = urllib.request.Request(
             self.url + (path if path.startswith("/") else "/api/v1/" + path), method=method,
-            data=None if body is None else json.dumps(body).encode(),
+            data=body if body is None or isinstance(body, bytes) else json.dumps(body).encode(),
             headers={name: value for name, value in headers.items() if value})
         try:
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=300) as answer:

@@ -64,9 +64,11 @@ enum LifecycleRoutes {
     private static func listArchive(_ call: RouteCall) async throws -> APIResponse {
         let query = call.query
         let cursor = try PageCursor.read(call.query)
-        let page = try await call.operations.archived(
-            namespace: query.text("namespace"), limit: query.unsigned("limit"), offset: query.unsigned("offset") ?? 0,
-            after: cursor??.archivePosition(), call.caller)
+        var archive = try ArchiveQuery(
+            namespace: query.text("namespace"), limit: query.unsigned("limit") ?? MemoryOperations.archivePageDefault,
+            offset: query.unsigned("offset") ?? 0, after: cursor??.archivePosition())
+        archive.reachesSubtree = try query.bool("subtree") ?? false
+        let page = try await call.operations.archived(archive, containing: query.text("q") ?? "", call.caller)
         return try await call.response(
             page.value.fields(hasCursor: cursor != nil, PageCursor.init),
             lists: ["archived": ListMember(page.value.rows) { $0.value($1.json) }], at: page.stamp)

@@ -17,11 +17,17 @@ static const struct {
     {"icon.svg", (const unsigned char[]){
 #embed "page/icon.svg"
     , 0}},
+    {"agents.js", (const unsigned char[]){
+#embed "page/agents.js"
+    , 0}},
     {"api.js", (const unsigned char[]){
 #embed "page/api.js"
     , 0}},
     {"approvals.js", (const unsigned char[]){
 #embed "page/approvals.js"
+    , 0}},
+    {"archive.js", (const unsigned char[]){
+#embed "page/archive.js"
     , 0}},
     {"cluster.js", (const unsigned char[]){
 #embed "page/cluster.js"
@@ -59,11 +65,17 @@ static const struct {
     {"leases.js", (const unsigned char[]){
 #embed "page/leases.js"
     , 0}},
+    {"linking.js", (const unsigned char[]){
+#embed "page/linking.js"
+    , 0}},
     {"live.js", (const unsigned char[]){
 #embed "page/live.js"
     , 0}},
     {"main.js", (const unsigned char[]){
 #embed "page/main.js"
+    , 0}},
+    {"markdown.js", (const unsigned char[]){
+#embed "page/markdown.js"
     , 0}},
     {"memories.js", (const unsigned char[]){
 #embed "page/memories.js"
@@ -77,14 +89,26 @@ static const struct {
     {"neighbourhood.js", (const unsigned char[]){
 #embed "page/neighbourhood.js"
     , 0}},
+    {"overview.js", (const unsigned char[]){
+#embed "page/overview.js"
+    , 0}},
     {"policy.js", (const unsigned char[]){
 #embed "page/policy.js"
+    , 0}},
+    {"record.js", (const unsigned char[]){
+#embed "page/record.js"
+    , 0}},
+    {"records.js", (const unsigned char[]){
+#embed "page/records.js"
     , 0}},
     {"score.js", (const unsigned char[]){
 #embed "page/score.js"
     , 0}},
     {"session.js", (const unsigned char[]){
 #embed "page/session.js"
+    , 0}},
+    {"zoom.js", (const unsigned char[]){
+#embed "page/zoom.js"
     , 0}},
 };
 

@@ -50,9 +50,8 @@ enum LifecycleTools {
     ) { call in
         let limit = call.limit(MemoryOperations.archivePageDefault, max: PageLimits.rowsMax)
         let page = try await call.operations.archived(
-            namespace: call.name("namespace"), limit: min(limit + 1, PageLimits.rowsMax),
-            offset: call.integer("offset") ?? 0,
-            after: nil, call.caller)
+            ArchiveQuery(namespace: call.name("namespace"), limit: limit + 1, offset: call.integer("offset") ?? 0),
+            call.caller)
         return try await call.list("archived", page.value, limit: limit) { $0.value($1.json) }
     }
 

@@ -68,16 +68,26 @@ extension MemoryOperations {
 
     // MARK: The archive
 
+    private static let archiveWordsMax = 16
+    private static let archiveSearchBytesMax = 512
+
     /// Returns one page of the archive, most recently archived first.
+    /// - Parameter text: words that a memory must all contain, separated by white space.
     public func archived(
-        namespace: String?, limit: Int?, offset: Int, after: (archivedAt: String, id: String)?, _ caller: Caller
+        _ requested: ArchiveQuery, containing text: String = "", _ caller: Caller
     ) async throws(OperationError) -> Stamped<Page<ArchivedMemory>> {
-        try check(namespace.flatMap(Validation.namespace))
-        let limit = min(limit ?? Self.archivePageDefault, PageLimits.rowsMax)
-        if limit < 1 { throw .invalid("limit must be >= 1") }
-        return try await pagedQuery("archive", caller) { (reader, _) throws(StoreError) in
-            try reader.page(
-                reader.selectArchived(namespace: namespace, limit: limit, offset: offset, after: after), limit: limit)
+        try check(requested.namespace.flatMap(Validation.namespace))
+        if requested.reachesSubtree, requested.namespace == nil { throw .invalid(Self.subtreeWithoutNamespace) }
+        if requested.limit < 1 { throw .invalid("limit must be >= 1") }
+        var query = requested
+        query.limit = min(query.limit, PageLimits.rowsMax)
+        query.words = text.split { $0.isWhitespace || $0 == "\0" }.map(String.init)
+        if query.words.count > Self.archiveWordsMax || text.utf8.count > Self.archiveSearchBytesMax {
+            throw .invalid(
+                "q is limited to \(Self.archiveWordsMax) words and \(Self.archiveSearchBytesMax) bytes: shorten it")
+        }
+        return try await pagedQuery("archive", caller) { [query] (reader, _) throws(StoreError) in
+            try reader.page(reader.select(query), limit: query.limit)
         }
     }
 

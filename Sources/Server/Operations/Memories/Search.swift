@@ -12,19 +12,25 @@ extension MemoryOperations {
     /// The UTC offsets that a recall accepts. All time zones are within 14 hours of UTC.
     public static let utcOffsetsMinutes = -840...840
     private static let recallLimitMax = 50
-    private static let subtreeWithoutNamespace = "subtree requires a namespace"
+    static let subtreeWithoutNamespace = "subtree requires a namespace"
     private static let duplicateThresholdDefault = 0.85
     private static let duplicateThresholdMin = 0.5
 
     /// Returns one page of the memories that match the filters. The page size is capped at `PageLimits.rowsMax`.
-    public func list(_ requested: ListQuery, _ caller: Caller) async throws(OperationError) -> Stamped<Page<Memory>> {
+    /// - Parameter counts: Whether to set the page's `total`.
+    public func list(
+        _ requested: ListQuery, counts: Bool = false, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Page<Memory>> {
+        try check(requested.author.flatMap(Validation.agentID), of: "author")
         try check(requested.agentID.flatMap(Validation.agentID), of: "agent_id filter")
         if requested.reachesSubtree, requested.namespace == nil { throw .invalid(Self.subtreeWithoutNamespace) }
         var query = requested
         query.limit = min(query.limit, PageLimits.rowsMax)
         return try await pagedQuery("list", caller) { [query] (reader, now) throws(StoreError) in
             var page = try reader.page(reader.select(query, now: now.text), limit: query.limit)
-            if page?.count == 0, query.limit > 0, query.offset == 0, query.after == nil, !query.reachesSubtree {
+            if counts { page?.total = try reader.count(query, now: now.text, limit: PageLimits.totalMax + 1) }
+            let isFirst = query.offset == 0 && query.after == nil && query.afterTime == nil
+            if page?.count == 0, query.limit > 0, isFirst, !query.reachesSubtree {
                 page?.hint = Self.hint(countBelow: try reader.count(below: query.namespace, now: now.text))
             }
             return page

@@ -57,7 +57,7 @@ async function exchange(method, path, { signal, secret = key.get(), ...options }
   let json;
   try { json = JSON.parse(text); } catch { /* Some refusals are plain text, and so are those of proxies. */ }
   const version = response.headers.get('ETag')?.replace(/^W\//, '');
-  if (response.ok && json) return { body: json, version, isPending: response.status === 202 };
+  if (response.ok && json) return { body: json, text, version, isPending: response.status === 202 };
   if (response.status === 401 && secret === key.get()) events.dispatchEvent(new Event('refused'));
   const reason = json?.error ?? (text.slice(0, 300) || 'no reason was given');
   throw new APIError(`The node answers ${response.status}: ${reason}`, response.status, json, version);
@@ -65,6 +65,9 @@ async function exchange(method, path, { signal, secret = key.get(), ...options }
 
 export const get = async (path, query, signal, headers) =>
   (await exchange('GET', path, { query, signal, headers })).body;
+
+/** A POST that changes nothing. Resolves to the parsed `body`, and to its `text`. */
+export const lookUp = (path, body, signal) => exchange('POST', path, { body, signal });
 
 /** Yields the text of a response as it arrives. `EventSource` cannot do this, because it cannot send the key's header. */
 export async function* stream(path, query, signal, silenceMillisecondsMax) {
@@ -101,7 +104,7 @@ export const optional = (promise) => promise.catch((error) => {
 
 /** Looking at memories is no use of them, so it counts no access and prolongs no life. */
 export const recall = async (fields, signal) =>
-  (await exchange('POST', '/api/v1/recall', { body: { ...fields, explain: true, touch: false }, signal })).body;
+  (await lookUp('/api/v1/recall', { ...fields, explain: true, touch: false }, signal)).body;
 
 /** Asks whose key this is, without keeping it. A stale answer will do, as it has to work without a leader. */
 export const whoIs = async (secret) =>

@@ -1,22 +1,20 @@
 // The section of the cluster, as the node that has served the page sees it. It needs no leader, and refreshes itself.
 import { get } from './api.js';
 import { badge, bar, button, card, facts, h, heading, repeat, table, tableRow, update } from './dom.js';
-import { bytes, counted, duration, moment, number } from './format.js';
+import { ago, bytes, counted, duration, moment, number } from './format.js';
 
 const pauseMilliseconds = 1000;
 /** A node that hangs should be shown as such long before a request would be given up. */
 const patienceMilliseconds = 4000;
-/** Several election timeouts: a member that is well answers far more often. */
-const silenceMilliseconds = 2000;
 
-const isSilent = (peer) => peer.last_contact_ms > silenceMilliseconds;
+const capitalized = (text) => text[0].toUpperCase() + text.slice(1);
 const unknown = () => h('span.note', {}, '–');
 const digest = (text) => h('code', {}, text.slice(0, 16));
 
 function warnings(status) {
   return [
     status.leader_id === null && 'This node knows of no leader. Writes wait until a majority of the voters reach each other.',
-    ...status.peers.filter(isSilent).map((peer) => `Node ${peer.id} does not answer the leader.`),
+    status.leader_id !== null && status.health.state !== 'healthy' && `${capitalized(status.health.summary)}.`,
     status.leader_state?.same === false && 'This node and the leader differ after the same entry.',
     status.storage?.low && 'The disk has too little room, so new writes are refused.',
     status.clock.disputed && 'The clocks of the nodes disagree, so nothing is removed by time.',
@@ -34,7 +32,10 @@ function tiles(status) {
   const compared = status.role === 'leader' ? 'Each follower checks its own against it'
     : typeof same !== 'boolean' ? 'Not compared with the leader just now'
       : `${same ? 'Same as' : 'Differs from'} the leader’s at entry ${number(index)}`;
+  const { voters, voters_alive: alive, failures_tolerated: tolerated } = status.health;
   return [
+    tile('Voters alive', `${alive ?? '?'} of ${voters}`,
+      tolerated === null ? 'Not known just now' : `${tolerated || 'No'} more may fail`),
     tile('Leader', status.leader_id === null ? 'None' : `Node ${status.leader_id}`, `Term ${number(status.term)}`),
     tile('This node', `Node ${status.node_id}`, `${status.role}, up for ${duration(status.uptime_ms)}`),
     tile('Entries applied', number(status.applied_index), `${number(ownLag(status))} to go`),
@@ -50,7 +51,8 @@ function member(peer, status) {
   const state = isOwn ? [status.digest, status.applied_index] : heard && [heard.digest_prefix, heard.applied_index];
   return [
     [h('b', {}, `Node ${peer.id}`), isOwn && h('span.note', {}, ' (this one)')],
-    [leads ? badge('leader', 'accent') : badge(peer.role), ' ', isSilent(peer) && badge('silent', 'bad')],
+    leads ? badge('leader', 'accent') : badge(peer.role),
+    peer.alive ? badge('alive', 'good') : peer.alive === false ? badge('silent', 'bad') : badge('unknown'),
     peer.address ? h('code', {}, peer.address) : unknown(),
     // A new leader counts from zero for a member that has not answered it yet.
     leads || lag === null || peer.match_index === 0 ? unknown() : counted(lag, 'entry', 'entries'),
@@ -67,10 +69,18 @@ function disk({ storage }) {
     h('p.note', {}, `${bytes(used)} used`, storage.free_bytes !== null && `, ${bytes(storage.free_bytes)} free`,
       `. Writes are refused with less than ${bytes(storage.wanted_bytes)} free.`),
     facts(parts.sort(([, a], [, b]) => b.bytes - a.bytes).map(([name, part]) => [
-      name[0].toUpperCase() + name.slice(1).replace('_', '-'),
+      capitalized(name).replace('_', '-'),
       h('span.usage', {}, bar([[part.bytes / Math.max(1, used), 'words']]), bytes(part.bytes)),
     ])),
   ];
+}
+
+function lastBackup({ backup }) {
+  if (!backup) return h('p.note', {}, 'No backup is recorded. Make one with ', h('code', {}, 'mneme backup DIRECTORY --keep 7'), '.');
+  return facts([
+    ['Taken', [moment(Date.parse(backup.created_at)), ' (', ago(backup.created_at), ')']], ['Size', bytes(backup.bytes)],
+    ['Up to entry', number(backup.index)],
+  ]);
 }
 
 const election = (entry) => [
@@ -80,10 +90,12 @@ const election = (entry) => [
 
 export function clusterView(_, signal) {
   const [alerts, figures, room, hint] = [h('div.stack', { role: 'status' }), h('dl.tiles'), h('div'), h('p.note')];
-  const members = table('Members', ['Node', 'Role', 'Address', 'Lag', 'Last heard', 'Digest'], []);
+  const backups = h('div');
+  const members = table('Members', ['Node', 'Role', 'State', 'Address', 'Lag', 'Last heard', 'Digest'], []);
   const elections = table('Elections', ['Term', 'Leader', 'Since', 'Without leader'], []);
   const content = h('div.stack', { hidden: true }, figures, card('Members', members, hint),
-    h('div.halves', {}, card('Last elections', elections), card('Disk', room)));
+    h('div.halves', {}, h('div.stack', {}, card('Newest verified backup', backups), card('Last elections', elections)),
+      card('Disk', room)));
   let isPaused = false;
   const pause = button('Pause', () => {
     isPaused = !isPaused;
@@ -92,12 +104,13 @@ export function clusterView(_, signal) {
   const show = (status) => {
     const found = warnings(status);
     update(alerts, found.length ? found.map((text) => h('p.notice.warn', {}, text))
-      : h('p.notice.good', {}, `Node ${status.leader_id} leads the cluster “${status.cluster_id}”. This node sees no problem.`));
+      : h('p.notice.good', {}, `Node ${status.leader_id} leads the cluster “${status.cluster_id}”, and hears all its members.`));
     update(figures, tiles(status));
     update(members.querySelector('tbody'), status.peers.map((peer) => tableRow(member(peer, status))));
     update(hint, status.role !== 'leader' && 'Only the leader knows the lag of all members. Its console shows them.');
     update(elections.querySelector('tbody'), (status.elections ?? []).map((entry) => tableRow(election(entry))));
     update(room, disk(status));
+    update(backups, lastBackup(status));
     content.hidden = false;
   };
   repeat(pauseMilliseconds, signal, async () => {

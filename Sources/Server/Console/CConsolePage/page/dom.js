@@ -43,6 +43,14 @@ export function place(section, parameters = {}) {
   return `#/${section}${query && '?'}${query}`;
 }
 
+let placeTimer;
+
+/** Puts `address()` into the address bar after a pause, because some browsers refuse frequent changes. */
+export function rememberPlace(signal, address) {
+  clearTimeout(placeTimer);
+  placeTimer = setTimeout(() => signal.aborted || history.replaceState(null, '', address()), 300);
+}
+
 export const memoryLink = (id, text) => h('a', { href: place('memories', { id }), dir: 'auto' }, text);
 export const button = (text, onclick, kind = '') => h(`button${kind}`, { type: 'button', onclick }, text);
 export const badge = (text, kind = 'plain') => h(`span.badge.${kind}`, {}, text);
@@ -174,9 +182,9 @@ export async function repeat(pauseMilliseconds, signal, step) {
 }
 
 /** Buttons for the pages of a list. `cursors` has those of the pages up to this one; `next` is null on the last. */
-export function pager(cursors, next, turn) {
+export function pager(cursors, next, turn, name = 'Pages') {
   if (cursors.length === 1 && !next) return null;
   const step = (text, target) => h('button', { type: 'button', disabled: !target, onclick: () => turn(target) }, text);
-  return h('nav.pager', { 'aria-label': 'Pages' }, step('Previous', cursors.length > 1 && cursors.slice(0, -1)),
+  return h('nav.pager', { 'aria-label': name }, step('Previous', cursors.length > 1 && cursors.slice(0, -1)),
     h('span.note', {}, `Page ${cursors.length}`), step('Next', next && [...cursors, next]));
 }

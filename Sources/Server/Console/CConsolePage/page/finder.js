@@ -1,8 +1,9 @@
 // Finds memories while somebody types, and lists all of them by pages while nothing is typed.
 import { get, recall } from './api.js';
 import { badge, empty, fill, h, loader, pager, segments, select, update } from './dom.js';
-import { agent, ago, counted, shortened } from './format.js';
+import { agent, ago, counted, expiry, shortened, total } from './format.js';
 import { keepCurrent } from './live.js';
+import { markdown } from './markdown.js';
 import { scoreLine } from './score.js';
 
 const pageRows = 25;
@@ -11,6 +12,11 @@ const excerptCharacters = 200;
 const pauseMilliseconds = 400;
 const modes = [['recall', 'Recall'], ['search', 'Search']];
 const tiers = [['', 'Any tier'], ['short', 'Short'], ['mid', 'Mid'], ['long', 'Long']];
+const orders = [['', 'Newest first'], ['expiry', 'Expiring first'], ['priority', 'By priority']];
+const tagsShown = 4;
+
+/** Matches an agent with or without the suffix of a process, as `author` does in a list. */
+const writtenBy = (name) => ({ $or: [{ agent_id: name }, { agent_id: { $gte: `${name}:pid-`, $lt: `${name}:pid.` } }] });
 
 /**
  * Resolves to `{memories, summary}`, and for a list also `next`. `searched` keeps the last search that found something:
@@ -19,22 +25,26 @@ const tiers = [['', 'Any tier'], ['short', 'Short'], ['mid', 'Mid'], ['long', 'L
 async function ask(state, cursor, searched, rerank, signal) {
   const text = state.q.trim();
   const namespace = state.namespace.trim() || undefined;
-  const filters = { namespace, subtree: namespace && true, tier: state.tier || undefined, limit: pageRows };
+  const [author, tags] = [state.agent.trim() || undefined, state.tag.trim() || undefined];
+  const filters = { namespace, subtree: namespace && true, tier: state.tier || undefined, tags, limit: pageRows };
   if (!text) {
-    const page = await get('/api/v1/memories', { ...filters, cursor }, signal);
-    return { ...page, summary: 'By priority, then by last change' };
+    const order = state.order || 'updated';
+    const page = await get('/api/v1/memories', { ...filters, author, order, total: true, cursor }, signal);
+    const noun = page.total === 1 ? 'memory' : 'memories';
+    return { ...page, summary: `${total(page)} ${noun}${order === 'expiry' ? ' with an expiry' : ''}` };
   }
+  const filter = author && writtenBy(author);
   const found = (count) => (count === pageRows ? `The best ${count}` : counted(count, 'result'));
   if (state.mode === 'recall') {
-    const fields = { ...filters, context: text, rerank, utc_offset_minutes: -new Date().getTimezoneOffset() };
+    const fields = { ...filters, filter, context: text, rerank, utc_offset_minutes: -new Date().getTimezoneOffset() };
     const { memories, mode, reranked } = await recall(fields, signal);
     const by = (mode.startsWith('hybrid') ? 'words and meaning' : 'words') + (mode.endsWith('+rerank') ? ', reranked' : '');
     return { memories, summary: `${found(memories.length)} by ${by}`, isReranked: reranked !== undefined };
   }
   const search = async (q) => {
-    const question = JSON.stringify([filters, q]);
+    const question = JSON.stringify([filters, author, q]);
     if (searched.question === question) return searched.results;
-    const { results } = await get('/api/v1/search', { ...filters, q }, signal);
+    const { results } = await get('/api/v1/search', { ...filters, filter: JSON.stringify(filter), q }, signal);
     if (results.length) Object.assign(searched, { question, results });
     return results;
   };
@@ -60,22 +70,27 @@ const marked = (text, pattern) =>
 function excerpt(content, pattern) {
   const first = pattern ? content.search(pattern) : 0;
   const start = first > excerptCharacters / 2 ? content.indexOf(' ', first - 40) + 1 : 0;
-  return start && start <= first
-    ? `… ${shortened(content.slice(start), excerptCharacters)}` : shortened(content, excerptCharacters);
+  const from = (at) => shortened(markdown(content.slice(at, at + 3 * excerptCharacters)).textContent.trim(), excerptCharacters);
+  return start && start <= first ? `… ${from(start)}` : from(0);
 }
 
 function row(memory, pattern, href, onclick) {
   return h('li', {}, h('a.row', { href, onclick, 'data-id': memory.id },
     h('span.title', { dir: 'auto' }, marked(shortened(memory.title, excerptCharacters), pattern)),
     h('span.excerpt', { dir: 'auto' }, marked(excerpt(memory.content, pattern), pattern)),
-    h('span.meta', {}, badge(memory.namespace), h('span', {}, agent(memory.metadata?.agent_id)), ago(memory.updated_at)),
+    h('span.meta', {}, badge(memory.namespace), h('span', {}, agent(memory.metadata?.agent_id)), ago(memory.updated_at),
+      h('span', {}, memory.tier), expiry(memory.expires_at),
+      memory.tags.slice(0, tagsShown).map((tag) => h('span.tag', { dir: 'auto' }, `#${shortened(tag, 30)}`)),
+      memory.tags.length > tagsShown && h('span', {}, `+${memory.tags.length - tagsShown}`)),
     memory.explain && scoreLine(memory)));
 }
 
 function nothing(state, isFirstPage) {
   if (state.q.trim()) return empty('Nothing found', 'Words are matched whole. Finish the word, or try another.');
   if (!isFirstPage) return empty('No more memories');
-  if (state.namespace || state.tier) return empty('No memories here', 'A list shows the named namespace and all below it.');
+  if (state.namespace || state.tier || state.agent || state.tag || state.order === 'expiry') {
+    return empty('No memories here', 'Names and tags are matched whole. A namespace includes all below it.');
+  }
   return empty('No memories yet', 'Ask your agent to remember something, or run ',
     h('code', {}, 'mneme store -T Title -c Text'));
 }
@@ -97,14 +112,20 @@ function controls(state, change) {
     type: 'search', value: state.q, placeholder: 'Ask a question, or type some words', 'aria-label': 'Find memories',
     autocomplete: 'off', maxlength: 2000, dir: 'auto', oninput: () => change({ q: input.value }),
   });
-  const namespace = h('input', {
-    value: state.namespace, placeholder: 'Any namespace', 'aria-label': 'Namespace', autocomplete: 'off',
-    spellcheck: 'false', oninput: () => change({ namespace: namespace.value }),
+  const named = (name, label) => h('input', {
+    value: state[name], placeholder: `Any ${name}`, 'aria-label': label, autocomplete: 'off', spellcheck: 'false',
+    oninput: (event) => change({ [name]: event.target.value }),
   });
   const tier = select(tiers, state.tier, { 'aria-label': 'Tier', onchange: () => change({ tier: tier.value }) });
-  const filters = h('div.filters', {}, segments('Way to find', modes, state.mode, (mode) => change({ mode })),
-    namespace, tier);
-  return { input, form: h('div.controls', { role: 'search' }, input, filters) };
+  const order = select(orders, state.order, { 'aria-label': 'Order', onchange: () => change({ order: order.value }) });
+  // Results are always in the order of their scores.
+  const lockOrder = () => { order.disabled = Boolean(input.value.trim()); };
+  input.addEventListener('input', lockOrder);
+  lockOrder();
+  const form = h('div.controls', { role: 'search' }, input,
+    h('div.filters', {}, segments('Way to find', modes, state.mode, (mode) => change({ mode })), order, tier),
+    h('div.filters', {}, named('namespace', 'Namespace'), named('agent', 'Agent'), named('tag', 'Tag')));
+  return { input, form };
 }
 
 /**
@@ -114,6 +135,7 @@ function controls(state, change) {
 export function finder(parameters, signal, { href, onopen, onchange }) {
   const state = {
     q: parameters.q ?? '', namespace: parameters.namespace ?? '', tier: parameters.tier ?? '',
+    agent: parameters.agent ?? '', tag: parameters.tag ?? '', order: new Map(orders).has(parameters.order) ? parameters.order : '',
     mode: parameters.mode === 'search' ? 'search' : 'recall',
   };
   const [results, summary] = [h('div.results', { tabindex: -1 }), h('p.summary', { role: 'status' })];
@@ -158,7 +180,8 @@ export function finder(parameters, signal, { href, onopen, onchange }) {
   });
   refresh();
   // Ranking is expensive, so results are reloaded only if one of them has changed.
-  const concerns = (change) => !state.q.trim() || Boolean(results.querySelector(`[data-id="${CSS.escape(change.id)}"]`));
+  const concerns = (change) => !change.kind.startsWith('record')
+    && (!state.q.trim() || Boolean(results.querySelector(`[data-id="${CSS.escape(change.id)}"]`)));
   keepCurrent(results, signal, concerns, () => refresh.content(false, true));
   const onkeydown = (event) => moveFocus(event, input, results);
   const choose = (id) => {

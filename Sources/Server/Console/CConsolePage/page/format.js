@@ -37,6 +37,17 @@ export function ago(text) {
   return h('time', { datetime: new Date(at).toISOString(), title: moment(at) }, words);
 }
 
+/** When something expires, as a warning if that is within a day. Null if it never does. */
+export function expiry(text) {
+  if (!text) return null;
+  const left = Date.parse(text) - Date.now();
+  const when = left > 0 && left < 1000 ? 'now' : ago(text);
+  return h(left < 86_400_000 ? 'span.badge.warn' : 'span', {}, left > 0 ? 'expires ' : 'expired ', when);
+}
+
+/** The number of memories on all pages of a list. */
+export const total = (page) => `${number(page.total)}${page.total_is_exact ? '' : '+'}`;
+
 /** At most `count` characters, never cut inside one. */
 export function shortened(text, count) {
   const characters = Array.from(text.slice(0, 2 * count + 2));
@@ -46,7 +57,8 @@ export function shortened(text, count) {
 /** Metadata is any JSON, so a name in it need not be a string. */
 export const name = (value) => (typeof value === 'string' ? value : null);
 
-/** The node makes up a name for each request that has none, which tells a reader nothing. */
-export const agent = (value) => (name(value)?.startsWith('anonymous:') ? 'anonymous' : name(value));
+/** Leaves out what is generated for each request or process, which tells a reader nothing. */
+export const agent = (value) =>
+  (name(value)?.startsWith('anonymous:') ? 'anonymous' : name(value)?.replace(/:pid-.*/s, '') ?? null);
 
 export const relation = (text) => text.replaceAll('_', ' ');

@@ -3,65 +3,70 @@ import { badge, card, empty, fill, h, heading, loader, memoryLink, place, svg, t
 import { finder } from './finder.js';
 import { counted, day, moment, relation, shortened } from './format.js';
 import { memoriesMax, neighbourhood } from './neighbourhood.js';
+import { zoomable } from './zoom.js';
 
-const box = { width: 184, height: 50, gapX: 64, gapY: 26, margin: 8 };
+const wideBox = { width: 184, height: 58, gapX: 56, gapY: 12, margin: 8 };
+const narrowBox = { width: 224, height: 58, gapX: 72, gapY: 8, margin: 4 };
+/** Below this width, columns side by side would be too small to read. */
+const widePixelsMin = 700;
 const relations = ['related_to', 'supersedes', 'contradicts', 'derived_from'];
 const spansShownMax = 200;
 
 const kind = (span) => (relations.includes(span.relation) ? span.relation : relations[0]);
 const stateAt = (span, time) => (time < span.from ? 'not yet' : time < span.until ? 'valid' : 'ended');
 
-/** Gives each node its corner `x`, `y`, and returns the size of the picture. */
-function arrange(nodes) {
-  const columns = [...new Set(nodes.map((node) => node.column))].sort((a, b) => a - b)
+/** Gives each node its corner `x`, `y`, and returns the size of the picture. A narrow one has a single column. */
+function arrange(nodes, box) {
+  const sides = [...new Set(nodes.map((node) => node.column))].sort((a, b) => a - b)
     .map((column) => nodes.filter((node) => node.column === column));
+  const columns = box === narrowBox ? [sides.flat()] : sides;
   const [stepX, stepY] = [box.width + box.gapX, box.height + box.gapY];
   const rows = Math.max(...columns.map((column) => column.length));
   columns.forEach((column, across) => column.forEach((node, down) => {
-    node.x = (across + 0.5) * stepX - box.width / 2;
+    node.x = box.margin + across * stepX;
     node.y = box.margin + (down + (rows - column.length) / 2) * stepY;
   }));
   return { width: columns.length * stepX, height: rows * stepY - box.gapY + 2 * box.margin };
 }
 
-/** Between columns a curve joins the sides that face each other; within one it bows out to the right. */
-function curve(span) {
+/** Between columns a curve joins the sides that face each other. Within one it bows out, the further the longer it is. */
+function curve(span, box) {
   const { source, target } = span;
   // Links of several relations between two memories must not hide each other.
   const middle = box.height / 2 + (relations.indexOf(kind(span)) - 1.5) * 7;
   const [startX, endX] = [source.x + (source.x <= target.x ? box.width : 0), target.x + (source.x < target.x ? 0 : box.width)];
   const [startY, endY] = [source.y + middle, target.y + middle];
-  const bendX = source.x === target.x ? startX + box.gapX * 0.6 : (startX + endX) / 2;
+  const bow = box.gapX * (1.2 - 0.9 / (1 + Math.abs(endY - startY) / 300));
+  const bendX = source.x === target.x ? startX + bow : (startX + endX) / 2;
   return `M${startX} ${startY}C${bendX} ${startY} ${bendX} ${endY} ${endX} ${endY}`;
 }
 
-function nodeBox({ memory, x, y, column }) {
-  // A nested picture clips a title whose letters are wider than usual.
+/** The label is HTML, which wraps a long title and ends it with an ellipsis. */
+function nodeBox({ memory, x, y, column }, { width, height }) {
   return svg('a', { href: place('graph', { id: memory.id }), class: column ? 'box' : 'box first', 'aria-label': memory.title },
-    svg('title', {}, memory.title), svg('rect', { x, y, width: box.width, height: box.height, rx: 9 }),
-    svg('svg', { x: x + 12, y, width: box.width - 18, height: box.height },
-      svg('text', { y: 22 }, shortened(memory.title, 25)),
-      svg('text', { y: 38, class: 'small' }, shortened(memory.namespace, 28))));
+    svg('title', {}, memory.title), svg('rect', { x, y, width, height, rx: 9 }),
+    svg('foreignObject', { x, y, width, height },
+      h('div', {}, h('p.name', { dir: 'auto' }, memory.title), h('p.small', {}, memory.namespace))));
 }
 
-/** Returns the picture, and `showAt(time)`. */
+/** Returns the `frame` with the picture, its `controls`, and `showAt(time)`. */
 function picture(nodes, spans) {
-  const { width, height } = arrange(nodes);
+  const box = window.innerWidth < widePixelsMin ? narrowBox : wideBox;
+  const { width, height } = arrange(nodes, box);
   const arrowheads = relations.map((name) => svg('marker', {
     id: name, class: name, viewBox: '0 0 10 10', refX: 10, refY: 5, markerWidth: 5.5, markerHeight: 5.5, orient: 'auto',
   }, svg('path', { d: 'M0 0L10 5L0 10z' })));
-  const lines = spans.map((span) => svg('path', { d: curve(span), class: `link ${kind(span)}`, 'marker-end': `url(#${kind(span)})` },
+  const lines = spans.map((span) => svg('path', { d: curve(span, box), class: `link ${kind(span)}`, 'marker-end': `url(#${kind(span)})` },
     svg('title', {}, relation(span.relation))));
-  const boxes = nodes.map(nodeBox);
+  const boxes = nodes.map((node) => nodeBox(node, box));
   const element = svg('svg', {
     viewBox: `0 0 ${width} ${height}`, role: 'group', 'aria-label': 'Linked memories',
-    style: { maxWidth: `${width}px`, minWidth: `${width * 0.8}px` },
   }, svg('defs', {}, arrowheads), lines, boxes);
   const showAt = (time) => {
     spans.forEach((span, index) => { lines[index].dataset.state = stateAt(span, time); });
     nodes.forEach((node, index) => boxes[index].classList.toggle('later', Date.parse(node.memory.created_at) > time));
   };
-  return { element: h('div.scrolls.graph', {}, element), showAt };
+  return { ...zoomable(element, { width, height }), showAt };
 }
 
 /** Says all that the picture does, as a table with a bar for each span. Returns it, and `showAt(time)`. */
@@ -109,8 +114,9 @@ function timeLine({ nodes, spans, isCut }) {
   const legend = [...relations.map((name) => h(`span.part.${name}`, {}, relation(name))), h('span', {}, 'dashed: ended')];
   return h('div.stack', {},
     isCut && h('p.notice.warn', {}, `These are the nearest ${memoriesMax} memories. Choose one to go on from there.`),
-    card(['Around ', memoryLink(nodes[0].memory.id, nodes[0].memory.title)], parts[0].element,
-      h('div.heading', {}, said, h('span.meta', {}, legend)), slider),
+    h('section.card', {},
+      h('div.heading', {}, h('h2', {}, 'Around ', memoryLink(nodes[0].memory.id, nodes[0].memory.title)), parts[0].controls),
+      parts[0].frame, h('div.heading', {}, said, h('span.meta', {}, legend)), slider),
     card('When each link was valid', parts[1].element,
       spans.length > spansShownMax && h('p.note', {}, `These are the first ${spansShownMax} of ${spans.length}.`)));
 }
@@ -128,11 +134,7 @@ export function graphView(parameters, signal) {
     const { id, title } = found.nodes[0].memory;
     return found.spans.length ? timeLine(found)
       : h('div.card', {}, empty('No links', memoryLink(id, title), ' is not linked to another memory.'));
-  })().then(() => {
-    // A picture that is larger than its frame begins at the chosen memory.
-    content.querySelector('.box.first')?.scrollIntoView({ block: 'center', inline: 'center' });
-    if (!signal.aborted) window.scrollTo(0, 0);
-  });
+  })();
   return h('div.page', {}, heading('Graph', 'Links up to two steps away. Move the slider to see how they stood earlier.',
     h('a', { href: place('graph') }, 'Choose another memory')), content);
 }

@@ -6,6 +6,7 @@ import { badge, button, fill, formDialog, h, problem, toast } from './dom.js';
 import { waitsForApproval } from './editor.js';
 import { eraseButton } from './erasure.js';
 import { agent, ago } from './format.js';
+import { markdown } from './markdown.js';
 
 /**
  * @typedef {import('./comparison.js').Fields} Fields
@@ -107,6 +108,6 @@ export function removedMemory(history, signal, changed) {
     h('h2', { dir: 'auto' }, last.title),
     h('p.notice.warn.byline', {}, `This memory was ${state}`, remover && ` by ${remover}`,
       removed && [' ', ago(removed.at)], '.'),
-    h('p.content', { dir: 'auto' }, last.content),
+    markdown(last.content),
     h('section.part-of', {}, h('h3', {}, 'History'), versionList(history, null, signal, changed)));
 }

@@ -2,7 +2,7 @@
 // The section of leases: who holds which one. Leases are not in the change stream, so the list is polled.
 import { get } from './api.js';
 import { empty, h, heading, problem, repeat, table, tableRow, update } from './dom.js';
-import { agent, duration } from './format.js';
+import { duration } from './format.js';
 
 /**
  * @typedef {{name: string, holder: string | null, token: number | null, ttl_secs: number | null,
@@ -13,7 +13,7 @@ const pollMilliseconds = 2000;
 
 /** @param {Lease} lease */
 const row = (lease) => tableRow([
-  h('b', { dir: 'auto' }, lease.name), agent(lease.holder), h('code', {}, lease.token),
+  h('b', { dir: 'auto' }, lease.name), lease.holder, h('code', {}, lease.token),
   lease.ttl_secs && duration(lease.ttl_secs * 1000), lease.waiting.length,
 ]);
 

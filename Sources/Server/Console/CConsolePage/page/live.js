@@ -3,7 +3,7 @@
 import { events, stream } from './api.js';
 import { fill, problem } from './dom.js';
 
-/** @typedef {{kind: string, id: string, namespace: string | null}} Change */
+/** @typedef {{kind: string, id: string, namespace: string | null, key?: string}} Change */
 
 /** The node sends its position every 10 seconds, so a silence this long means a broken connection. */
 const silenceMillisecondsMax = 45 * 1000;

@@ -2,8 +2,10 @@
 //
 // A section is a function of its parameters and of a signal that is aborted when the visitor leaves it. It returns its
 // elements at once, and fills them as answers arrive.
+import { agentsView } from './agents.js';
 import { caller, events, get, key, theme } from './api.js';
 import { approvalsView, concernsRequests } from './approvals.js';
+import { archiveView } from './archive.js';
 import { clusterView } from './cluster.js';
 import { button, dialog, facts, fill, h, heading, problem, repeat, update } from './dom.js';
 import { graphView } from './graph.js';
@@ -11,11 +13,13 @@ import { leasesView } from './leases.js';
 import { afterChanges, follow } from './live.js';
 import { memoriesView } from './memories.js';
 import { namespacesView } from './namespaces.js';
+import { recordsView } from './records.js';
 import { identityDialog, signIn, signInView } from './session.js';
 
 const sections = new Map([
-  ['memories', memoriesView], ['graph', graphView], ['namespaces', namespacesView], ['approvals', approvalsView],
-  ['leases', leasesView], ['cluster', clusterView],
+  ['memories', memoriesView], ['archive', archiveView], ['records', recordsView], ['graph', graphView],
+  ['namespaces', namespacesView], ['approvals', approvalsView], ['agents', agentsView], ['leases', leasesView],
+  ['cluster', clusterView],
 ]);
 const themes = ['auto', 'light', 'dark'];
 const waitingShownMax = 20;

@@ -1,9 +1,10 @@
-// The section of memories: the finder, and beside it the memory that is open. A narrow screen shows one of the two.
-import { button, empty, h, heading, loader, place } from './dom.js';
+// The section of memories: the finder, and beside it the open memory or else the overview.
+import { button, h, heading, loader, place, rememberPlace } from './dom.js';
 import { createMemory } from './editor.js';
 import { finder } from './finder.js';
 import { keepCurrent } from './live.js';
 import { memoryDetail } from './memory.js';
+import { overview } from './overview.js';
 
 export function memoriesView(parameters, signal) {
   let id = parameters.id;
@@ -13,26 +14,21 @@ export function memoriesView(parameters, signal) {
   const list = finder(parameters, signal, {
     href: (memory, state) => address(state, memory.id),
     onopen: (memory) => open(memory.id, memory.explain && memory),
-    // Some browsers refuse more than a few changes of the address in a second.
-    onchange: () => {
-      clearTimeout(addressTimer);
-      addressTimer = setTimeout(() => signal.aborted || history.replaceState(null, '', address(list.state, id)), 300);
-    },
+    onchange: () => rememberPlace(signal, () => address(list.state, id)),
   });
-  let addressTimer;
   const changed = (shownID) => {
     list.refresh();
     open(shownID);
   };
   const detail = h('div');
   const showDetail = loader(detail, signal, async (asking, hit) => (id
-    ? memoryDetail(id, hit, asking, changed)
-    : empty('No memory is open', 'Choose one to see its text, its links and who wrote it.')));
+    ? memoryDetail(id, hit, asking, changed) : overview(asking, () => changed(undefined))));
   // The address may have only a prefix of the id.
-  keepCurrent(detail, signal, (change) => Boolean(id) && change.id.startsWith(id), () => showDetail.content(shownHit));
+  const concerns = (change) => !change.kind.startsWith('record') && (!id || change.id.startsWith(id));
+  keepCurrent(detail, signal, concerns, () => showDetail.content(shownHit));
   const pane = h('section.pane', {
-    'aria-label': 'Open memory', tabindex: 0, onkeydown: (event) => event.key === 'Escape' && back(),
-  }, h('h1.unseen.back', {}, 'Memory'), button('← Back to the list', () => back(), '.back.quiet'), detail);
+    'aria-label': 'Overview or open memory', tabindex: 0, onkeydown: (event) => event.key === 'Escape' && back(),
+  }, h('h1.unseen.back', {}, 'Memory'), button('← Back', () => back(true), '.close.quiet'), detail);
   const side = h('div.side', {},
     heading('Memories', null, button('New memory', () => createMemory(list.state.namespace.trim(), changed))),
     list.element);
@@ -55,9 +51,9 @@ export function memoriesView(parameters, signal) {
     if (!side.offsetParent || document.activeElement === document.body) (id ? pane : list.input).focus();
   }
 
-  function back() {
+  function back(closes) {
     const row = side.querySelector('a.row[aria-current=true]');
-    if (!side.offsetParent) open(undefined);
+    if (closes || !side.offsetParent) open(undefined);
     (row ?? list.input).focus();
   }
 

@@ -5,6 +5,9 @@ import { deleteMemory, editMemory } from './editor.js';
 import { eraseButton } from './erasure.js';
 import { agent, ago, counted, name, number, relation } from './format.js';
 import { readHistory, removedMemory, versionList } from './history.js';
+import { endLink, makeLink } from './linking.js';
+import { markdown } from './markdown.js';
+import { keepButton, tagLink } from './overview.js';
 import { scoreSum } from './score.js';
 
 const linksAtOnce = 12;
@@ -15,26 +18,30 @@ const inverses = new Map([
 
 const part = (title, ...content) => h('section.part-of', {}, h('h3', {}, title), content);
 
-async function linkRow(link, id, signal) {
+async function linkRow(link, id, signal, changed) {
   const isOutgoing = link.source_id === id;
   const otherID = isOutgoing ? link.target_id : link.source_id;
   const other = await optional(readMemory(otherID, signal));
   const words = (!isOutgoing && inverses.get(link.relation)) || relation(link.relation);
   const hasEnded = Date.parse(link.valid_until) <= Date.now();
+  const description = `${words} ${other?.title ?? otherID}`;
+  const end = button(['End', h('span.unseen', {}, ` ${description}`)],
+    () => endLink(link, description, () => changed(id)), '.quiet.small');
   return h('li', {}, h('span.note', {}, words), other ? memoryLink(otherID, other.title) : h('code', {}, otherID),
-    h('span.note', {}, ago(link.created_at)), hasEnded ? h('span.note', {}, `ended ${ago(link.valid_until)}`) : '');
+    h('span.note', {}, hasEnded ? ['ended ', ago(link.valid_until)] : [ago(link.created_at), ' ', end]));
 }
 
 /** Each title costs a request, so a memory with thousands of links shows them by the dozen. */
-function links(memory, signal) {
-  if (!memory.links.length) return h('p.note', {}, 'This memory has no links.');
+function links(memory, signal, changed) {
+  const add = button('Add a link', () => makeLink(memory, changed));
+  if (!memory.links.length) return h('div.heading', {}, h('p.note', {}, 'This memory has no links.'), add);
   const [list, rest] = [h('ul.lines'), h('div')];
   const more = async () => {
     const next = memory.links.slice(list.children.length, list.children.length + linksAtOnce);
     const hadFocus = rest.contains(document.activeElement);
     fill(rest);
     try {
-      const rows = await Promise.all(next.map((link) => linkRow(link, memory.id, signal)));
+      const rows = await Promise.all(next.map((link) => linkRow(link, memory.id, signal, changed)));
       list.append(...rows);
       const left = memory.links.length - list.children.length;
       fill(rest, left > 0 && button(`Show more (${number(left)} left)`, more));
@@ -44,7 +51,7 @@ function links(memory, signal) {
     }
   };
   more();
-  return [list, rest, h('p', {}, h('a', { href: place('graph', { id: memory.id }) }, 'Show on the time line'))];
+  return [list, rest, h('div.heading', {}, h('a', { href: place('graph', { id: memory.id }) }, 'Show on the time line'), add)];
 }
 
 /** The audit needs a right of its own. Without it this part stays away. */
@@ -67,6 +74,7 @@ function properties(memory) {
       ['Recalled', counted(memory.access_count, 'time')], ['Source', memory.source], ['Scope', name(metadata.scope)],
       ['Id', h('code', {}, memory.id)],
     ]),
+    h('details', {}, h('summary', {}, 'Text as stored'), h('pre', { dir: 'auto' }, memory.content)),
     h('details', {}, h('summary', {}, 'Metadata'), h('pre', {}, JSON.stringify(metadata, null, 2))),
   ];
 }
@@ -93,13 +101,14 @@ export async function memoryDetail(id, hit, signal, changed) {
   return h('article.memory', {},
     h('div.heading', {},
       h('a.crumb', { href: place('namespaces', { name: memory.namespace }) }, memory.namespace),
-      h('div.actions', {}, button('Edit', () => editMemory(memory, changed)),
+      h('div.actions', {}, memory.expires_at && keepButton(memory, () => changed(memory.id)),
+        button('Edit', () => editMemory(memory, changed)),
         button('Delete', () => deleteMemory(memory, changed)), eraseButton(memory.id, memory.title, changed))),
     h('h2', { dir: 'auto' }, memory.title), byline(memory),
-    h('p.content', { dir: 'auto' }, memory.content),
-    memory.tags.length > 0 && h('p.tags', {}, h('span.unseen', {}, 'Tags: '), memory.tags.map((tag) => badge(tag))),
+    markdown(memory.content),
+    memory.tags.length > 0 && h('p.tags', {}, h('span.unseen', {}, 'Tags: '), memory.tags.map(tagLink)),
     hit && part('Why it was found', scoreSum(hit)),
-    part('Links', links(memory, signal)), part('Properties', properties(memory)),
+    part('Links', links(memory, signal, changed)), part('Properties', properties(memory)),
     history && part('History', history.error ? problem(history.error) : versionList(history, memory, signal, changed)),
     changes(memory, signal));
 }
