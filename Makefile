@@ -114,7 +114,7 @@ lint: ## run the linters, and check import rules, mutant patches and the bug cat
 	@scripts/python-environment
 	$(PYTHON_TOOLS)/ruff check --no-cache clients/python
 	$(PYTHON_TOOLS)/ruff format --no-cache --check clients/python
-	$(PYTHON_TOOLS)/mypy --strict --cache-dir .build/mypy-package clients/python/src
+	$(PYTHON_TOOLS)/mypy --strict --cache-dir .build/mypy-package clients/python/src clients/python/examples/remember.py
 	shellcheck --shell bash $(CHECKED_SHELL)
 	cppcheck --quiet --error-exitcode=1 --enable=warning,portability $(CHECKED_C)
 	NODE_PATH=/usr/share/nodejs eslint --format unix --config scripts/eslintrc.json $(CHECKED_JAVASCRIPT)

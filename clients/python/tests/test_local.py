@@ -59,6 +59,8 @@ def test_a_directory_with_other_files_is_left_alone(tmp_path: Path) -> None:
         mnemedb.open(tmp_path)
     with pytest.raises(mnemedb.StartFailed, match="not a directory"):
         mnemedb.open(tmp_path / "notes.txt")
+    with pytest.raises(ValueError, match="connect"):
+        mnemedb.open_async("localhost:9077")
     assert (os.listdir(tmp_path), tmp_path.stat().st_mode & 0o777) == (["notes.txt"], 0o755)
 
 

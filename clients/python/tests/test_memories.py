@@ -59,7 +59,7 @@ def test_filter_and_pages(client: Client, name: str, monkeypatch: pytest.MonkeyP
 def test_history_forget_and_revert(client: Client, name: str) -> None:
     id = client.with_options(agent_id="ada").store("Port", "22", namespace=name).id
     client.update(id, content="2222")
-    assert [client.forget(id), client.forget(id)] == [True, False]
+    assert [client.forget(id[:8]), client.forget(id)] == [True, False]
     history = client.history(id)
     assert (history.state, [version.memory.content for version in history.versions]) == ("archived", ["2222", "22"])
     assert history.versions[1].agent_id == "ada"

@@ -21,6 +21,7 @@ import httpx
 from ._endpoints import Endpoint
 
 A = TypeVar("A")
+Inner = TypeVar("Inner", covariant=True)
 P = ParamSpec("P")
 R = TypeVar("R")
 
@@ -41,10 +42,10 @@ def finish(coroutine: Coroutine[Any, Any, R]) -> R:
     raise RuntimeError("a function given to Client.run() may await only the client that it receives")
 
 
-class Blocking(Generic[A]):
+class Blocking(Generic[Inner]):
     """The blocking form of an object whose coroutines use `BlockingIO`."""
 
-    def __init__(self, inner: A) -> None:
+    def __init__(self, inner: Inner) -> None:
         self._inner = inner
 
 

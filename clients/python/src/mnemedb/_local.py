@@ -4,6 +4,7 @@ import importlib.metadata
 import json
 import logging
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -24,7 +25,7 @@ class LocalNode:
 
     def __init__(self, path: FilePath, executable: FilePath | None) -> None:
         text = os.fspath(path)
-        if not text or "://" in text:
+        if not text or re.search(r"://|^[^/]+:\d+$", text):
             raise ValueError("open() takes a directory, such as './memory'; use mnemedb.connect() for a URL")
         self.directory = os.path.realpath(os.path.expanduser(text))
         if any("\ud800" <= letter <= "\udfff" for letter in self.directory):

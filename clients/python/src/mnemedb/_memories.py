@@ -13,6 +13,7 @@ Tier = Literal["short", "mid", "long"]
 Tags = str | Iterable[str]
 Time = datetime | str
 
+_ID_LENGTH = 36
 _RECALL_LIMIT_MAX = 50
 _LIST_LIMIT_MAX = 1000
 
@@ -250,7 +251,9 @@ class Memories:
 
     async def forget(self, id: str, *, idempotency_key: str | None = None) -> bool:
         """Moves a memory to the archive, from which `revert` brings it back. Returns whether it existed."""
-        body = {"ids": [id], "reason": "forget"}
+        # The archive takes only whole ids, whereas the other routes also take a prefix.
+        memory = await self.get(id) if len(id) < _ID_LENGTH else None
+        body = {"ids": [memory.id if memory else id], "reason": "forget"}
         return bool((await self._session.write("POST", "/api/v1/archive", body, idempotency_key)).body["archived"])
 
     async def delete(self, id: str, *, if_version: int | None = None, idempotency_key: str | None = None) -> bool:
