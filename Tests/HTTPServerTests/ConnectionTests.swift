@@ -39,6 +39,24 @@ import Testing
         }
     }
 
+    @Test(arguments: [false, true])
+    func `a body above the limit is received only if its head is allowed one`(isChunked: Bool) async throws {
+        var options = HTTPServerOptions()
+        options.bodyBytesMax = 4
+        options.allowsLargeBody = { $0.path == "/large" }
+        let body =
+            isChunked ? "Transfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n" : "Content-Length: 5\r\n\r\nhello"
+        let tooLarge = "Content-Length: \(APIRequest.largeBodyBytesMax + 1)\r\n\r\n"
+        let requests = [("/large", body), ("/other", body), ("/large", tooLarge)].map {
+            "POST \($0) HTTP/1.1\r\nHost: x\r\n\($1)"
+        }
+        let handler: HTTPServer.Handler = { .text($0.bodyExceedsLimit ? 413 : 200, "\($0.body.count)") }
+        try await withListener(options: options, handler: handler) { port, _ in
+            let responses = try await RawClient.exchange(port: port, responses: 3, requests)
+            #expect(responses.map { "\($0.status) \($0.body)" } == ["200 5", "413 0", "413 0"])
+        }
+    }
+
     @Test func `a handler can see that its client has disconnected`() async throws {
         let (released, release) = AsyncStream.makeStream(of: Void.self)
         let seen = Mutex<ClientPresence?>(nil)

@@ -54,7 +54,7 @@ public struct CoreOptions: Hashable, Sendable {
         heartbeatTicks: Int = 1, electionTimeoutTicks: Int = 10,
         appendBytesMax: Int = 1 << 20, inflightBytesMax: Int = 8 << 20, inflightMessagesMax: Int = 64,
         uncommittedBytesMax: Int = 64 << 20, unappliedBytesMax: Int = 64 << 20, tailBytesMax: Int = 32 << 20,
-        entryBytesMax: Int = 4 << 20, readsMax: Int = 65_536, leaderLeaseReads: Bool = false,
+        entryBytesMax: Int = 26 << 20, readsMax: Int = 65_536, leaderLeaseReads: Bool = false,
         clockDriftPerThousand: Int = 10,
         tickNanoseconds: UInt64 = 10_000_000, featureLevelMax: UInt16 = 1,
         bootstrapsUnanimously: Bool = false, incarnation: UInt64 = 0,
@@ -79,6 +79,9 @@ public struct CoreOptions: Hashable, Sendable {
         self.preVote = preVote
         self.checkQuorum = checkQuorum
     }
+
+    /// How long to wait for `bytes` to be sent or written: one election timeout, and another for each full `stepBytes`.
+    func timeoutTicks(for bytes: Int, stepBytes: Int) -> Int { electionTimeoutTicks * (1 + bytes / stepBytes) }
 
     /// A description of the first invalid option, or nil if all are valid.
     public var problem: String? {

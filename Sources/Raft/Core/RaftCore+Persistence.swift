@@ -124,11 +124,12 @@ extension RaftCore {
         }
     }
 
-    /// Whether the oldest pending write has taken a full election timeout. A node with a stalled disk must neither
-    /// campaign nor prevent others from electing a leader (bugs 38, 44).
+    /// Whether the oldest pending write has taken a full election timeout, and one more for each 4 MiB. A node with a
+    /// stalled disk must neither campaign nor prevent others from electing a leader (bugs 38, 44).
     var diskHangs: Bool {
         guard let oldest = pendingWrites.first else { return false }
-        return nowTicks - oldest.issuedTicks >= UInt64(options.electionTimeoutTicks)
+        let bytes = log.bytes(after: durableIndex, through: oldest.lastIndex)
+        return nowTicks - oldest.issuedTicks >= UInt64(options.timeoutTicks(for: bytes, stepBytes: 4 << 20))
     }
 
     // MARK: Held messages

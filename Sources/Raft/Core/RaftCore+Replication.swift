@@ -4,6 +4,11 @@
 /// docs/internals/bug-catalogue.md). The leader must never commit an entry of another term by counting replicas (bug
 /// 10), or count non-voters (bug 15).
 extension RaftCore {
+    /// What a slow link carries in an election timeout. Sending entries again that are still under way would delay them.
+    private static let slowLinkBytes = 256 << 10
+    /// The most that a probe carries, because it is repeated at every heartbeat until it is answered.
+    private static let probeBytesMax = 64 << 10
+
     // MARK: Time
 
     mutating func tickPeer(at peerIndex: Int) {
@@ -11,13 +16,14 @@ extension RaftCore {
         if peers[peerIndex].isLearner { tickCatchUp(at: peerIndex) }
         peers[peerIndex].waitedTicks += 1
         let waited = peers[peerIndex].waitedTicks
+        let resendTicks = options.timeoutTicks(for: peers[peerIndex].inflight.bytes, stepBytes: Self.slowLinkBytes)
         switch peers[peerIndex].state {
         case .probe:
             if waited >= options.heartbeatTicks { peers[peerIndex].probeOutstanding = false }
         case .replicate:
             if peers[peerIndex].inflight.isEmpty {
                 peers[peerIndex].waitedTicks = 0
-            } else if waited >= options.electionTimeoutTicks {
+            } else if waited >= resendTicks {
                 peers[peerIndex].becomeProbe(next: peers[peerIndex].match.next)
             }
         case .loading:
@@ -91,7 +97,8 @@ extension RaftCore {
             ? []
             : peers[peerIndex].isRejectingEntries
                 ? essentialEntries(from: next) : log.entries(from: next, bytesMax: options.appendBytesMax)
-        sendAppend(toPeerAt: peerIndex, entries)
+        let bytes = entries.reduce(0) { $0 + $1.costBytes }
+        sendAppend(toPeerAt: peerIndex, bytes <= Self.probeBytesMax ? entries : [])
         peers[peerIndex].probeOutstanding = true
         peers[peerIndex].waitedTicks = 0
     }

@@ -102,7 +102,9 @@ extension RaftCore {
         if ownStatus.hasLowerPriority { for peerIndex in peers.indices { observeSteadiness(at: peerIndex) } }
         guard transfer == nil, nowTicks >= nextHandoverTicks else { return }
         var wanted: NodeID?
-        if !storageIsLow && applyStalledTicks < 4 * options.electionTimeoutTicks {
+        let applyingBytes = min(log.bytes(after: applied, through: commit), options.entryBytesMax)
+        let applyTicksMax = 4 * options.timeoutTicks(for: applyingBytes, stepBytes: 4 << 20)
+        if !storageIsLow && applyStalledTicks < applyTicksMax {
             wanted = preferredVoter()
             if wanted == nil { return }
         }

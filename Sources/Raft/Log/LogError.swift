@@ -14,7 +14,7 @@ public enum LogError: Error, Hashable, Sendable, CustomStringConvertible {
     case unsupportedVersion(file: String, version: UInt32, supported: UInt32)
     /// The request violates the log's rules, which indicates a caller bug. Nothing was written.
     case invalidRequest(reason: String)
-    /// Larger than `LogOptions.recordBytesMax` allows.
+    /// Larger than `LogOptions.recordBytesMax` and `oversizedRecordBytesMax` allow.
     case entryTooLarge(index: LogIndex, bytes: Int, bytesMax: Int)
     /// The requested range has been compacted or was never written.
     case notInLog(asked: LogIndex, first: LogIndex, last: LogIndex)

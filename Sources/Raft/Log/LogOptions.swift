@@ -2,8 +2,10 @@
 public struct LogOptions: Sendable {
     /// Size of every new segment file, header page included. A multiple of 4096.
     public var segmentBytes: Int
-    /// The maximum size of a record body. An entry is rejected if its payload plus 32 fixed bytes exceeds it.
+    /// The size of a record body that fits into every segment and batch. An entry takes its payload plus 32 bytes.
     public var recordBytesMax: Int
+    /// A record above `recordBytesMax` is accepted up to this size, and gets a segment that is enlarged to fit it.
+    public var oversizedRecordBytesMax = 0
     /// Entries are split into records of about this size, so that reading one entry does not require verifying
     /// megabytes.
     public var recordBytesTarget: Int

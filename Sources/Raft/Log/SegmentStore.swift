@@ -140,6 +140,7 @@ final class SegmentStore: Sendable {
     func create(_ header: SegmentHeader) throws(LogError) -> LogSegment {
         let prepared = try take()
         do throws(DiskError) {
+            if header.segmentBytes > segmentBytes { try prepared.file.allocate(bytes: header.segmentBytes) }
             try prepared.file.write(header.encode(), atBytes: 0)
             try prepared.file.sync()
             try disk.rename(prepared.temporaryName, to: header.fileName)

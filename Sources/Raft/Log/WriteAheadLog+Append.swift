@@ -75,10 +75,11 @@ extension WriteAheadLog {
         var bytes = 0
         var end = start
         let target = min(options.recordBytesTarget, options.recordBytesMax)
+        let bytesMax = max(options.recordBytesMax, options.oversizedRecordBytesMax)
         while end < entries.count {
             let size = EntryBody.fixedBytes + entries[end].payload.count
-            guard size <= options.recordBytesMax else {
-                throw .entryTooLarge(index: entries[end].index, bytes: size, bytesMax: options.recordBytesMax)
+            guard size <= bytesMax else {
+                throw .entryTooLarge(index: entries[end].index, bytes: size, bytesMax: bytesMax)
             }
             guard end == start || bytes + size <= target else { break }
             // A record stores only its first index; the others follow from it.
@@ -106,8 +107,10 @@ extension WriteAheadLog {
     /// Writes and syncs the pending batch, then adopts its state as the durable state.
     private func flush(_ pending: inout PendingBatch) throws(LogError) {
         guard !pending.batch.isEmpty else { return }
-        let remaining = segments[segments.count - 1].header.segmentBytes - writeOffset
-        if UInt64(pending.batch.storedBytes) > remaining { try beginSegment(state, isReset: false) }
+        let current = segments[segments.count - 1].header
+        if UInt64(pending.batch.storedBytes) > min(current.segmentBytes - writeOffset, current.batchBytesMax) {
+            try beginSegment(state, isReset: false, batchBytes: pending.batch.storedBytes)
+        }
         let segment = segments[segments.count - 1]
         let encoded = pending.batch.encode(
             atBytes: writeOffset, chain: chain, seed: segment.header.checksumSeed,
@@ -138,11 +141,16 @@ extension WriteAheadLog {
     }
 
     /// Starts a new segment. Everything before it must already be durable, and a batch never spans two segments.
-    func beginSegment(_ state: LogState, isReset: Bool) throws(LogError) {
+    /// - Parameter batchBytes: The size of the segment's first batch. Recovery relies on the limits in the header, so
+    ///   they are raised for an oversized record.
+    func beginSegment(_ state: LogState, isReset: Bool, batchBytes: Int = 0) throws(LogError) {
+        let page = SegmentHeader.pageBytes
+        let segmentBytes = max(options.segmentBytes, page + (batchBytes + page - 1) / page * page)
+        let batchBytesMax = batchBytes > options.batchBytesMax ? segmentBytes : options.batchBytesMax
         let header = SegmentHeader(
             sequence: segments[segments.count - 1].header.sequence + 1, salt: options.makeSalt(), identity: identity,
             previous: state.last, base: state.base, hardState: state.hardState, previousChain: chain, isReset: isReset,
-            segmentBytes: UInt64(options.segmentBytes), batchBytesMax: UInt64(options.batchBytesMax))
+            segmentBytes: UInt64(segmentBytes), batchBytesMax: UInt64(batchBytesMax))
         segments.append(try store.create(header))
         writeOffset = UInt64(SegmentHeader.pageBytes)
     }

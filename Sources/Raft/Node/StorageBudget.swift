@@ -5,14 +5,14 @@
 public struct StorageBudget: Hashable, Sendable {
     /// The size of the node's files plus the free space on their disk.
     public let capacityBytes: UInt64
-    /// The unit of the shares: 1/64 of the capacity, but at least enough for the largest entry.
+    /// The unit of the shares: 1/64 of the capacity, but at least enough for an ordinary entry.
     public let unitBytes: Int
     private let segmentBytesMax: Int
     private let entryBytesMax: Int
 
     public init(
         capacityBytes: UInt64, segmentBytesMax: Int = LogOptions().segmentBytes,
-        entryBytesMax: Int = CoreOptions().entryBytesMax
+        entryBytesMax: Int = NodeOptions.ordinaryCommandBytesMax
     ) {
         let page = SegmentHeader.pageBytes
         self.capacityBytes = capacityBytes
@@ -27,11 +27,16 @@ public struct StorageBudget: Hashable, Sendable {
     /// The space that a snapshot must leave free, so that the log's next segment does not cross the low watermark.
     public var snapshotMarginBytes: Int { lowMarkBytes + max(0, segmentBytes) }
 
+    /// The largest command that this disk has room for, in the log and in the state machine.
+    public var commandBytesMax: Int { min(NodeOptions().commandBytesMax, 2 * unitBytes - SegmentHeader.pageBytes) }
+
     /// Returns `options` with the segment size, low watermark and log retention scaled to this budget.
     public func fit(_ options: LogOptions) -> LogOptions {
         var options = options
         options.segmentBytes = segmentBytes
         options.recordBytesMax = min(options.recordBytesMax, entryBytesMax + SegmentHeader.pageBytes)
+        // Not scaled, because a follower must accept what a leader with a larger disk has accepted.
+        options.oversizedRecordBytesMax = CoreOptions().entryBytesMax
         options.storageLowBytes = UInt64(lowMarkBytes)
         options.storageCheckBytes = min(options.storageCheckBytes, unitBytes / 8)
         options.keepBytesMax = min(options.keepBytesMax, UInt64(2 * unitBytes))
@@ -51,6 +56,7 @@ public struct StorageBudget: Hashable, Sendable {
     public func fit(_ options: CoreOptions) -> CoreOptions {
         var options = options
         options.uncommittedBytesMax = min(options.uncommittedBytesMax, 2 * unitBytes)
+        options.entryBytesMax = min(options.entryBytesMax, 2 * unitBytes)
         options.unappliedBytesMax = min(options.unappliedBytesMax, 2 * unitBytes)
         options.graceEntriesMax = 32
         return options

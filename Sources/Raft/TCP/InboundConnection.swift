@@ -19,6 +19,7 @@ final class InboundConnection: ChannelInboundHandler {
     private let core: TransportCore
     private var phase = Phase.expectingHello
     private var decoder = FrameDecoder(bodyBytesMax: Frame.smallestUsefulBodyBytesMax)
+    private var assembler: MessageAssembler
     private var hello: Result<Hello, WireError>?
     private var tls: TLSEstablished?
     private var batch: [Message] = []
@@ -28,7 +29,10 @@ final class InboundConnection: ChannelInboundHandler {
     /// confirmed that they are in its history, which shows that it was not restored from an older copy.
     private var greeting: (hello: Hello, known: [RunMark])?
 
-    init(core: TransportCore) { self.core = core }
+    init(core: TransportCore) {
+        self.core = core
+        assembler = MessageAssembler(messageBytesMax: core.options.frameBytesMax)
+    }
 
     func handlerAdded(context: ChannelHandlerContext) {
         let limit = TimeAmount.milliseconds(Int64(core.options.handshakeTimeoutMilliseconds))
@@ -87,7 +91,7 @@ final class InboundConnection: ChannelInboundHandler {
                     core.mergeKnownRuns(runs)
                     return
                 }
-                let message = try MessageCodec.decode(body)
+                guard let message = try assembler.message(endingWith: body) else { return }
                 guard message.from == peer else {
                     throw .invalidValue(field: "from", value: message.from.rawValue)
                 }

@@ -49,6 +49,12 @@ enum SocketOptions {
         return bootstrap
     }
 
+    /// Sets `TCP_NOTSENT_LOWAT`, where the system has it. Linux would otherwise accept megabytes that it cannot send
+    /// yet, and no heartbeat could overtake them. The option does not limit the data in flight.
+    static func limitUnsentBytes(of channel: any Channel, to bytes: Int) {
+        _ = channel.setOption(.tcpOption(.init(rawValue: 25)), value: Option.Value(bytes))
+    }
+
     static func dialling(_ bootstrap: ClientBootstrap, options: TCPOptions) -> ClientBootstrap {
         var bootstrap = bootstrap.connectTimeout(.milliseconds(Int64(options.connectTimeoutMilliseconds)))
         for (option, value) in connectionOptions(options) {

@@ -2,10 +2,11 @@ import Raft
 
 /// The limits and timeouts of the TCP transport. They cannot be changed while it is running.
 public struct TCPOptions: Hashable, Sendable {
-    /// Largest frame body accepted or sent. Must exceed the node's append and snapshot chunk limits.
+    /// Largest message accepted or sent, whole or in fragments. Must exceed the node's entry and snapshot chunk limits.
     public var frameBytesMax: Int = Frame.defaultBodyBytesMax
-    /// The maximum bytes buffered for one peer. Further messages to it are dropped and counted.
-    public var writeBufferBytesMax: Int = 32 << 20
+    /// The maximum bytes buffered for one peer. Further messages to it are dropped and counted. The default
+    /// fits all proposals that a follower lets wait.
+    public var writeBufferBytesMax: Int = 256 << 20
     /// How long one dial may take.
     public var connectTimeoutMilliseconds: Int = 1_000
     /// How long either side waits for the other's part of the handshake.

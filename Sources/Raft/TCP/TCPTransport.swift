@@ -78,7 +78,7 @@ public final class TCPTransport: Transport {
 
     /// Sends to `message.to`, or drops the message when that peer is not connected or its queue is full.
     ///
-    /// On the event loop, the message is encoded immediately. Messages from other threads are passed to the loop in
+    /// On the event loop, the message is queued immediately. Messages from other threads are passed to the loop in
     /// batches. All messages sent to a peer in one turn of the loop share one write.
     public func send(_ message: RaftMessage) {
         if eventLoop.inEventLoop {

@@ -6,8 +6,8 @@ import CChecksum
 public enum Frame {
     /// Length and checksum.
     public static let headerBytes = 8
-    /// The default maximum body size, far larger than an append message or snapshot chunk.
-    public static let defaultBodyBytesMax = 16 << 20
+    /// The default maximum body size, which fits a message with the largest entry.
+    public static let defaultBodyBytesMax = 32 << 20
     /// The lowest allowed body limit. It fits the handshake and the fixed fields of every message.
     public static let smallestUsefulBodyBytesMax = 1 << 10
     /// The highest allowed body limit.

@@ -93,10 +93,8 @@ public final class NodeServer: Sendable {
         let federation = runtime.makeFederation(service, node, logger: logger)
         let clockSync = runtime.makeClockSyncJob(service, node, logger: logger)
         let listeners = makeListeners(
-            runtime.makeAPI(
-                service, node, federation, clockSync, listener: httpOptions, logger: logger),
-            options: httpOptions, tls: tls,
-            loops: runtime.clientLoops, raftAddress: raftAddress, ready: ready)
+            runtime.makeAPI(service, node, federation, clockSync, listener: httpOptions, logger: logger),
+            options: httpOptions, tls: tls, loops: runtime.clientLoops, raftAddress: raftAddress, ready: ready)
         var background = runtime.startBackground(service, node, federation, clockSync, logger: logger)
         if let personal = configuration.personal {
             let vectorCount: @Sendable () -> Int = { store.vectorCount() }

@@ -33,6 +33,8 @@ public struct APIHeaders: Hashable, Sendable {
 public struct APIRequest: Sendable {
     /// The maximum body size, as in ai-memory v0.6.3.
     public static let bodyBytesMax = 2_097_152
+    /// The maximum body size on the routes that accept large bodies.
+    public static let largeBodyBytesMax = 24 << 20
 
     public var method: String
     /// The path as received: percent-encoded, without the query.
@@ -41,6 +43,8 @@ public struct APIRequest: Sendable {
     public var rawQuery: String?
     public var headers: APIHeaders
     public var body: [UInt8]
+    /// The limit that applies to this request's body.
+    public var bodyBytesMax = Self.bodyBytesMax
     /// Whether the body exceeded `bodyBytesMax` and was discarded, leaving `body` empty. The handler reports the error,
     /// because a wrong path or content type takes precedence.
     public var bodyExceedsLimit: Bool

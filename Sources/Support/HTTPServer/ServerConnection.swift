@@ -166,11 +166,12 @@ final class ServerConnection: ChannelDuplexHandler {
         input = .body
         lastProgress = .now()
         request.source = source
+        request.bodyBytesMax = set.options.bodyBytesMax
         inputDeadline = lastProgress + .seconds(set.options.bodyTimeoutSeconds)
         guard parsed.hasOneHost else {
             return refuse(.text(400, "an HTTP/1.1 request must have exactly one Host header"))
         }
-        if parsed.declaredBytes > set.options.bodyBytesMax {
+        if exceedsLimit(bodyBytes: parsed.declaredBytes) {
             // A client that expects 100 Continue may or may not send the body now, so the connection cannot be reused.
             if parsed.expectsContinue { framing.closes = true }
             input = parsed.expectsContinue ? .complete : .discardedBody
@@ -181,10 +182,18 @@ final class ServerConnection: ChannelDuplexHandler {
         }
     }
 
+    /// Checks a body's size, and first raises the request's limit if that is needed and allowed.
+    private func exceedsLimit(bodyBytes: Int) -> Bool {
+        if bodyBytes > request.bodyBytesMax, set.options.allowsLargeBody(request) {
+            request.bodyBytesMax = APIRequest.largeBodyBytesMax
+        }
+        return bodyBytes > request.bodyBytesMax
+    }
+
     private func collect(_ bytes: ByteBuffer) {
         lastProgress = .now()
         let count = request.body.count + bytes.readableBytes
-        if count > set.options.bodyBytesMax {
+        if exceedsLimit(bodyBytes: count) {
             input = .discardedBody
             request.body = []
             request.bodyExceedsLimit = true

@@ -39,6 +39,27 @@ struct LogRulesTests {
             try refusal([request([makeEntry(1, term: 6)])], after: [request(term: 5)]).contains("invariant 3"))
     }
 
+    @Test("an entry larger than a batch or a segment is read back, and a power loss while writing it is not damage")
+    func oversizedEntries() throws {
+        var options = smallOptions(segmentBytes: 16384)
+        options.oversizedRecordBytesMax = 40_000
+        let entries = [40, 6_000, 40, 30_000, 40].enumerated().map { makeEntry($0.offset + 1, bytes: $0.element) }
+        for writes in 0...9 {
+            let disk = MemoryDisk()
+            let log = try makeLog(on: disk, count: 0, options: options)
+            disk.inject(DiskFault(.powerLoss, on: .sync, after: writes))
+            let stored = entries.prefix { entry in
+                if case .success = Result(catching: { try log.append([request([entry])]) }) { true } else { false }
+            }
+            disk.powerLoss(.lost)
+            #expect(try allEntries(reopen(disk, options: options).0) == Array(stored))
+        }
+        let log = try makeLog(on: MemoryDisk(), count: 0, options: options)
+        try log.append([request(entries)])
+        #expect(try allEntries(log) == entries)
+        #expect(throws: LogError.self) { try log.append([request([makeEntry(6, bytes: 40_000)])]) }
+    }
+
     @Test("bug 3: if entries have a later term than the hard state, recovery adopts it without a vote")
     func termIsRaised() throws {
         let disk = MemoryDisk()

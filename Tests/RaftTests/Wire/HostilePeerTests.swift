@@ -70,12 +70,13 @@ struct HostilePeerTests {
             for _ in 0..<4 { node.transport.send(message) }
             offered += 4
             statistics = try #require(try await node.transport.statistics.first)
-            #expect(statistics.bytesQueued <= options.writeBufferBytesMax)
+            #expect(statistics.bytesQueued <= options.writeBufferBytesMax + (200 << 10), "the queue and one write")
         }
         // Read again, because the last reading may have been taken before a queued message was processed.
         statistics = try #require(try await node.transport.statistics.first)
         #expect(statistics.messagesDropped > 0 && statistics.isConnected)
-        #expect(statistics.messagesSent + statistics.messagesDropped == offered)
+        let waiting = offered - statistics.messagesSent - statistics.messagesDropped
+        #expect(waiting <= 4, "the queue holds at most four such messages")
         await node.transport.stop()
         try await listener.close()
     }

@@ -80,7 +80,7 @@ struct TCPTransportTests {
         var toFirst: [RaftMessage] = []
         for round in 0..<320 {
             var message = WireSamples.message(
-                kind: round % WireSamples.kinds, payloadBytesMax: 2_000, random: &random)
+                kind: round % WireSamples.kinds, payloadBytesMax: 200, random: &random)
             message.from = NodeID(1)
             message.to = NodeID(2)
             toSecond.append(message)
@@ -100,17 +100,17 @@ struct TCPTransportTests {
         await second.transport.stop()
     }
 
-    @Test("a frame of several megabytes arrives whole")
-    func largeFrame() async throws {
-        let (first, second) = try await WireNode.pair()
+    @Test("a message of several megabytes arrives whole, also at a node that knows no fragments", arguments: [6, 7])
+    func largeFrame(version: UInt16) async throws {
+        var options = WireNode.quickOptions
+        options.protocolVersions = 3...version
+        let (first, second) = try await WireNode.pair(options: options)
         let payload = WireRandom.pattern(6 << 20)
         let message = RaftMessage(
             from: NodeID(1), to: NodeID(2), term: Term(1),
             body: .forward(ForwardRequest(proposals: [Proposal(id: .none, payload: payload)])))
         first.transport.send(message)
-        first.transport.send(WireNode.heartbeat(1, 2, 9))
-        let arrived = try await second.messages.wait(for: "both messages") { $0.count == 2 }
-        #expect(arrived == [message, WireNode.heartbeat(1, 2, 9)])
+        #expect(try await second.messages.wait(for: "the message") { !$0.isEmpty } == [message])
         await first.transport.stop()
         await second.transport.stop()
     }

@@ -43,7 +43,7 @@ public enum Workloads {
         BankWorkload(), SessionWorkload(), ClaimWorkload(), GovernanceWorkload(), MemoryWorkload(), MeaningWorkload(),
         ExpiryWorkload(), LivesWorkload(), PoliciesWorkload(), ApprovalsWorkload(), BackupWorkload(), WebhookWorkload(),
         MeshWorkload(), TitleWorkload.plain, TitleWorkload.delayed, RulesWorkload(), KeysWorkload(), RightsWorkload(),
-        SignaturesWorkload(), WatchWorkload(), LeaseWorkload(), HistoryWorkload(), ErasureWorkload(),
+        SignaturesWorkload(), WatchWorkload(), LeaseWorkload(), HistoryWorkload(), ErasureWorkload(), RecordWorkload(),
     ]
     /// Looks up a workload by name, and throws an error that lists the valid names if there is none.
     public static func named(_ name: String) throws(HarnessError) -> any Workload {

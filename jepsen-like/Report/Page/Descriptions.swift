@@ -109,6 +109,7 @@ enum CheckerDescription {
         case "leases": "A lease has one holder, and no guarded write takes effect after a later token was granted."
         case "versions": "A memory's history holds exactly its versions, and a revert brings back the named one."
         case "erasure": "Erased text is in no response, and in no file once the erasure is complete."
+        case "records": "Writes and reads of several records are atomic, and take effect in real-time order."
         case "availability": "After a fault, operations succeed again within the time limit."
         default: nil
         }

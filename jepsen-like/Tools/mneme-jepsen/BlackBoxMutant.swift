@@ -22,6 +22,7 @@ struct BlackBoxMutant {
 
     static let all = [
         elections, reads, disks, logs, snapshots, store, promises, rules, keys, watches, leases, histories, erasures,
+        records,
     ].flatMap(\.self)
 
     /// Flags that cause a checkpoint every second or two and retain few log entries before it.
@@ -123,6 +124,8 @@ struct BlackBoxMutant {
         BlackBoxMutant(label: "M132", workload: "erasure", faults: []),
         BlackBoxMutant(label: "M133", workload: "erasure", faults: ["partition"]),
     ]
+
+    private static let records = (134...136).map { BlackBoxMutant(label: "M\($0)", workload: "records", faults: []) }
 
     private static let store = [
         BlackBoxMutant(label: "M28", workload: "bank", faults: ["kill"]),

@@ -7,10 +7,10 @@ import Harness
 struct ChaosCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "chaos",
-        abstract: "Run an eight-minute overall test, with a different workload and faults in each run.")
+        abstract: "Run a nine-minute overall test, with a different workload and faults in each run.")
 
     @OptionGroup var common: CommonOptions
-    @Option(help: "Duration of the fault phase in each of the twelve runs, in seconds.")
+    @Option(help: "Duration of the fault phase in each of the thirteen runs, in seconds.")
     var seconds = 25
 
     func run() async throws {
@@ -19,6 +19,7 @@ struct ChaosCommand: AsyncParsableCommand {
             ("register", "processes"), ("list-append", "network"), ("bank", "disks"), ("memories", "members"),
             ("set", "copies"), ("counter", "late"), ("webhooks", "processes"), ("governance", "decay"),
             ("watch", "members"), ("leases", "network"), ("history", "disks"), ("erasure", "processes"),
+            ("records", "network"),
         ]
         let cells = pairs.compactMap { workload, mix in mixes[mix].map { Campaign.Cell(workload: workload, mix: $0) } }
         try await CampaignRunner(common: common, seconds: seconds, title: "Chaos").run(

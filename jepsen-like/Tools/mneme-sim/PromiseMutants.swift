@@ -23,15 +23,17 @@ enum PromiseMutants {
     }
 }
 
-/// Mutants in open transactions and in the cluster's embedding model, each with a phrase that its finding must contain.
+/// Mutants in open transactions, the embedding model and records, each with a phrase that its finding must contain.
 enum StoreRunMutants {
     private static let transactions = [(110, "a read saw only"), (111, "a checkpoint names"), (112, "without a gap")]
     private static let models = [(113, "index has row"), (114, "index has row"), (115, "model selection")]
+    private static let records = [(134, "promise records"), (135, "promise records")]
 
     /// Returns whether every mutant was detected in at least nine of ten attempts.
     static func hunt(attempts: Int) throws -> Bool {
         // A restart clears in-memory corruption, so only about one run in ten ends with such a bug still visible.
-        try [(transactions, true, 10), (models, false, 50)].flatMap { bugs, hasSmallDisks, seedCount in
+        try [(transactions, true, 10), (models, false, 50), (records, false, 50)].flatMap {
+            bugs, hasSmallDisks, seedCount in
             try bugs.map { number, phrase in
                 try StoreMutant.hunt(number, breaking: phrase, attempts: attempts, seedCount: UInt64(seedCount)) {
                     seed in

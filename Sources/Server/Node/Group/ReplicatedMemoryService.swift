@@ -41,7 +41,7 @@ final class ReplicatedMemoryService: MemoryService {
         _ envelope: CommandEnvelope, timeoutMilliseconds: Int
     ) async throws(ServiceError) -> Committed {
         try requireMembership()
-        let deadline = deadline(timeoutMilliseconds)
+        var deadline = deadline(timeoutMilliseconds)
         let level =
             envelope.options == nil && envelope.lease == nil ? envelope.command.featureLevel : envelope.featureLevel
         try await waitForLevel(level, until: deadline)
@@ -54,6 +54,10 @@ final class ReplicatedMemoryService: MemoryService {
         // Members of earlier feature levels cannot read a command above the ordinary limit.
         let bytesMax = level >= FeatureLevel.records ? context.commandBytesMax : NodeOptions.ordinaryCommandBytesMax
         guard command.count <= bytesMax else { throw .tooLarge(bytes: command.count, bytesMax: bytesMax) }
+        // A second more for each MiB lets a large write cross a slow link. A retry would have to cross it again.
+        let extraSeconds = command.count > NodeOptions.ordinaryCommandBytesMax ? command.count >> 20 : 0
+        deadline += UInt64(extraSeconds) * 1_000_000_000
+        let timeoutMilliseconds = timeoutMilliseconds + 1_000 * extraSeconds
         let giveUp = min(deadline, context.clock.monotonicNanoseconds() + Self.leaderWaitNanoseconds)
         while true {
             let now = context.clock.monotonicNanoseconds()

@@ -46,6 +46,11 @@ public struct Credentials: Sendable {
     }
 
     var hasMnemeSecret: Bool { secrets.contains { $0.utf8.starts(with: Self.secretPrefix.utf8) } }
+
+    func certificatePermit(in ring: KeyRing) -> Permit? {
+        fingerprint.flatMap { ring.permit(.certificate, hash: $0) }
+            ?? subject.flatMap { ring.permit(.subject, hash: AccessKey.hash(subject: $0)) }
+    }
 }
 
 extension MemoryOperations {
@@ -59,6 +64,22 @@ extension MemoryOperations {
     public func canSkipAuthentication(for credentials: Credentials) -> Bool {
         let ring = service.keyRing()
         return ring.mode == .open && !requiresAuthentication(ring) && !credentials.hasMnemeSecret
+    }
+
+    /// Returns whether `authenticate` would accept `credentials` with the keys that this node has now. It does not wait
+    /// and counts nothing.
+    public func recognizes(_ credentials: Credentials) -> Bool {
+        let ring = service.keyRing()
+        let hashes = credentials.secrets.map { SHA256Digest.of(Array($0.utf8)) }
+        if let shared = options.auth.sharedKeyHash, hashes.contains(where: { SHA256Digest.areEqual(shared, $0) }) {
+            return true
+        }
+        var found = hashes.compactMap { ring.permit(.secret, hash: $0) }
+        if found.isEmpty, !credentials.hasMnemeSecret, let permit = credentials.certificatePermit(in: ring) {
+            found = [permit]
+        }
+        guard found.isEmpty else { return found.contains { $0.key.isActive(at: now().nanoseconds) } }
+        return !requiresAuthentication(ring) && (ring.mode == .open || !credentials.hasMnemeSecret)
     }
 
     /// Verifies a request's credentials, and returns the caller with its identity and permissions set.
@@ -116,12 +137,7 @@ extension MemoryOperations {
                 caller.permissions = .sync
                 return caller
             }
-            let byFingerprint = credentials.fingerprint.flatMap { ring.permit(.certificate, hash: $0) }
-            if let permit = byFingerprint
-                ?? credentials.subject.flatMap({ ring.permit(.subject, hash: AccessKey.hash(subject: $0)) })
-            {
-                found = [permit]
-            }
+            if let permit = credentials.certificatePermit(in: ring) { found = [permit] }
         }
         guard !found.isEmpty else { return nil }
         let now = now().nanoseconds

@@ -25,6 +25,8 @@ public enum Promise: String, CaseIterable, Sendable {
     case importedLife
     /// A pending action is decided once it has enough votes.
     case votes
+    /// A write to records takes effect whole and once if its conditions hold, and otherwise not at all.
+    case records
 }
 
 /// Checks the effect of each log entry against the guarantees in `Promise`.
@@ -47,10 +49,12 @@ public struct PromiseChecker {
         var memories: [String: Memory] = [:]
         /// Keyed by namespace.
         var policies: [String: Policy] = [:]
+        var records = RecordPromise()
 
         init() {}
 
-        init(_ reader: StoreReader) throws(StoreError) {
+        init(_ reader: StoreReader, hasRecords: Bool) throws(StoreError) {
+            if hasRecords { records = try RecordPromise(reader) }
             for (_, memory) in try reader.memories(afterRow: 0, limit: StoreReader.limitMax) {
                 memories[memory.id] = memory
             }
@@ -80,7 +84,8 @@ public struct PromiseChecker {
     public mutating func check(
         _ envelope: CommandEnvelope, outcome bytes: [UInt8], trueTime: Int64, canTellTime: Bool, store: MemoryStore
     ) throws {
-        let after = try store.read { reader throws(StoreError) in try StoreContents(reader) }
+        let hasRecords = store.featureLevel() >= FeatureLevel.records
+        let after = try store.read { reader throws(StoreError) in try StoreContents(reader, hasRecords: hasRecords) }
         defer { before = after }
         let outcome = try OutcomeCodec.decode(bytes)
         // A request that fails authentication neither consumes an idempotency key nor receives the key's outcome.
@@ -88,7 +93,9 @@ public struct PromiseChecker {
         // A request that waits for a lease, or names an ended one, has had no effect and may be sent again.
         let mayRepeat: [Refusal] = [.leaseAwaited, .tooManyLeases, .leaseEnded]
         if case .refused(let refusal, _) = outcome, mayRepeat.contains(refusal) { return }
-        if try !isFirst(envelope, bytes, truth: trueTime) { return }
+        let isFirst = try isFirst(envelope, bytes, truth: trueTime)
+        checkRecords(envelope, isFirst ? outcome : nil, after)
+        guard isFirst else { return }
         switch envelope.command {
         case .touch(let command): check(recallOf: command.ids, after)
         case .collect where canTellTime: checkCollection(after, truth: trueTime)
@@ -132,6 +139,15 @@ public struct PromiseChecker {
             return true
         }
         return false
+    }
+
+    private mutating func checkRecords(_ envelope: CommandEnvelope, _ outcome: Outcome?, _ after: StoreContents) {
+        guard case .writeRecords(let command) = envelope.command else { return }
+        // A key's deletion by prefix is limited to its grants, which this checker does not know.
+        if case .key = envelope.credential?.kind, command.steps.contains(where: \.access.selection.isPrefix) { return }
+        let violation = before.records.violation(
+            by: command.steps, outcome, at: envelope.timeNanoseconds, after: after.records)
+        if let violation { recordFinding(.records, violation) }
     }
 
     private mutating func check(recallOf ids: [String], _ after: StoreContents) {

@@ -185,6 +185,13 @@ public struct StoreMutant: Sendable, CustomStringConvertible {
         StoreMutant(
             number: 133, name: "erasureNeedsMajority",
             fault: "an erasure is complete when a majority of the nodes has finished"),
+        StoreMutant(
+            number: 134, name: "keepsHalfOfWrite",
+            fault: "a write to records that a condition refuses keeps its earlier steps"),
+        StoreMutant(
+            number: 135, name: "recordConditionIgnoresVersion",
+            fault: "if_version holds for any version of an existing record"),
+        StoreMutant(number: 136, name: "tearsRecordReads", fault: "each read of a request sees its own state"),
     ]
 }
 
@@ -253,4 +260,7 @@ extension StoreMutant {
     static var erasureKeepsOutcomes: Bool { chosen == 131 }
     public static var erasureKeepsLog: Bool { chosen == 132 }
     public static var erasureNeedsMajority: Bool { chosen == 133 }
+    static var keepsHalfOfWrite: Bool { chosen == 134 }
+    static var recordConditionIgnoresVersion: Bool { chosen == 135 }
+    public static var tearsRecordReads: Bool { chosen == 136 }
 }
