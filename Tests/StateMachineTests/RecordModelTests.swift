@@ -103,10 +103,8 @@ import Testing
 
         mutating func step(_ model: Model) -> Step {
             let kind = pick(Step.Kind.allCases + [.put, .put, .put, .put, .put, .append])
-            // Two such texts cost as much as a deletion removes at once, so that sweeps occur.
-            let long = below(16) == 0 ? String(repeating: "t", count: RecordLimits.textBytesMax) : nil
             let content = RecordContent(
-                bytes("{\"n\":\(below(3))}"), text: long,
+                bytes("{\"n\":\(below(3))}"),
                 ttlNanoseconds: below(4) == 0 ? Int64(1 + below(20)) * Timestamp.nanosecondsPerSecond : nil)
             var step = Step(kind: kind, space: labels(), key: key(), content: content)
             if kind == .deleteAll, below(4) == 0 { (step.space, step.key) = (["a"], "") }
@@ -154,13 +152,18 @@ import Testing
     func `writes, paged reads and spaces agree with the model`(seed: UInt64) throws {
         let test = try TestStore()
         try test.raise(to: FeatureLevel.max)
-        var (dice, model) = (Dice(state: seed), Model())
+        var (dice, model, sweeps) = (Dice(state: seed), Model(), Int64(0))
         for second in 0..<Int64(150) {
             let now = baseNanoseconds + second * Timestamp.nanosecondsPerSecond
             model.rows.removeAll { $0.expires ?? .max <= now }
             let steps = (0...dice.below(5)).map { _ in dice.step(model) }
             let outcome = try test.apply(.writeRecords(WriteRecordsCommand(steps.map(\.step))), at: second)
             try #require(Self.describe(outcome) == model.write(steps, at: now), "second \(second)")
+            // Records that seem this large are deleted by sweeps, without the cost of writing such texts.
+            sweeps += try test.store.withWriteConnection { database throws(StoreError) in
+                try database.execute("UPDATE records SET text_bytes = 2 << 20 WHERE version % 3 = 0")
+                return try database.integer("SELECT count(*) FROM record_sweeps")
+            }
             if dice.below(25) == 0 { try test.apply(.collectRecords(.init(includesExpired: true)), at: second) }
             let namespaces = dice.below(3) == 0 ? Self.granted : nil
             let visible = model.rows.filter { namespaces == nil || Self.isGranted($0.space) }
@@ -174,7 +177,7 @@ import Testing
                 "SELECT count(*) FROM records", "SELECT count(*) FROM record_values",
             ].map { sql throws(StoreError) in try reader.database.integer(sql) }
         }
-        #expect(counts == Array(repeating: Int64(model.rows.count), count: 4))
+        #expect(counts == Array(repeating: Int64(model.rows.count), count: 4) && sweeps > 0)
     }
 
     private func compareRecords(

@@ -85,9 +85,9 @@ extension StoreReader {
             ranges = ranges.flatMap { $0.parts(after: last.space, last.key, isDescending: query.isDescending) }
         }
         for range in ranges {
-            let isFinished = try database.scanRecords(in: range, at: now, descending: query.isDescending) {
-                record, isLive throws(StoreError) in isLive ? try visit(record) : true
-            }
+            let isFinished = try database.scanRecords(
+                in: range, at: now, descending: query.isDescending, onlyLive: true
+            ) { record, _ throws(StoreError) in try visit(record) }
             guard isFinished else { return }
         }
     }
