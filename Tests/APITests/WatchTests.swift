@@ -60,7 +60,8 @@ import Testing
         await node.grant("ada", "read:team/**")
         let reader = try await watch(node, "namespace=team/**", by: "ada")
         let steps = """
-            {'op':'put','space':['team/x'],'key':'hidden','value':1},{'op':'put','space':['team','x y'],'key':'k','value':1},\
+            {'op':'put','space':['team/x'],'key':'hidden','value':1},\
+            {'op':'put','space':['team','x y'],'key':'k','value':1},\
             {'op':'delete_prefix','prefix':[]},{'op':'put','space':['team'],'key':'last','value':1}
             """
         await node.expect(200, "POST /api/v2/write", "{'steps':[\(steps)]}", by: "root")

@@ -41,6 +41,20 @@ private struct AxisEmbedder: TextEmbedding {
         try await embedding.stop()
     }
 
+    @Test func `semantic search applies a filter before it takes the nearest memories`() async throws {
+        try await Self.run { api in
+            var node = try KeyedNode()
+            node.api = api
+            let near = (0..<70).map { "{'title':'sea \($0)','content':'c'}" }.joined(separator: ",")
+            await node.expect(200, "POST memories/bulk", "[\(near)]", by: nil)
+            await node.store(201, "seas and hills", in: "global", ",'metadata':{'user':'ann'}", by: nil)
+            for ranking in ["default", "vector", "compat"] {
+                let body = "{'context':'oversea','limit':1,'ranking':'\(ranking)','filter':{'user':'ann'}}"
+                expectSame(await node.expect(200, "POST recall", body, by: nil).column(), ["seas and hills"])
+            }
+        }
+    }
+
     @Test func `semantic search finds nothing outside the namespaces of a key`() async throws {
         try await Self.run { api in
             var node = try KeyedNode()
