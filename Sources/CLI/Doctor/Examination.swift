@@ -45,9 +45,9 @@ public struct Examination: Sendable {
         let probes = await NodeProbe.all(client)
         let reports = probes.compactMap(\.report)
         // A node that is down gets one finding, not one for its endpoint and another for its membership.
-        let failures = probes.compactMap(\.connectFailure)
+        let failures = probes.compactMap(\.silence)
         let unreachable = failures.count <= MemberChecks.missingCount(reports) ? failures : []
-        for probe in probes where unreachable.isEmpty || probe.connectFailure == nil {
+        for probe in probes where unreachable.isEmpty || probe.silence == nil {
             let name = probe.report.map { "node \($0.nodeID) at " } ?? ""
             diagnosis.add("\(name)\(probe.endpoint)", NodeChecks.findings(probe, isExpected: expectsNodes))
         }

@@ -10,10 +10,10 @@ struct NodeProbe: Sendable {
 
     var report: NodeReport? { if case .success(let report) = status { report } else { nil } }
 
-    /// The endpoint and the reason, if no connection to it could be opened.
-    var connectFailure: String? {
+    /// The endpoint and the reason, if nothing responded there.
+    var silence: String? {
         guard case .failure(.allEndpointsFailed(let failures, _)) = status else { return nil }
-        return failures.first(where: \.isConnectFailure)?.description
+        return failures.first?.description
     }
 
     /// Probes all endpoints concurrently, so that their timeouts overlap. The results are in endpoint order.
