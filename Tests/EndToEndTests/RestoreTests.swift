@@ -39,7 +39,7 @@ import Testing
             let node = try await SingleNode.start(data: target, output: target + ".log", Self.segmentArguments)
             await node.verify(acknowledged)
             let status = try await node.client.status(of: 0)
-            #expect(status.nodeID == 1)
+            #expect(status.nodeID == 2, "the survivor keeps its id")
             acknowledged.append(try await node.store("in the new cluster"))
             let joined = try await SingleNode.start(
                 data: target + "-2", output: target + "-2.log",

@@ -22,9 +22,11 @@ public struct CertificateFolder: Sendable {
 
         /// Returns the holder for a node. Its hosts always include loopback, for commands that run on the node's
         /// machine.
-        public static func node(_ number: UInt64, hosts: [String] = []) -> Holder {
+        /// - Parameter spareIDs: How many ids to add for the node's replacements, in steps of `spareIDStep`.
+        public static func node(_ number: UInt64, hosts: [String] = [], spareIDs: Int = 0) -> Holder {
+            let numbers = (0...UInt64(spareIDs)).map { number + $0 * CertificateFolder.spareIDStep }
             let all = hosts + ["localhost", "127.0.0.1", "::1"]
-            return Holder(name: "node-\(number)", kind: .node(numbers: [number], hosts: all))
+            return Holder(name: "node-\(number)", kind: .node(numbers: numbers, hosts: all))
         }
 
         public static let admin = Holder(name: "admin", kind: .client)
@@ -34,6 +36,8 @@ public struct CertificateFolder: Sendable {
 
     public static let pathDefault = "./mneme-certs"
     public static let daysDefault = 365
+    /// The spare ids of node 3 are 103, 203 and so on, so no two certificates share an id.
+    public static let spareIDStep: UInt64 = 100
     private static let daySeconds: Int64 = 86_400
     /// How much longer the CA is valid than the certificates issued together with it.
     private static let caExtraSeconds = 3_650 * daySeconds
@@ -58,7 +62,7 @@ public struct CertificateFolder: Sendable {
 
     /// Parses the comma-separated values of `--nodes` and `--clients`. A node is `[NUMBER=]HOST[+HOST…]`, and NUMBER
     /// defaults to the previous node's number plus one.
-    public static func holders(nodes: String, clients: String) throws(ToolError) -> [Holder] {
+    public static func holders(nodes: String, clients: String, spareIDs: Int = 0) throws(ToolError) -> [Holder] {
         func parts(_ text: String, _ separator: String) -> [String] {
             text.components(separatedBy: separator).map { $0.trimmingCharacters(in: .whitespacesAndNewlines) }
         }
@@ -71,7 +75,10 @@ public struct CertificateFolder: Sendable {
             guard sides.count <= 2, number > 0, let hosts = sides.last, UInt64(hosts) == nil else {
                 throw ToolError("--nodes: '\(entry)' is not HOST, or NUMBER=HOST with a number of at least 1")
             }
-            holders.append(.node(number, hosts: parts(hosts, "+")))
+            guard spareIDs == 0 || number <= spareIDStep else {
+                throw ToolError("--spare-ids needs node numbers of at most \(spareIDStep) (got \(number))")
+            }
+            holders.append(.node(number, hosts: parts(hosts, "+"), spareIDs: spareIDs))
         }
         for name in parts(clients, ",") where !name.isEmpty {
             let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "_-:@.".contains($0)) }

@@ -58,26 +58,24 @@ public struct ClusterJoin: Sendable {
     private let client: MemoryClient
 
     /// - Parameter endpoints: The client (HTTP) endpoints of the cluster's nodes.
-    public init(endpoints: [Endpoint]) {
+    public init(endpoints: [Endpoint], apiKey: String? = ClientOptions.environmentKey) {
         client = MemoryClient(
             endpoints: endpoints,
-            options: ClientOptions(callTimeoutMilliseconds: ClusterJoin.callMilliseconds, roundPauseMilliseconds: 200))
-    }
-
-    /// Fetches the cluster's name from the first node that responds.
-    public func name() async throws(ToolError) -> String {
-        do throws(ClientError) { return try await client.members().clusterID } catch {
-            throw ToolError("join the cluster", error)
-        }
+            options: ClientOptions(
+                apiKey: apiKey, callTimeoutMilliseconds: ClusterJoin.callMilliseconds, roundPauseMilliseconds: 200))
     }
 
     /// Adds the node to the cluster as a learner and returns without waiting for it to catch up.
     ///
     /// Repeating the request for the same address returns the same ID, as long as no node has contacted the cluster
     /// with that ID.
-    public func join(_ member: NewMember) async throws(ToolError) -> JoinResult {
+    /// - Parameter learners: Members to remove in the same change, which is possible because they do not vote.
+    public func join(_ member: NewMember, removing learners: [UInt64] = []) async throws(ToolError) -> JoinResult {
         do throws(ClientError) {
-            let response = try await client.addMember(member, waitMilliseconds: 0)
+            let response =
+                learners.isEmpty
+                ? try await client.addMember(member, waitMilliseconds: 0)
+                : try await client.changeMembers(add: [member], remove: learners, waitMilliseconds: 0)
             guard let id = response.ids.first else {
                 throw .invalidRequest("the cluster's response contains no node id")
             }
@@ -138,18 +136,7 @@ public struct ClusterJoin: Sendable {
         switch known.member(old)?.role {
         case "voter": return try await join(NewMember(address: address, replaces: old))
         case nil: return try await join(NewMember(address: address))
-        default:
-            // A learner does not vote, so it can be removed in the same membership change.
-            do throws(ClientError) {
-                let response = try await client.changeMembers(
-                    add: [NewMember(address: address)], remove: [old], waitMilliseconds: 0)
-                guard let id = response.ids.first else {
-                    throw .invalidRequest("the cluster's response contains no node id")
-                }
-                return JoinResult(nodeID: id, of: response.cluster)
-            } catch {
-                throw ToolError("join the cluster", error)
-            }
+        default: return try await join(NewMember(address: address), removing: [old])
         }
     }
 }

@@ -34,12 +34,24 @@ struct CertsCommand: ParsableCommand {
         var nodes: String?
         @Option(help: ArgumentHelp("Names of clients. (default: admin, if the CA is new)", valueName: "x,y"))
         var clients: String?
+        @Option(
+            name: .customLong("spare-ids"),
+            help: "Replacements that each node's certificate is also valid for, 0 to 50: node 3 becomes 103, then 203.")
+        var spareIDs = 0
         @OptionGroup var common: Common
+
+        func validate() throws {
+            guard (0...50).contains(spareIDs) else {
+                throw ValidationError("--spare-ids must be 0 to 50 (got \(spareIDs))")
+            }
+        }
 
         func run() throws {
             let folder = CertificateFolder(path: common.directory)
             var holders: [CertificateFolder.Holder]
-            do { holders = try CertificateFolder.holders(nodes: nodes ?? "", clients: clients ?? "") } catch {
+            do {
+                holders = try CertificateFolder.holders(nodes: nodes ?? "", clients: clients ?? "", spareIDs: spareIDs)
+            } catch {
                 throw ValidationError(error.description)
             }
             guard !holders.isEmpty else { throw ValidationError("name at least one of --nodes or --clients") }

@@ -85,11 +85,30 @@ struct RemoveMemberCommand: AsyncParsableCommand {
             """)
 
     @Argument(help: "Node ids.")
-    var nodeIDs: [UInt64]
+    var nodeIDs: [UInt64] = []
+    @Option(
+        name: .customLong("at"),
+        help: ArgumentHelp("Remove the member at this Raft address, if any; repeatable.", valueName: "host:port"))
+    var addresses: [String] = []
     @OptionGroup var change: ChangeArguments
+
+    func validate() throws {
+        guard !nodeIDs.isEmpty || !addresses.isEmpty else { throw ValidationError("give a node id, or --at HOST:PORT") }
+    }
 
     func run() async throws {
         let client = try change.client.client()
+        var nodeIDs = nodeIDs
+        if !addresses.isEmpty {
+            let cluster = try await client.members(fromLeader: true)
+            guard cluster.hasStarted else { throw ServeFailure(message: "the cluster has not started yet; try again") }
+            nodeIDs += cluster.members.filter { addresses.contains($0.address) && !nodeIDs.contains($0.id) }.map(\.id)
+            guard !nodeIDs.isEmpty else {
+                let text = "nothing was removed: no member is at \(addresses.joined(separator: ", "))"
+                return print(
+                    change.client.json ? #"{"state":"done","ids":[],"cluster":\#(cluster.document.text)}"# : text)
+            }
+        }
         let response =
             nodeIDs.count == 1
             ? try await client.removeMember(nodeIDs[0], waitMilliseconds: change.waitMilliseconds)

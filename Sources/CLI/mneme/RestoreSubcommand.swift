@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterTools
 import Foundation
 import JSON
+import Raft
 import RaftTCP
 import Server
 
@@ -41,16 +42,21 @@ struct RestoreSubcommand: ParsableCommand {
     @Option(
         name: .customLong("peer"), help: "With a backup: an initial member as ID=HOST:PORT; repeat for each member.")
     var peers: [String] = []
-    @Option(help: "With a backup: the initial member that this directory is for.")
+    @Option(help: "The node that this directory is for. (default for a directory: the source's id)")
     var nodeID: UInt64?
     @Flag(help: "Print one line of JSON.")
     var json = false
     @Option(help: ArgumentHelp("Bytes of one log segment.", visibility: .hidden))
     var segmentBytes = 64 << 20
 
+    private static let nodeIDMax = Raft.Configuration.nodeIDMax.rawValue
+
     func run() throws {
         if let clusterID, clusterID.isEmpty || clusterID.utf8.contains(where: { $0 < 0x20 || $0 == 0x7f }) {
             throw ValidationError("--cluster-id must have at least one byte and no control characters")
+        }
+        if let nodeID, !(1...Self.nodeIDMax).contains(nodeID) {
+            throw ValidationError("--node-id must be 1 to \(Self.nodeIDMax) (got \(nodeID))")
         }
         var status = stat()
         let exists = stat(source, &status) == 0
@@ -71,15 +77,16 @@ struct RestoreSubcommand: ParsableCommand {
     }
 
     private func restoreDirectory(exists: Bool) throws -> DirectoryRestore.Outcome {
-        guard !exists || (peers.isEmpty && nodeID == nil) else {
+        guard !exists || peers.isEmpty else {
             throw ValidationError(
                 """
-                --peer and --node-id work only with a backup file. A data directory is restored as a single node, \
+                --peer works only with a backup file. A data directory is restored as a single node, \
                 which other nodes can then join
                 """
             )
         }
         var restore = DirectoryRestore(source: source, target: dataDirectory, name: clusterID)
+        restore.nodeID = nodeID
         if let advertise {
             do throws(PeerAddressError) { restore.address = try PeerAddress(parsing: advertise) } catch {
                 throw ValidationError("--advertise: \(error)")
@@ -130,8 +137,7 @@ struct RestoreSubcommand: ParsableCommand {
                 """
             )
         }
-        print(
-            "flags for TLS and keys are not restored: give them again, with --certs for this node id and cluster name")
+        print("flags for TLS and keys are not restored: give them again, with --certs for node \(outcome.nodeID)")
         if !outcome.peers.isEmpty { warnAboutPeers(outcome.peers) }
         if outcome.expired > 0 {
             print(

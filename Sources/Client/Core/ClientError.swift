@@ -40,7 +40,11 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Whether a plain HTTP request went to a TLS port. This is not a case of its own, because a new case would break
     /// exhaustive switches in users' programs.
     package var requiresTLS: Bool {
-        if case .unexpectedAnswer(_, Self.tlsAdvice) = self { true } else { false }
+        switch self {
+        case .unexpectedAnswer(_, let reason): reason == Self.tlsAdvice
+        case .allEndpointsFailed(let failures, _): failures.contains { $0.reason == Self.tlsAdvice }
+        default: false
+        }
     }
 
     /// Escapes a node's error message for a terminal. Only the error for an ambiguous id keeps its line breaks, because

@@ -1,8 +1,8 @@
 /// Forces a new single-node cluster from the data of another cluster's node. It applies that node's whole log and
 /// starts a new log where the old one ended.
 ///
-/// Run it only on a copy of the node's directory. It never reuses the node's identity, because the old cluster may
-/// still be running.
+/// Run it only on a copy of the node's directory. The cluster id and the incarnation are new, because the old cluster
+/// may still be running.
 public struct ForcedNewCluster {
     /// The id of the new cluster.
     public var clusterID: [UInt8]
@@ -70,8 +70,7 @@ public struct ForcedNewCluster {
         }
         var member = member
         member.incarnation = incarnation
-        let initial = Configuration(
-            members: [member], voters: [member.id], usedThrough: member.id, featureLevel: level)
+        let initial = Configuration(restoredMembers: [member], featureLevel: level)
         // The new entry gets a term that this node never saw in the old cluster.
         let position = LogPosition(
             index: applied.position.index.next, term: max(started.recovered.hardState.term, applied.position.term).next)
@@ -94,5 +93,18 @@ public struct ForcedNewCluster {
                 sequence: 0, hardState: HardState(term: position.term, vote: nil, commit: position.index),
                 resetTo: position)
         ])
+    }
+}
+
+extension Configuration {
+    /// Creates the first configuration of a restored cluster. The ids below its lowest member stay free, so that the
+    /// machines of the old cluster can join with the certificates that they have.
+    public init(restoredMembers members: [Member], featureLevel: UInt16) {
+        let ids = members.map(\.id)
+        var skipped: [ClosedRange<NodeID>] = []
+        if let lowest = ids.min()?.rawValue, lowest > 1, featureLevel >= Configuration.skippedIDsLevel {
+            skipped = [NodeID(1)...NodeID(lowest - 1)]
+        }
+        self.init(members: members, voters: ids, skipped: skipped, featureLevel: featureLevel)
     }
 }

@@ -1,5 +1,6 @@
 import COpenSSL
 import Foundation
+import TextFormats
 
 /// The fields of a certificate that Mneme uses. Reading them does not verify the certificate.
 public struct CertificateInfo: Hashable, Sendable {
@@ -41,15 +42,18 @@ public struct CertificateInfo: Hashable, Sendable {
     }
 
     /// Returns the node IDs that the certificate is valid for. `urn:mneme:node:2` is node 2 of every cluster that
-    /// trusts the CA. `urn:mneme:node:2:prod` is node 2 of the cluster `prod` only, which matters when one CA serves
-    /// several clusters.
+    /// trusts the CA. `urn:mneme:node:2:prod` is node 2 only of the cluster `prod` and of those restored from it, which
+    /// matters when one CA serves several clusters.
     /// - Parameter cluster: The cluster name, or nil to match any cluster.
     public func nodes(in cluster: String?) -> [UInt64] {
         uris.compactMap { uri -> UInt64? in
             guard uri.hasPrefix(Self.nodePrefix) else { return nil }
             let rest = uri.dropFirst(Self.nodePrefix.count)
             let parts = rest.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
-            guard parts.count == 1 || cluster == nil || parts[1].removingPercentEncoding == cluster else { return nil }
+            if let cluster, parts.count == 2 {
+                guard let named = parts[1].removingPercentEncoding, RestoredName.matches(named, cluster: cluster)
+                else { return nil }
+            }
             return UInt64(parts[0])
         }
     }

@@ -179,7 +179,7 @@ public struct BackupRestore: Sendable {
         try machine.endLeases()
         let applied = machine.appliedPosition()
         let level = try NodeRecovery.configuration(of: applied)?.configuration.featureLevel ?? 0
-        let entry = Configuration(members: members, voters: members.map(\.id), featureLevel: level)
+        let entry = Configuration(restoredMembers: members, featureLevel: level)
         let position = LogPosition(index: applied.position.index.next, term: applied.position.term.next)
         _ = try machine.apply([CommittedCommand(position: position, kind: .configuration, command: entry.encode())])
         _ = try machine.checkpoint()

@@ -3,6 +3,7 @@ import Raft
 import RaftAdapter
 import RaftTCP
 import StateMachine
+import TextFormats
 
 /// Creates a new single-node cluster from any node's data directory, or from a copy of one.
 ///
@@ -15,6 +16,8 @@ public struct DirectoryRestore {
     public var name: String?
     /// The address at which other nodes will reach this node. Nil reuses the source node's address.
     public var address: PeerAddress?
+    /// The new node's id. Nil keeps the source node's id, so that its certificate stays valid.
+    public var nodeID: UInt64?
     public var segmentBytes = 64 << 20
 
     public init(source: String, target: String, name: String? = nil, address: PeerAddress? = nil) {
@@ -42,7 +45,6 @@ public struct DirectoryRestore {
         public var description: String
     }
 
-    private static let nodeID: UInt64 = 1
     private var files: FileManager { .default }
 
     /// Builds the new data directory at `target`.
@@ -103,9 +105,10 @@ public struct DirectoryRestore {
         let clusterName = Self.uniqueName(
             from: name ?? old?.clusterName ?? ServeFlags.clusterNameDefault, random: UInt64.random(in: .min ... .max))
         let address = address ?? old?.address
+        let nodeID = nodeID ?? old?.nodeID ?? 1
         let bootstrap = BootstrapRecord(
-            isJoining: false, nodeID: Self.nodeID, clusterName: clusterName, address: address,
-            members: [BootstrapRecord.Member(id: Self.nodeID, address: address)])
+            isJoining: false, nodeID: nodeID, clusterName: clusterName, address: address,
+            members: [BootstrapRecord.Member(id: nodeID, address: address)])
         let forcedCluster = ForcedNewCluster(of: bootstrap, in: work, segmentBytes: segmentBytes)
         let incarnation = UInt64.random(in: 1 ... .max)
         let (lastIndex, position, summary) = try prepareStore(forcedCluster, incarnation, in: work)
@@ -114,7 +117,7 @@ public struct DirectoryRestore {
         try forcedCluster.createLog(disk: disk, after: position, incarnation: incarnation)
         try DataDirectory.write(bootstrap, disk: disk)
         return Outcome(
-            clusterName: clusterName, nodeID: Self.nodeID, lastIndex: lastIndex.rawValue,
+            clusterName: clusterName, nodeID: nodeID, lastIndex: lastIndex.rawValue,
             memories: summary.all, expired: summary.expired, peers: summary.peers)
     }
 
@@ -151,27 +154,18 @@ public struct DirectoryRestore {
         try ContentCopy.run("\(source)/log", to: "\(work)/log") { name in
             name == PosixDisk.lockName || name.hasSuffix(".tmp") || name.hasSuffix(".new")
         }
-        return try DataDirectory.readBootstrap(at: work, nodeID: Self.nodeID)
+        return try DataDirectory.readBootstrap(at: work, nodeID: nodeID ?? 1)
     }
 
     /// Appends a random suffix to `name`. Clusters are identified by name, so nodes of the old and the new cluster
     /// reject each other's connections in both directions.
     static func uniqueName(from name: String, random: UInt64) -> String {
         let digits = String(random, radix: 16)
-        let suffix = String(repeating: "0", count: suffixLength - digits.count) + digits
-        var base = baseName(of: name)
-        while base.utf8.count > ServeFlags.clusterNameBytesMax - suffixLength - 1 { base.removeLast() }
+        let suffix = String(repeating: "0", count: RestoredName.digitCount - digits.count) + digits
+        var base = RestoredName.base(of: name)
+        while base.utf8.count > ServeFlags.clusterNameBytesMax - RestoredName.digitCount - 1 { base.removeLast() }
         return "\(base).\(suffix)"
     }
-
-    /// Returns `name` without the suffix that an earlier restore added.
-    static func baseName(of name: String) -> String {
-        guard let dot = name.lastIndex(of: "."), name[dot...].count == suffixLength + 1,
-            name[dot...].dropFirst().allSatisfy({ $0.isHexDigit && !$0.isUppercase })
-        else { return name }
-        return String(name[..<dot])
-    }
-    private static let suffixLength = 16
 }
 
 extension ForcedNewCluster {

@@ -1,27 +1,42 @@
 import HTTPServer
 import RaftTCP
 import TLS
+import TextFormats
 
 /// Interprets the flags for TLS and network connections.
 extension ServeFlags {
-    /// Sets `nodeID` from the node's certificate, if `--node-id` was not given and the certificate names exactly one
-    /// node.
+    /// Sets `nodeID` to the lowest id in the node's certificate, if `--node-id` was not given.
     public mutating func inferNodeIDFromCertificate() throws(ServeConfiguration.Problem) {
         guard nodeID == nil, let files = try ListenerSecurity(self)?.nodeFiles else { return }
-        do throws(TLSError) {
-            let numbers = Set(try CertificateInfo(file: files.certificate).nodes(in: nil))
-            if numbers.count == 1 { nodeID = numbers.first }
-        } catch {
+        do throws(TLSError) { nodeID = try CertificateInfo(file: files.certificate).nodes(in: nil).min() } catch {
             throw Problem(error.description, isUsage: false)
         }
     }
 
-    /// Validates the certificate files before the node asks to join. Node IDs are never reused, so a failure after
-    /// joining would waste one.
-    public func checkCertificates(joining cluster: String) throws {
-        guard let security = try ListenerSecurity(self), let files = security.nodeFiles else { return }
-        let number = try nodeID ?? CertificateInfo(file: files.certificate).nodes(in: cluster).first ?? 1
-        _ = try security.openForNodes(as: number, of: cluster)
+    /// Validates the cluster's name and the certificate files before the node asks to join. Node IDs are never reused,
+    /// so a failure after joining would waste one.
+    /// - Parameter cluster: The name of the cluster, or nil if it is not known.
+    /// - Returns: The sorted ids in the certificate (nil if there is none that can be read), and the problems.
+    public func checkForJoining(_ cluster: String?) -> (certifiedIDs: [UInt64]?, problems: [String]) {
+        var problems: [String] = []
+        var ids: [UInt64]?
+        if let cluster, let clusterName, !RestoredName.matches(clusterName, cluster: cluster) {
+            problems.append("--join points to cluster '\(cluster)', but --cluster-id is '\(clusterName)'")
+        }
+        do {
+            guard let security = try ListenerSecurity(self), let files = security.nodeFiles else {
+                return (nil, problems)
+            }
+            let certificate = try CertificateInfo(file: files.certificate)
+            ids = certificate.nodes(in: cluster).sorted()
+            // Without the cluster's name, only a certificate that names no cluster can be verified.
+            if let id = certificate.nodes(in: cluster ?? "").first ?? (cluster == nil ? nil : nodeID ?? 1) {
+                _ = try security.openForNodes(as: id, of: cluster ?? "")
+            }
+        } catch {
+            problems.append("\(error)")
+        }
+        return (ids, problems)
     }
 
     func browserRule() throws(Problem) -> BrowserPolicy {

@@ -135,15 +135,24 @@ public struct ServeFlags: Sendable {
         return "\(PeerAddress(host: Self.unbracketed(raftHost ?? host), port: raftPort))"
     }
 
+    /// Returns the flags for a node with `--discover` that joins or resumes. `--node-id` then only selects its address
+    /// in `--peer`, because its id changes when it is replaced.
+    public func asDiscoveredMember() throws(ServeConfiguration.Problem) -> ServeFlags {
+        try check()
+        guard advertise == nil, let address = try members()?.first(where: { $0.id == nodeID ?? 1 })?.address else {
+            throw Problem("--discover needs a --peer for each node, this one included, and takes no --advertise")
+        }
+        var flags = self
+        (flags.nodeID, flags.peers, flags.advertise) = (nil, [], "\(address)")
+        return flags
+    }
+
     /// Returns the bootstrap record for a node that has just been added to a cluster.
     /// - Parameter seeds: The members of that cluster, with the addresses of their Raft listeners.
     public func joined(
         nodeID: UInt64, clusterName name: String, identity: UInt64 = 0, address: String,
         seeds: [(id: UInt64, address: String)]
     ) throws(ServeConfiguration.Problem) -> BootstrapRecord {
-        guard clusterName == nil || clusterName == name else {
-            throw Problem("--join points to cluster '\(name)', but --cluster-id is '\(clusterName ?? "")'")
-        }
         do throws(PeerAddressError) {
             var members: [BootstrapRecord.Member] = []
             for seed in seeds where !seed.address.isEmpty && seed.id != nodeID {

@@ -1,4 +1,5 @@
 import Foundation
+import Synchronization
 
 /// Handles SIGINT and SIGTERM for the whole lifetime of a node.
 ///
@@ -11,16 +12,25 @@ public enum TerminationSignal {
         sem_init(semaphore, 0, 0)
         return semaphore
     }()
+    private static let hasArrived = Atomic(false)
 
     /// Makes either signal exit the process with code 0. This is safe during start-up: the node has no requests in
-    /// flight, and its data directory survives an exit at any point.
-    public static func exitOnSignal() { install { _ in _exit(0) } }
+    /// flight, and its data directory survives an exit at any point. After a shutdown, a signal that arrived during it
+    /// counts too.
+    public static func exitOnSignal() {
+        install { _ in _exit(0) }
+        if hasArrived.load(ordering: .sequentiallyConsistent) { _exit(0) }
+    }
 
     /// Makes either signal finish the returned stream, so that the node can shut down gracefully. Call it only once.
     static func stream() -> AsyncStream<Void> {
-        // Initialise the semaphore here, not lazily in the handler, where only `sem_post` is safe (signal-safety(7)).
+        // Initialise both here, not lazily in the handler, where only their use is safe (signal-safety(7)).
+        hasArrived.store(false, ordering: .sequentiallyConsistent)
         _ = sem_trywait(arrived)
-        install { _ in sem_post(TerminationSignal.arrived) }
+        install { _ in
+            TerminationSignal.hasArrived.store(true, ordering: .sequentiallyConsistent)
+            sem_post(TerminationSignal.arrived)
+        }
         let (stream, continuation) = AsyncStream.makeStream(of: Void.self)
         Thread.detachNewThread {
             unblock()

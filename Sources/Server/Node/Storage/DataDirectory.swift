@@ -53,6 +53,23 @@ struct DataDirectory {
         return try BootstrapRecord.decode(bytes, path: "\(disk.path)/\(BootstrapRecord.fileName)", nodeID: nodeID)
     }
 
+    /// Whether `log/` holds nothing that identifies the node. If the database has content, the flags must not supply an
+    /// identity instead, because it may be another node's.
+    var isLogMissing: Bool {
+        get throws { try recorded == nil && LogIdentity.read(disk: logDisk) == nil }
+    }
+
+    var missingLog: Problem {
+        Problem(
+            description:
+                """
+                \(logDisk.path) holds no log, but \(storePath) holds a database, so log files are missing. Put them \
+                back, or replace the node with mneme serve --join URL --replaces ID, which keeps the database under \
+                another name
+                """
+        )
+    }
+
     /// Reconciles the command line, the directory's bootstrap record and the replicated configuration.
     ///
     /// - Parameter replicated: The configuration in the state machine, or nil if none has been applied yet.
@@ -86,14 +103,13 @@ struct DataDirectory {
             return try compare(wanted, replicated)
         }
         guard recorded.isJoining || wanted.members.map(\.id) == recorded.members.map(\.id) else {
-            throw Problem(
-                description:
-                    """
-                    --data-dir \(configuration.dataDirectory) was bootstrapped with nodes \(names(recorded.members)), \
-                    but --peer lists nodes \(names(wanted.members)); --peer only sets the initial members. Start with \
-                    the original members, then use mneme cluster add and mneme cluster remove
-                    """
-            )
+            throw ServeConfiguration.Problem(
+                """
+                --data-dir \(configuration.dataDirectory) was bootstrapped with nodes \(names(recorded.members)), \
+                but --peer lists nodes \(names(wanted.members)); --peer only sets the initial members. Start with \
+                the original members, then use mneme cluster add and mneme cluster remove
+                """,
+                isUsage: false)
         }
         // No configuration is replicated yet, so the addresses can still be corrected.
         if !recorded.isJoining, wanted != recorded { try write(wanted) }
@@ -119,13 +135,12 @@ struct DataDirectory {
         let isAlone = replicated.hasQuorum { $0 == identity.nodeID }
         // A node that is a quorum on its own takes part in every change, so it cannot have missed an added member.
         if let stranger = nonMembers.first(where: { replicated.isFree(NodeID($0.id)) }), isAlone {
-            throw Problem(
-                description:
-                    """
-                    --peer lists node \(stranger.id), which was never a member of this cluster; --peer only sets the \
-                    initial members. Start node \(stranger.id) with --join and this node without --peer
-                    """
-            )
+            throw ServeConfiguration.Problem(
+                """
+                --peer lists node \(stranger.id), which was never a member of this cluster; --peer only sets the \
+                initial members. Start node \(stranger.id) with --join and this node without --peer
+                """,
+                isUsage: false)
         }
         var notes = nonMembers.map { "ignoring node \($0.id) in --peer: it is not a member of the cluster" }
         for member in replicated.members {

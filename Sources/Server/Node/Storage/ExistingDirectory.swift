@@ -1,8 +1,9 @@
+import Foundation
 import Raft
+import TextFormats
 
 /// Information about a data directory's cluster, read before a node opens it, to compare with the target of `--join`.
 public struct ExistingDirectory: Sendable {
-    private let path: String
     /// The incarnations (random IDs) of this data directory and of those of the peers that it has connected to.
     public private(set) var incarnations: Set<UInt64>
     /// Whether the node started as an initial member but never voted or received an entry. This happens when a node
@@ -11,7 +12,6 @@ public struct ExistingDirectory: Sendable {
 
     /// Inspects the directory at `path` without modifying it. A corrupt log is not an error here.
     public init(path: String, bootstrap: BootstrapRecord) {
-        self.path = path
         incarnations = NodeRebuild.knownIncarnations(in: path)
         do {
             let disk = try PosixDisk(path: "\(path)/log", access: .inspect)
@@ -24,9 +24,19 @@ public struct ExistingDirectory: Sendable {
         }
     }
 
+    /// Whether a node has left its log or its database at `path`.
+    public static func holdsData(_ path: String) -> Bool {
+        ["log/\(BootstrapRecord.fileName)", "log/meta", "store/CURRENT"].contains { access("\(path)/\($0)", F_OK) == 0 }
+    }
+
+    /// Whether a restore into `path` was interrupted.
+    public static func hasUnfinishedRestore(_ path: String) -> Bool {
+        RestoreStaging.interruptedRestoreMessage(path) != nil
+    }
+
     /// Moves the directory out of the way of a new node, without deleting it.
     /// - Returns: The directory's new path.
-    public func setAside() throws -> String? {
+    public static func setAside(_ path: String) throws -> String? {
         let directory = try SetAsideCheck.run(path)
         try WriteAheadLog.removeSpares(disk: PosixDisk(path: "\(directory)/log"))
         return try DirectoryQuarantine.run(directory)
@@ -34,6 +44,6 @@ public struct ExistingDirectory: Sendable {
 
     /// Whether the name ends in the suffix that `mneme restore` adds.
     public static func isRestored(clusterName: String) -> Bool {
-        DirectoryRestore.baseName(of: clusterName) != clusterName
+        RestoredName.base(of: clusterName) != clusterName
     }
 }

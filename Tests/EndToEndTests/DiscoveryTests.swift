@@ -1,0 +1,79 @@
+import Client
+import ClusterTools
+import Foundation
+import Posix
+import Testing
+
+/// Nodes that work out how to start, and the manual's recipes for recovery.
+@Suite(.serialized) struct DiscoveryTests {
+    @discardableResult
+    private func serve(_ node: Int, _ fixture: ProcessFixture, _ words: String = "") throws -> ProcessFixture.Process {
+        let peers = (1...3).map { "--peer \($0)=\(fixture.raft($0))" }.joined(separator: " ")
+        let endpoints = (1...3).map(fixture.http).joined(separator: ",")
+        return try fixture.serve(node, "--node-id \(node) \(peers) --discover \(endpoints) \(words)")
+    }
+
+    private func kill(_ processes: [ProcessFixture.Process]) async {
+        for process in processes { process.child.send(SIGKILL) }
+        for process in processes { _ = await process.ended() }
+    }
+
+    private func waitForVoters(_ ids: [UInt64], _ fixture: ProcessFixture) async throws {
+        for node in 1...3 {
+            try await fixture.until("voters \(ids) on node \(node)") {
+                let cluster = try await fixture.client(node).members()
+                return cluster.identity != nil && cluster.members.map(\.id) == ids
+                    && cluster.members.allSatisfy { $0.role == "voter" }
+            }
+            try await fixture.store(through: node)
+        }
+    }
+
+    @Test func `a node that lost its disk while the others were down replaces itself once that is allowed`()
+        async throws
+    {
+        try await ProcessFixture.run { fixture in
+            let founders = try (1...3).map { try serve($0, fixture) }
+            try await waitForVoters([1, 2, 3], fixture)
+            await kill(founders)
+            try FileManager.default.removeItem(atPath: fixture.path + "/n3")
+            let alone = try serve(3, fixture)
+            try await fixture.until("a start") { alone.text.contains(" ready: ") }
+            for node in 1...2 { try serve(node, fixture) }
+            #expect(await alone.ended() == .code(75), "\(alone.text)")
+
+            let waiting = try serve(3, fixture)
+            try await fixture.until("a reason") { waiting.text.contains("mneme cluster remove 3") }
+            #expect(!waiting.text.contains(" ready: "))
+            await kill([waiting])
+            try serve(3, fixture, "--if-lost replace")
+            try await waitForVoters([1, 2, 4], fixture)
+        }
+    }
+
+    @Test func `a start without the log is refused, and records no identity`() async throws {
+        try await ProcessFixture.run { fixture in
+            let node = try fixture.serve(0, "--node-id 2 --cluster-id prod")
+            try await fixture.store(through: 0)
+            node.child.send(SIGTERM)
+            _ = await node.ended()
+            try FileManager.default.moveItem(atPath: fixture.path + "/n0/log", toPath: fixture.path + "/log")
+            let refused = try fixture.serve(0)
+            #expect(await refused.ended() == .code(1) && refused.text.contains("holds no log"), "\(refused.text)")
+            #expect(!FileManager.default.fileExists(atPath: fixture.path + "/n0/log/members"))
+        }
+    }
+
+    @Test func `the recipes for a secured cluster work as the manual prints them`() async throws {
+        let script = URL(fileURLWithPath: #filePath + "/../../Integration/Recovery/machines.py").standardized.path
+        let directory = try TemporaryDirectory(prefix: "mneme-recipes")
+        let log = directory.path + "/output"
+        let child = try ChildProcess(
+            executable: "python3", arguments: ["-B", script, RealCluster.executable], outputPath: log)
+        defer { child.send(SIGKILL) }
+        let exit = await child.exited(within: .seconds(300))
+        let output = try String(contentsOfFile: log, encoding: .utf8)
+        #expect(exit == .code(0), "\(output)")
+        try directory.remove()
+    }
+}
