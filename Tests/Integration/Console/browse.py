@@ -544,7 +544,7 @@ class Reviewing(OwnNode):
         self.titles("Payments", "Ada is away", "invoices")
         self.press("Keep Ada is away this week")
         self.titles("Payments", "invoices")
-        page.get_by_label("Order").select_option("By priority")
+        page.get_by_label("Order").select_option("Priority")
         expect(page.locator(".row .title").first).to_contain_text("Note")
         page.get_by_role("link", name="ai:reviewer", exact=True).click()
         self.titles("invoices")

@@ -4,6 +4,7 @@ import { badge, bar, button, card, facts, h, heading, repeat, table, tableRow, u
 import { ago, bytes, counted, duration, moment, number } from './format.js';
 
 const pauseMilliseconds = 1000;
+const backupPauseMilliseconds = 5000;
 /** A node that hangs should be shown as such long before a request would be given up. */
 const patienceMilliseconds = 4000;
 
@@ -75,12 +76,20 @@ function disk({ storage }) {
   ];
 }
 
-function lastBackup({ backup }) {
-  if (!backup) return h('p.note', {}, 'No backup is recorded. Make one with ', h('code', {}, 'mneme backup DIRECTORY --keep 7'), '.');
-  return facts([
-    ['Taken', [moment(Date.parse(backup.created_at)), ' (', ago(backup.created_at), ')']], ['Size', bytes(backup.bytes)],
-    ['Up to entry', number(backup.index)],
-  ]);
+/** A stale read will do, because this section has to work without a leader. */
+async function lastBackup(signal) {
+  try {
+    const backup = await get('/cluster/v1/registers/last-backup', {}, signal, { 'X-Consistency': 'stale' });
+    return facts([
+      ['Taken', [moment(Date.parse(backup.created_at)), ' (', ago(backup.created_at), ')']], ['Size', bytes(backup.bytes)],
+      ['Up to entry', number(backup.index)],
+    ]);
+  } catch (error) {
+    return h('p.note', {}, {
+      403: ['To see it, your key needs read in ', h('code', {}, '_registers/last-backup'), '.'],
+      404: ['No backup is recorded. Make one with ', h('code', {}, 'mneme backup DIRECTORY --keep 7'), '.'],
+    }[error.status] ?? error.message);
+  }
 }
 
 const election = (entry) => [
@@ -110,7 +119,6 @@ export function clusterView(_, signal) {
     update(hint, status.role !== 'leader' && 'Only the leader knows the lag of all members. Its console shows them.');
     update(elections.querySelector('tbody'), (status.elections ?? []).map((entry) => tableRow(election(entry))));
     update(room, disk(status));
-    update(backups, lastBackup(status));
     content.hidden = false;
   };
   repeat(pauseMilliseconds, signal, async () => {
@@ -121,6 +129,7 @@ export function clusterView(_, signal) {
       update(alerts, h('p.notice.bad', {}, error.message, !content.hidden && ' Below is the last that it said.'));
     }
   });
+  repeat(backupPauseMilliseconds, signal, async () => isPaused || update(backups, await lastBackup(signal)));
   return h('div.page', {}, heading('Cluster', 'As this node sees it, refreshed every second.', pause),
     h('div.stack', {}, alerts, content));
 }

@@ -12,7 +12,7 @@ const excerptCharacters = 200;
 const pauseMilliseconds = 400;
 const modes = [['recall', 'Recall'], ['search', 'Search']];
 const tiers = [['', 'Any tier'], ['short', 'Short'], ['mid', 'Mid'], ['long', 'Long']];
-const orders = [['', 'Newest first'], ['expiry', 'Expiring first'], ['priority', 'By priority']];
+const orders = [['', 'Newest'], ['expiry', 'Expiring'], ['priority', 'Priority']];
 const tagsShown = 4;
 
 /** Matches an agent with or without the suffix of a process, as `author` does in a list. */

@@ -106,7 +106,7 @@ export function afterChanges(signal, concerns, step) {
 function isInUse(element) {
   const selection = document.getSelection();
   return element.hasAttribute('aria-busy') || Boolean(document.querySelector('dialog[open]'))
-    || Boolean(element.querySelector('details[open], li button:hover, li [role=alert]'))
+    || Boolean(element.querySelector('details[open], .unfolded, li button:hover, li [role=alert]'))
     || Boolean(selection && !selection.isCollapsed && selection.containsNode(element, true));
 }
 

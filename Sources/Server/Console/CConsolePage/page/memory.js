@@ -39,6 +39,8 @@ function links(memory, signal, changed) {
   const more = async () => {
     const next = memory.links.slice(list.children.length, list.children.length + linksAtOnce);
     const hadFocus = rest.contains(document.activeElement);
+    // A live update would fold the list again.
+    list.classList.toggle('unfolded', list.children.length > 0);
     fill(rest);
     try {
       const rows = await Promise.all(next.map((link) => linkRow(link, memory.id, signal, changed)));

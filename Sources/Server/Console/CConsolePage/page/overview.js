@@ -39,13 +39,13 @@ export const agentLink = (name) => h('a', { href: place('memories', { agent: nam
 const isLearned = (memory) => !memory.namespace.startsWith('_') && !memory.tags.includes('_namespace_standard');
 
 /**
- * Groups memories by their named author, in the order of each author's first memory.
+ * Groups learned memories by their named author, in the order of each author's first memory.
  * @param {Memory[]} memories
  */
 export function byAuthor(memories) {
   /** @type {Map<string, Memory[]>} */
   const groups = new Map();
-  for (const memory of memories) {
+  for (const memory of memories.filter(isLearned)) {
     const name = agent((memory.metadata || {}).agent_id);
     if (name && name !== 'anonymous') groups.set(name, [...groups.get(name) || [], memory]);
   }
@@ -80,6 +80,7 @@ export async function overview(signal, changed) {
       h('div.heading', {}, h('h2', {}, 'Who is learning'),
         h('span.note', {}, `In the newest ${counted(recent.count, 'memory', 'memories')}`)),
       h('ul.entries', {}, authors.map(([name, own]) => h('li', { 'data-id': name },
-        agentLink(name), h('span.note', {}, counted(own.length, 'memory', 'memories'), ' · ', ago(own[0].updated_at))))),
+        agentLink(name),
+        h('span.note', {}, counted(own.length, 'memory', 'memories'), ' · ', ago(own[0].updated_at))))),
       tags.length > 0 && h('p.tags', {}, h('span.unseen', {}, 'Tags: '), tags.map(tagLink))));
 }
