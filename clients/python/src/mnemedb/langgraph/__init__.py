@@ -1,0 +1,6 @@
+"""A store and a checkpointer for LangGraph: `graph.compile(store=Store(url), checkpointer=Checkpointer(url))`."""
+
+from ._checkpointer import Checkpointer
+from ._store import Store
+
+__all__ = ["Checkpointer", "Store"]

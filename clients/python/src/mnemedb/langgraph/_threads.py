@@ -1,0 +1,296 @@
+"""The operations of the checkpointer, written once for its blocking and its asynchronous methods."""
+
+from collections.abc import Collection, Iterable, Sequence
+from typing import Any
+
+from langchain_core.runnables import RunnableConfig
+from langgraph.checkpoint.base import (
+    WRITES_IDX_MAP,
+    ChannelVersions,
+    Checkpoint,
+    CheckpointMetadata,
+    CheckpointTuple,
+    DeltaChannelHistory,
+    PendingWrite,
+    TranscriptConflictError,
+    get_checkpoint_id,
+    get_checkpoint_metadata,
+    writes_sort_key,
+)
+from langgraph.checkpoint.serde.base import SerializerProtocol
+from langgraph.checkpoint.serde.types import _Transcript, _TranscriptRef, _TranscriptWrite
+
+from .._adapters import label, write_all
+from .._client import AsyncClient
+from .._errors import Conflict
+from .._records import Delete, DeletePrefix, Find, Get, Put, Record, Step
+from ._layout import CHECKPOINTS, Header, Space, config_of, key, pack, unpack, writes_prefix
+from ._transcripts import Transcripts, writes_in
+
+# The records in one page of a scan, and the run ids in one filter.
+_PAGE = 200
+
+
+class Threads:
+    """The threads below a root. `_layout` describes their records."""
+
+    def __init__(self, client: AsyncClient, root: Space, serde: SerializerProtocol) -> None:
+        self._client = client
+        self._records = client.records
+        self._root = root
+        self._serde = serde
+
+    def _thread(self, thread_id: object) -> Space:
+        return (*self._root, label(thread_id))
+
+    def _space(self, config: RunnableConfig) -> Space:
+        names = config["configurable"]
+        return (*self._thread(names["thread_id"]), label(names.get("checkpoint_ns") or ""))
+
+    async def _spaces(self, prefix: Space) -> list[Space]:
+        return [space.labels for space in await self._records.spaces(prefix=prefix)]
+
+    async def _headers(self, reads: Iterable[Get | Find]) -> list[Header]:
+        return [Header(record, self._serde) for page in await self._records.read(reads) for record in page]
+
+    # Writing
+
+    async def put(
+        self, config: RunnableConfig, checkpoint: Checkpoint, metadata: CheckpointMetadata, versions: ChannelVersions
+    ) -> RunnableConfig:
+        space, parent = self._space(config), get_checkpoint_id(config)
+        transcripts = writes_in(checkpoint["channel_values"])
+        pointers = {name: _TranscriptRef(write.transcript_id, write.head) for name, write in transcripts.items()}
+        values = {**checkpoint["channel_values"], **pointers}
+        steps = await self._transcript_steps(space, checkpoint["id"], parent, transcripts, versions)
+        for name, version in versions.items():
+            if name in values:
+                steps.append(Put(space, key("v", name, version), pack(self._serde, values[name])))
+        listed = {name: list(pointer) for name, pointer in pointers.items()}
+        header = Header.value(self._serde, checkpoint, get_checkpoint_metadata(config, metadata), parent, listed)
+        try:
+            # The header comes last, so that no reader finds it without its values if they need several writes.
+            await write_all(self._client, [*steps, Put(space, CHECKPOINTS + checkpoint["id"], header)])
+        except Conflict as error:
+            raise TranscriptConflictError("another checkpoint has already stored these transcript entries") from error
+        return config_of(space, checkpoint["id"])
+
+    async def _transcript_steps(
+        self, space: Space, own: str, parent: str | None, writes: dict[str, _TranscriptWrite], changed: Collection[str]
+    ) -> list[Step]:
+        if not writes:
+            return []
+        if len({write.transcript_id for write in writes.values()}) < len(writes):
+            raise ValueError("two channels of a checkpoint write the same transcript")
+        transcripts = Transcripts(self._client, space, self._serde)
+        headers = await self._headers(Get(space, CHECKPOINTS + name) for name in (own, parent) if name)
+        known: dict[str | None, Header] = {header.id: header for header in headers}
+        if own in known:
+            await transcripts.check_repeated(writes, known[own])
+            return []
+        steps: list[Step] = []
+        for name, write in writes.items():
+            steps += await transcripts.steps(write, name in changed, known.get(parent))
+        return steps
+
+    async def put_writes(
+        self, config: RunnableConfig, writes: Sequence[tuple[str, Any]], task_id: str, task_path: str
+    ) -> None:
+        space, checkpoint_id = self._space(config), config["configurable"]["checkpoint_id"]
+        steps = []
+        for position, (channel, value) in enumerate(writes):
+            # Errors, interrupts and resumes have negative indexes, and replace earlier ones.
+            index = WRITES_IDX_MAP.get(channel, position)
+            packed = pack(self._serde, value, task_path, task_id, index, channel)
+            is_first = index >= 0
+            steps.append(
+                Put(space, key("w", checkpoint_id, task_id, index), packed, if_absent=is_first, or_skip=is_first)
+            )
+        await write_all(self._client, steps)
+
+    # Reading
+
+    async def _header(self, config: RunnableConfig) -> Header | None:
+        space, wanted = self._space(config), get_checkpoint_id(config)
+        latest = Find(space, key_prefix=CHECKPOINTS, descending=True, limit=1)
+        return next(iter(await self._headers([Get(space, CHECKPOINTS + wanted) if wanted else latest])), None)
+
+    async def get(self, config: RunnableConfig) -> CheckpointTuple | None:
+        # The loop repeats only if the checkpoint was removed between the two reads.
+        while header := await self._header(config):
+            if loaded := await self.load([header]):
+                return loaded[0]
+        return None
+
+    async def select(
+        self,
+        config: RunnableConfig | None,
+        conditions: dict[str, Any] | None,
+        before: RunnableConfig | None,
+        limit: int | None,
+    ) -> list[Header]:
+        """Returns the headers of the matching checkpoints, newest first."""
+        if limit is not None and limit <= 0:
+            return []
+        names = config.get("configurable", {}) if config else {}
+        if "thread_id" not in names:
+            spaces = await self._spaces(self._root)
+        elif config and names.get("checkpoint_ns") is not None:
+            spaces = [self._space(config)]
+        else:
+            spaces = await self._spaces(self._thread(names["thread_id"]))
+        wanted, end = names.get("checkpoint_id"), get_checkpoint_id(before) if before else None
+        reads = (
+            Get(space, CHECKPOINTS + wanted)
+            if wanted
+            else Find(
+                space,
+                key_prefix=CHECKPOINTS,
+                key_before=CHECKPOINTS + end if end else None,
+                descending=True,
+                limit=None if conditions else limit,
+            )
+            for space in spaces
+        )
+        headers = [
+            header
+            for header in await self._headers(reads)
+            if (not end or header.id < end)
+            and all(header.metadata.get(name) == value for name, value in (conditions or {}).items())
+        ]
+        return sorted(headers, key=lambda header: header.id, reverse=True)[:limit]
+
+    async def load(self, headers: Sequence[Header]) -> list[CheckpointTuple]:
+        """Adds the values and the pending writes. A checkpoint that has been removed meanwhile is left out."""
+        values = list(
+            dict.fromkeys(Get(header.space, name) for header in headers for name in header.value_keys.values())
+        )
+        writes = [Find(header.space, key_prefix=writes_prefix(header.id)) for header in headers]
+        # A removal begins with the header, so a header that is read last shows that the rest was complete.
+        pages = iter(await self._records.read([*values, *writes, *(_probe(it.space, it.key) for it in headers)]))
+        stored = {(record.space, record.key): record.value for _ in values for record in next(pages)}
+        pending = [self._pending(next(pages)) for _ in headers]
+        loaded = []
+        for header, header_writes, is_present in zip(headers, pending, pages, strict=True):
+            if is_present:
+                checkpoint = header.checkpoint.copy()
+                checkpoint["channel_values"] = {
+                    channel: unpack(self._serde, stored[header.space, name])[0]
+                    for channel, name in header.value_keys.items()
+                    if (header.space, name) in stored
+                }
+                parent = config_of(header.space, header.parent) if header.parent else None
+                own = config_of(header.space, header.id)
+                loaded.append(CheckpointTuple(own, checkpoint, header.metadata, parent, header_writes))
+        return loaded
+
+    def _pending(self, records: list[Record]) -> list[PendingWrite]:
+        writes = sorted((unpack(self._serde, it.value) for it in records), key=lambda it: writes_sort_key(*it[1][:3]))
+        return [(task_id, channel, value) for value, (_, task_id, _, channel) in writes]
+
+    async def transcript(self, config: RunnableConfig, pointer: _TranscriptRef) -> _Transcript:
+        return await Transcripts(self._client, self._space(config), self._serde).read(pointer)
+
+    async def _lineage(
+        self, space: Space, start: str | None, channels: Iterable[str]
+    ) -> tuple[dict[str, set[str]], dict[str, str]]:
+        """Follows the parents from `start` until each channel has had a stored value.
+
+        Returns the channels that were still sought at each checkpoint, newest first, and the keys of the values.
+        """
+        sought, visited, found = set(channels), dict[str, set[str]](), dict[str, str]()
+        while start and sought and start not in visited:
+            read = Find(
+                space, key_prefix=CHECKPOINTS, key_before=f"{CHECKPOINTS}{start}\0", descending=True, limit=_PAGE
+            )
+            page = {header.id: header for header in await self._headers([read])}
+            if start not in page:
+                break
+            names = {header.value_keys[it] for header in page.values() for it in sought if it in header.value_keys}
+            probes = await self._records.read(_probe(space, name) for name in names)
+            stored = {record.key for records in probes for record in records}
+            while start and sought and (header := page.pop(start, None)):
+                visited[start] = set(sought)
+                found |= {it: header.value_keys[it] for it in sought if header.value_keys.get(it) in stored}
+                sought -= found.keys()
+                start = header.parent
+        return visited, found
+
+    async def delta_history(self, config: RunnableConfig, channels: Sequence[str]) -> dict[str, DeltaChannelHistory]:
+        space, header = self._space(config), await self._header(config)
+        visited, seeds = await self._lineage(space, header.parent if header else None, channels)
+        writes = [Find(space, key_prefix=writes_prefix(checkpoint_id)) for checkpoint_id in reversed(visited)]
+        pages = iter(await self._records.read([*writes, *(Get(space, name) for name in seeds.values())]))
+        histories: dict[str, DeltaChannelHistory] = {channel: {"writes": []} for channel in channels}
+        for sought in reversed(visited.values()):
+            for write in self._pending(next(pages)):
+                if write[1] in sought:
+                    histories[write[1]]["writes"].append(write)
+        for channel, [record] in zip(seeds, pages, strict=True):
+            histories[channel]["seed"] = unpack(self._serde, record.value)[0]
+        return histories
+
+    # Copying and removing
+
+    async def copy(self, source: str, target: str) -> None:
+        def copies(records: list[Record]) -> list[Put]:
+            return [Put((*self._thread(target), record.space[-1]), record.key, record.value) for record in records]
+
+        # The headers are read first and written last, so every copied checkpoint is complete.
+        headers = await self._records.find(prefix=self._thread(source), key_prefix=CHECKPOINTS)
+        cursor = None
+        while True:
+            page = await self._records.find(prefix=self._thread(source), key_from="t/", limit=_PAGE, cursor=cursor)
+            await write_all(self._client, copies(page))
+            if not (cursor := page.cursor):
+                break
+        await write_all(self._client, copies(headers))
+
+    async def delete(self, thread_ids: Iterable[str]) -> None:
+        for thread_id in thread_ids:
+            await self._records.write([DeletePrefix(prefix=self._thread(thread_id))])
+
+    async def delete_runs(self, run_ids: Sequence[str]) -> None:
+        runs = sorted(set(map(str, run_ids)))
+        reads = (
+            Find(
+                prefix=self._root,
+                key_prefix=CHECKPOINTS,
+                filter={"run_id": {"$in": runs[at : at + _PAGE]}},
+                values=False,
+            )
+            for at in range(0, len(runs), _PAGE)
+        )
+        doomed: dict[Space, set[str]] = {}
+        for page in await self._records.read(reads):
+            for record in page:
+                doomed.setdefault(record.space, set()).add(record.key.removeprefix(CHECKPOINTS))
+        for space, ids in doomed.items():
+            await self._remove(await self._headers([Find(space, key_prefix=CHECKPOINTS)]), ids)
+
+    async def prune(self, thread_ids: Sequence[str], strategy: str) -> None:
+        if strategy == "delete":
+            return await self.delete(thread_ids)
+        if strategy != "keep_latest":
+            raise ValueError(f"the strategy is 'keep_latest' or 'delete', not {strategy!r}")
+        for thread_id in thread_ids:
+            for space in await self._spaces(self._thread(thread_id)):
+                if headers := await self._headers([Find(space, key_prefix=CHECKPOINTS)]):
+                    latest = headers[-1]
+                    # A delta channel is rebuilt from the writes of the ancestors since its last stored value.
+                    deltas = latest.metadata.get("counters_since_delta_snapshot") or {}
+                    needed, _ = await self._lineage(space, latest.id, deltas)
+                    await self._remove(headers, {header.id for header in headers[:-1]} - needed.keys())
+
+    async def _remove(self, headers: list[Header], ids: set[str]) -> None:
+        """Removes checkpoints of one space with their writes, and the values that none of the others has."""
+        doomed = [header for header in headers if header.id in ids]
+        kept = {name for header in headers if header.id not in ids for name in header.value_keys.values()}
+        values = {Delete(it.space, name) for it in doomed for name in it.value_keys.values() if name not in kept}
+        writes = [DeletePrefix(header.space, key_prefix=writes_prefix(header.id)) for header in doomed]
+        await write_all(self._client, [*(Delete(header.space, header.key) for header in doomed), *writes, *values])
+
+
+def _probe(space: Space, name: str) -> Find:
+    """Returns a read that finds a record without its value."""
+    return Find(space, key_from=name, key_before=name + "\0", values=False)
