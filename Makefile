@@ -28,7 +28,7 @@ TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-bas
 
 # The non-Swift files that `make lint` checks. Add every new one; those of version 0.1.0 are exempt.
 CHECKED_PYTHON := packaging/wheel $(wildcard Tests/Integration/Recovery/*.py) Tests/Integration/ExternalTools/rolling.py Tests/Integration/MCPSession/projects.py scripts/cli-reference bench/mneme/hook bench/mneme/watch
-CHECKED_SHELL := scripts/python-environment packaging/try/wheel Tests/Integration/Recovery/run Tests/Integration/MCPSession/official Tests/Integration/CommandLine/mine.sh Tests/Integration/CommandLine/leases.sh Tests/Integration/CommandLine/mneme.sh
+CHECKED_SHELL := bench/postgres/run scripts/python-environment packaging/try/wheel Tests/Integration/Recovery/run Tests/Integration/MCPSession/official Tests/Integration/CommandLine/mine.sh Tests/Integration/CommandLine/leases.sh Tests/Integration/CommandLine/mneme.sh
 CHECKED_C := Sources/StateMachine/CPageChecksums/frame_sums.c Sources/Support/CZlib/shim.h
 # Each starts with `// @ts-check`, because `--checkJs` would also check the exempt files that they import.
 CHECKED_JAVASCRIPT := $(patsubst %,Sources/Server/Console/CConsolePage/page/%.js,agents archive comparison \
@@ -109,12 +109,13 @@ lint: ## run the linters, and check import rules, mutant patches and the bug cat
 	@scripts/mutants check
 	@scripts/packages debian $(LINT_PACKAGES)
 	@scripts/catalogue
-	flake8 --max-line-length 120 $(CHECKED_PYTHON)
+	flake8 --max-line-length 120 $(CHECKED_PYTHON) bench/postgres/compare.py
 	mypy --strict --scripts-are-modules --cache-dir .build/mypy $(CHECKED_PYTHON)
 	@scripts/python-environment
 	$(PYTHON_TOOLS)/ruff check --no-cache clients/python
 	$(PYTHON_TOOLS)/ruff format --no-cache --check clients/python
-	$(PYTHON_TOOLS)/mypy --strict --cache-dir .build/mypy-package clients/python/src clients/python/examples/remember.py
+	$(PYTHON_TOOLS)/mypy --strict --cache-dir .build/mypy-package clients/python/src clients/python/examples/remember.py \
+		bench/postgres/compare.py
 	shellcheck --shell bash $(CHECKED_SHELL)
 	cppcheck --quiet --error-exitcode=1 --enable=warning,portability $(CHECKED_C)
 	NODE_PATH=/usr/share/nodejs eslint --format unix --config scripts/eslintrc.json $(CHECKED_JAVASCRIPT)

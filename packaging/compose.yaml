@@ -12,7 +12,7 @@ x-node: &node
   entrypoint:
     - /usr/bin/mneme
     - serve
-    - --data-dir=/var/lib/mneme/data
+    - --data-dir=/var/lib/mneme/${MNEME_DIRECTORY:-data}
     - --host=0.0.0.0
     - --require-keys
     - --api-key-file=/run/secrets/mneme-key
@@ -20,6 +20,9 @@ x-node: &node
     - --peer=1=mneme-1:9177
     - --peer=2=mneme-2:9177
     - --peer=3=mneme-3:9177
+    - --discover=mneme-1:9077,mneme-2:9077,mneme-3:9077
+    # With `replace`, a node whose volume was lost takes the place of the member at its address.
+    - --if-lost=${MNEME_IF_LOST:-wait}
   secrets: [mneme-key]
   # Used by the health check and by `docker compose exec mneme-1 mneme …`.
   environment:

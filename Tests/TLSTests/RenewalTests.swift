@@ -78,6 +78,13 @@ import Testing
         #expect(try await made.openssl(["verify", "-CAfile", "\(name).pem", files.certificate]).contains(": OK"))
     }
 
+    @Test func `a certificate that names a cluster is also valid in those restored from it`() throws {
+        var info = try CertificateAuthority(valid: Self.valid).info
+        info.uris = ["urn:mneme:node:2:prod"]
+        #expect(info.nodes(in: "prod") == [2] && info.nodes(in: "prod.0123456789abcdef") == [2])
+        for other in ["prod.eu", "prod2", "test.0123456789abcdef"] { #expect(info.nodes(in: other).isEmpty) }
+    }
+
     @Test func `a higher minimum TLS version configured by the system is kept`() {
         let context = SSL_CTX_new(TLS_method())
         defer { SSL_CTX_free(context) }

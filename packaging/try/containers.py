@@ -10,7 +10,6 @@ import pathlib
 import re
 import secrets
 import shutil
-import ssl
 import sys
 import urllib.error
 import urllib.request
@@ -36,13 +35,11 @@ def remembers(container, *flags, question="when do we deploy"):
     assert "We deploy on Tuesdays" in container.execute("mneme", "recall", question, "--json", *flags)
 
 
-def status(container, path, scheme="http"):
-    """Of a request without a key that, like a probe of Kubernetes, does not verify the certificate."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context))
+def status(container, path, port=9077):
+    """Of a request without a key."""
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     try:
-        return opener.open(f"{scheme}://{container.address}:9077{path}", timeout=10).status
+        return opener.open(f"http://{container.address}:{port}{path}", timeout=10).status
     except urllib.error.HTTPError as error:
         return error.code
 
@@ -156,8 +153,7 @@ class Release:
             search="agents.svc.cluster.local svc.cluster.local cluster.local")
         # A pod has to become ready by itself: the other founders may not be scheduled yet.
         node.wait_until_ready()
-        probe = container["readinessProbe"]["httpGet"]
-        assert status(node, probe["path"], probe["scheme"].lower()) == 200
+        assert status(node, container["startupProbe"]["httpGet"]["path"], port=9079) == 200
 
     def each_remembers(self):
         for number, pod in self.pods.items():
@@ -179,7 +175,6 @@ def try_chart(engine, image):
     release.found()
     passed("chart: three pods found a cluster")
 
-    release.render("founded=true")
     for number in reversed(release.numbers):
         release.pods[number].stop()
         release.start(number)
@@ -189,7 +184,7 @@ def try_chart(engine, image):
     release.pods[1].execute("mneme", "cluster", "remove", "2")
     release.start(2)
     release.each_remembers()
-    release.render("founded=true", "nodes=4")
+    release.render("nodes=4")
     eventually(lambda: voters(release, 3))
     release.start(4)
     release.each_remembers()

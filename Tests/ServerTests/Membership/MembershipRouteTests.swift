@@ -72,10 +72,11 @@ struct MembershipRouteTests {
         #expect(
             response.text
                 == #"{"cluster_id":"test","cluster_identity":null,"feature_level":1,"joint":true,"leader_id":1,"members":["#
-                + #"{"address":"10.0.0.1:1","id":1,"incarnation":"0000000000000abc","lag_entries":1,"last_contact_ms":30,"#
-                + #""match_index":7,"priority":100,"role":"voter"},"#
-                + #"{"address":"10.0.0.4:1","id":4,"incarnation":null,"lag_entries":null,"last_contact_ms":null,"#
-                + #""match_index":null,"priority":90,"replaces":2,"role":"joining"}],"next_free_id":5,"node_id":1,"term":3}"#
+                + #"{"address":"10.0.0.1:1","alive":null,"id":1,"incarnation":"0000000000000abc","lag_entries":1,"#
+                + #""last_contact_ms":30,"match_index":7,"priority":100,"role":"voter"},"#
+                + #"{"address":"10.0.0.4:1","alive":null,"id":4,"incarnation":null,"lag_entries":null,"#
+                + #""last_contact_ms":null,"match_index":null,"priority":90,"replaces":2,"role":"joining"}],"#
+                + #""next_free_id":5,"node_id":1,"skipped_ids":[],"term":3}"#
         )
     }
 

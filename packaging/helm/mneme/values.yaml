@@ -6,41 +6,88 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# Three nodes tolerate one failure, and five tolerate two. To change this number later, set `founded` first.
+# Three nodes tolerate one failure, and five tolerate two. `helm upgrade` adds and removes members to match.
 nodes: 3
 
-# Set this once the cluster has bootstrapped. A pod with an empty volume then joins as a new member instead of trying to
-# bootstrap again. This is required to add a node, or to replace a node whose volume was lost.
-founded: false
+# Lets a pod with an empty volume replace the member at its own address. Otherwise it waits until you remove that member.
+replaceLostNodes: false
+
+# A CronJob that makes a backup, verifies it and removes the oldest ones.
+backup:
+  enabled: false
+  schedule: "0 3 * * *"
+  keep: 14
+  # The volume for the backups. By default, the chart creates the claim RELEASE-backups, and keeps it after an uninstall.
+  volume: {}
+  # Allow `keep` + 2 times the size of the data.
+  size: 50Gi
+  className: ""
+
+# Clear these values again once the restored cluster runs.
+restore:
+  # A new cluster starts from this backup file, which every pod must be able to read. `volume` is mounted at /restore.
+  file: ""
+  # For example {persistentVolumeClaim: {claimName: backups}}.
+  volume: {}
+  # After the loss of a majority: the number of the surviving pod, and the `storage.directory` that it has used so far.
+  fromPod: 0
+  fromDirectory: data
 
 # An existing Secret with the administrator's key under `key`. By default, the chart creates and keeps RELEASE-key.
 # Set this for tools that only render templates, such as Argo CD, which would otherwise generate a new key each time.
 existingKeySecret: ""
 
 # Enables TLS for clients and between nodes: a Secret with ca.crt, plus node-N.crt and node-N.key for each pod N.
+# Create them with `mneme certs create --spare-ids 20`, so that they stay valid when a pod is replaced.
 tlsSecret: ""
 
 storage:
   # Allow 2.5 times the size of the data.
   size: 10Gi
   className: ""
+  # The data directory on each volume.
+  directory: data
 
 service:
   type: ClusterIP
   port: 9077
+  annotations: {}
+
+# For the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  interval: 30s
+  labels: {}
+  # A Secret with a key that may `monitor`, under `key`. Defaults to the administrator's key.
+  keySecret: ""
+  # Merged into the TLS settings, for example `cert` and `keySecret` if the nodes require a client certificate.
+  tlsConfig: {}
 
 # Restricts the Raft port to the cluster's own pods. Without TLS, that port accepts unauthenticated connections.
 networkPolicy: true
 
 # Additional flags for `mneme serve`, such as --allow-host=memory.example.org.
 extraArgs: []
+# These are added to the nodes' pods, in the form that Kubernetes uses. The pod's own volumes are `data` and `scratch`.
+extraEnv: []
+extraEnvFrom: []
+extraVolumes: []
+extraVolumeMounts: []
+initContainers: []
 
 resources:
   requests:
     cpu: 250m
     memory: 512Mi
 
+podLabels: {}
 podAnnotations: {}
+priorityClassName: ""
+serviceAccountName: ""
+# Merged into the defaults, which run as user 65532 without privileges.
+podSecurityContext: {}
+securityContext: {}
+topologySpreadConstraints: []
 nodeSelector: {}
 tolerations: []
 # By default, the pods prefer to run on different machines.

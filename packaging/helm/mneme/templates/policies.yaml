@@ -21,6 +21,7 @@ spec:
   ingress:
     - ports:
         - port: 9077
+        - port: 9079
     - ports:
         - port: 9177
       from:

@@ -4,6 +4,7 @@ kind: Service
 metadata:
   name: {{ include "mneme.name" . }}
   labels: {{- include "mneme.labels" . | nindent 4 }}
+  annotations: {{- include "mneme.strings" .Values.service.annotations | nindent 4 }}
 spec:
   type: {{ .Values.service.type }}
   selector: {{- include "mneme.selector" . | nindent 4 }}
@@ -18,6 +19,7 @@ kind: Service
 metadata:
   name: {{ include "mneme.name" . }}-nodes
   labels: {{- include "mneme.labels" . | nindent 4 }}
+    app.kubernetes.io/component: nodes
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

@@ -1,11 +1,6 @@
 {{- $name := include "mneme.name" . }}
 {{- $domain := include "mneme.domain" . }}
-{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
-{{- if and $running (not .Values.founded) }}
-{{- if not (has (int $running.spec.replicas) (list 0 (int .Values.nodes))) }}
-{{- fail "to change the number of nodes of a cluster that has served, also give --set founded=true" }}
-{{- end }}
-{{- end }}
+{{- $restore := .Values.restore | default dict }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -18,21 +13,23 @@ spec:
     start: 1
   # A cluster bootstraps only when all its initial members are running. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
-  # Gives a restarted node time to catch up before the next one stops.
+  # A pod is ready once it has caught up. This also gives a replacement time to become a voter before the next pod stops.
   minReadySeconds: 15
   selector:
     matchLabels: {{- include "mneme.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "mneme.labels" . | nindent 8 }}
-      annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
+      labels: {{- include "mneme.strings" (merge (include "mneme.labels" . | fromYaml) (.Values.podLabels | default dict)) | nindent 8 }}
+      annotations: {{- include "mneme.strings" .Values.podAnnotations | nindent 8 }}
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
+      {{- include "mneme.podSettings" . | nindent 6 }}
       terminationGracePeriodSeconds: 60
-      imagePullSecrets: {{- toYaml .Values.image.pullSecrets | nindent 8 }}
-      nodeSelector: {{- toYaml .Values.nodeSelector | nindent 8 }}
-      tolerations: {{- toYaml .Values.tolerations | nindent 8 }}
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints:
+        {{- range . }}
+        - {{- toYaml (merge (deepCopy .) (ternary dict (dict "labelSelector" (dict "matchLabels" (include "mneme.selector" $ | fromYaml))) (hasKey . "labelSelector"))) | nindent 10 }}
+        {{- end }}
+      {{- end }}
       affinity:
         {{- if .Values.affinity }}
         {{- toYaml .Values.affinity | nindent 8 }}
@@ -45,33 +42,32 @@ spec:
                 labelSelector:
                   matchLabels: {{- include "mneme.selector" . | nindent 20 }}
         {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
+      {{- with .Values.initContainers }}
+      initContainers: {{- toYaml . | nindent 8 }}
+      {{- end }}
       containers:
         - name: mneme
-          image: "{{ required "say where you have pushed the image: --set image.repository=REGISTRY/mneme" .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: {{ include "mneme.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args:
             - serve
-            - --data-dir=/var/lib/mneme/data
+            - --data-dir={{ include "mneme.dataDirectory" . }}
             - --host=0.0.0.0
             - --require-keys
             - --api-key-file=/etc/mneme/key/key
             - --raft-host=0.0.0.0
-            {{- if .Values.founded }}
-            - --join={{ include "mneme.endpoints" . }}
-            - --advertise={{ $name }}-$(POD_NUMBER).{{ $domain }}:9177
-            {{- else }}
+            - --probe-port=9079
+            - --shutdown-delay=5
             - --node-id=$(POD_NUMBER)
             {{- range $index := until (int .Values.nodes) }}
             - --peer={{ add1 $index }}={{ $name }}-{{ add1 $index }}.{{ $domain }}:9177
             {{- end }}
+            - --discover={{ include "mneme.endpoints" . }}
+            {{- if .Values.replaceLostNodes }}
+            - --if-lost=replace
+            {{- end }}
+            {{- with $restore.file }}
+            - {{ printf "--restore-from=%s" . | quote }}
             {{- end }}
             {{- if .Values.tlsSecret }}
             - --certs=/etc/mneme/certs/node-$(POD_NUMBER)
@@ -96,26 +92,39 @@ spec:
             - name: MNEME_CERTS
               value: /etc/mneme/certs/node-$(POD_NUMBER)
             {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          {{- with .Values.extraEnvFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - name: http
               containerPort: 9077
             - name: raft
               containerPort: 9177
-          # There is no liveness probe. A node exits by itself after a fatal error, and a node that is replaying a long
-          # log must not be killed.
-          readinessProbe:
+            - name: probe
+              containerPort: 9079
+          # The probe port needs neither a key nor a certificate. It opens after the node has joined and replayed its
+          # log, which may take hours.
+          startupProbe:
+            httpGet: {path: /livez, port: probe}
             periodSeconds: 5
             timeoutSeconds: 3
-            httpGet:
-              path: /api/v1/health
-              port: http
-              scheme: {{ include "mneme.scheme" . | upper }}
+            failureThreshold: 17280
+          # A removed node closes its ports. It must be deleted before this probe restarts it, or it would join again.
+          livenessProbe:
+            httpGet: {path: /livez, port: probe}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 30
+          readinessProbe:
+            httpGet: {path: /readyz, port: probe}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 2
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
+          securityContext: {{- include "mneme.containerSecurity" . | nindent 12 }}
           volumeMounts:
             - name: data
               mountPath: /var/lib/mneme
@@ -129,6 +138,14 @@ spec:
             - name: certs
               mountPath: /etc/mneme/certs
               readOnly: true
+            {{- end }}
+            {{- if $restore.volume }}
+            - name: restore
+              mountPath: /restore
+              readOnly: true
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
         - name: scratch
@@ -149,6 +166,13 @@ spec:
               - {key: {{ $node }}.crt, path: {{ $node }}/tls.crt}
               - {key: {{ $node }}.key, path: {{ $node }}/tls.key}
               {{- end }}
+        {{- end }}
+        {{- with $restore.volume }}
+        - name: restore
+          {{- toYaml . | nindent 10 }}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
