@@ -19,6 +19,7 @@ from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 import httpx
 
 from ._endpoints import Endpoint
+from ._plain import KEEPALIVE_SECONDS, PlainTransport
 
 A = TypeVar("A")
 Inner = TypeVar("Inner", covariant=True)
@@ -28,7 +29,7 @@ R = TypeVar("R")
 _SOCKET_PATH_BYTES_MAX = 103
 # The most idle connections to one node, and the most concurrent calls in one event loop.
 _CONNECTIONS_MAX = 64
-_KEEPALIVE = httpx.Limits(keepalive_expiry=60)
+_KEEPALIVE = httpx.Limits(keepalive_expiry=KEEPALIVE_SECONDS)
 
 
 def finish(coroutine: Coroutine[Any, Any, R]) -> R:
@@ -70,6 +71,7 @@ class Connection(ABC):
             directory = os.open(os.path.dirname(socket), os.O_RDONLY)
             weakref.finalize(self, os.close, directory)
             socket = f"/proc/self/fd/{directory}/{os.path.basename(socket)}"
+        self._is_plain = endpoint.base_url.startswith("http:") and not endpoint.proxy
         self._prepare(verify=tls, uds=socket, proxy=endpoint.proxy, limits=_KEEPALIVE)
 
     @abstractmethod
@@ -95,7 +97,7 @@ class Connection(ABC):
 
 class _BlockingConnection(Connection):
     def _prepare(self, **settings: Any) -> None:
-        self._transport = httpx.HTTPTransport(**settings)
+        self._transport = PlainTransport(settings["uds"]) if self._is_plain else httpx.HTTPTransport(**settings)
         weakref.finalize(self, self._transport.close).atexit = False
 
     async def send(self, request: httpx.Request) -> httpx.Response:

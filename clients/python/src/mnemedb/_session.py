@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from contextlib import nullcontext
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from functools import partial
+from functools import lru_cache, partial
 from typing import Any
 from urllib.parse import quote, urlencode
 
@@ -29,6 +29,8 @@ _NOT_SENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.ProxyError)
 # An attempt with less time than this would only make the outcome of a write unknown.
 _ATTEMPT_SECONDS_MIN = 0.05
 _PAUSE_SECONDS_MAX = 0.4
+# Parsing a URL is a tenth of the work of a small request, and most requests go to a few URLs.
+_parse_url = lru_cache(maxsize=64)(httpx.URL)
 
 held_leases: ContextVar[tuple[tuple["Cluster", str], ...]] = ContextVar("mnemedb.held_leases", default=())
 """The `If-Lease` conditions of the enclosing `lease` blocks, innermost first."""
@@ -214,8 +216,7 @@ class Session:
         return await self._interpret(call, response, body, deadline)
 
     def _request(self, call: Call, content: bytes | None, endpoint: Endpoint, seconds: float) -> httpx.Request:
-        headers = self.cluster.credentials.copy()
-        headers.update(call.headers)
+        headers = dict(call.headers)
         if content is not None:
             headers["Content-Type"] = "application/json"
         if self.agent_id:
@@ -227,10 +228,13 @@ class Session:
         query = urlencode({name: _query_text(value) for name, value in call.query.items() if value is not None})
         timeout = {"connect": min(seconds, self.timeout), "write": seconds, "read": seconds}
         try:
-            url = httpx.URL(endpoint.base_url + call.path + (query and "?" + query))
+            url = _parse_url(endpoint.base_url + call.path + (query and "?" + query))
         except httpx.InvalidURL as error:
             raise ValueError(f"the arguments do not fit into a URL ({error}); shorten them") from None
-        return httpx.Request(call.method, url, headers=headers, content=content, extensions={"timeout": timeout})
+        request = httpx.Request(call.method, url, headers=headers, content=content, extensions={"timeout": timeout})
+        if self.cluster.credentials:
+            request.headers.update(self.cluster.credentials)
+        return request
 
     async def _interpret(self, call: Call, response: httpx.Response, body: bytes, deadline: float) -> Reply | _Failure:
         status = response.status_code
