@@ -107,6 +107,14 @@ import Testing
         expectSame(await correct(201, id, "{'content':'Now 50022'}")["title"], "Now 50022")
     }
 
+    @Test func `a correction inherits the caller's metadata unless it has its own`() async {
+        let old = await store("Ann is in Oslo", in: "red", ",'metadata':{'user':'ann','mined_hash':'1'}")
+        let new = await correct(201, old, "{'content':'Ann is in Rome'}")
+        expectSame(["user", "mined_hash", "agent_id"].map { new["metadata"]?[$0] }, ["ann", nil, "red"])
+        let own = await correct(201, new["id"]?.stringValue ?? "", "{'content':'Bo is in Rome','metadata':{}}")
+        expectSame(own["metadata"]?["user"], nil)
+    }
+
     @Test func `a refused correction stores nothing`() async {
         let json = "{'content':'Now 50022'}"
         await node.grant("reader", "read:red/**")

@@ -7,7 +7,7 @@ public struct CorrectionInput: Sendable {
     public var content: String
     /// If nil, the beginning of the content.
     public var title: String?
-    /// Tier, tags and priority default to those of the corrected memory.
+    /// Tier, tags, priority and metadata default to those of the corrected memory.
     public var tier: Tier?
     public var tags: [String]?
     public var priority: Int?
@@ -17,6 +17,20 @@ public struct CorrectionInput: Sendable {
 
     public init(content: String) { self.content = content }
 
+    /// The caller's own members, so that a filter which found the old memory finds the correction too. The others
+    /// describe the old text or its author, or have an effect of their own.
+    private static func inheritedMetadata(of old: Memory) -> JSONObject {
+        let reserved: Set = [
+            "agent_id", "updated_by", "imported_from_agent_id", "consolidated_from_agents", "derived_from",
+            "derived_title", "message_title", "original_source", "governance", "scope",
+        ]
+        let own = old.metadataObject.members.filter {
+            !reserved.contains($0.key) && !$0.key.hasPrefix("mined_") && !$0.key.hasPrefix("mneme_")
+                && !($0.key == "kind" && $0.value == "entity")
+        }
+        return JSONObject(own.map { ($0.key, $0.value) })
+    }
+
     fileprivate func creation(correcting old: Memory) -> CreateInput {
         var input = CreateInput()
         input.content = content
@@ -25,7 +39,7 @@ public struct CorrectionInput: Sendable {
         input.tags = tags ?? old.tags
         input.priority = priority ?? old.priority
         input.source = source ?? input.source
-        input.metadata = metadata ?? input.metadata
+        input.metadata = metadata ?? .object(Self.inheritedMetadata(of: old))
         input.signature = signature
         if let title = title?.nonBlank { input.title = title } else { DerivedTitle.assign(to: &input) }
         return input
