@@ -30,6 +30,16 @@ import Testing
         }
     }
 
+    @Test(arguments: ["--model no-such-model", "--certs missing", "--host 127.0.0.1 --require-keys"])
+    func `a setting that no restart corrects ends a node with a code on which systemd gives up`(
+        flags: String
+    ) async throws {
+        try await ProcessFixture.run { fixture in
+            let node = try fixture.serve(0, flags)
+            #expect(await node.ended() == .code(78), "\(node.text)")
+        }
+    }
+
     @Test func `every command fails if its output cannot be written`() async throws {
         try await ProcessFixture.run { fixture in
             try fixture.serve(0)

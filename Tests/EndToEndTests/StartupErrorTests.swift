@@ -63,7 +63,7 @@ import Testing
             let data = try await usedDirectory(root)
             let other = try await serve(
                 ["--data-dir", data, "--port", "0", "--cluster-id", "another"], output: root + "/cluster.log")
-            #expect(other.exit == .code(1))
+            #expect(other.exit == .code(78))
             #expect(other.text.contains("belongs to node 1"))
             #expect(other.text.contains(data))
             let members = try await serve(
@@ -71,7 +71,7 @@ import Testing
                     "--data-dir", data, "--port", "0", "--peer", "1=127.0.0.1:1", "--peer", "2=127.0.0.1:2",
                     "--peer", "3=127.0.0.1:3",
                 ], output: root + "/members.log")
-            #expect(members.exit == .code(1))
+            #expect(members.exit == .code(78))
             // The flags are checked against the initial member list or, once the node has recorded its own directory,
             // against the replicated configuration.
             #expect(members.text.contains("--peer lists node"))

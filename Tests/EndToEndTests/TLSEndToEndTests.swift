@@ -81,7 +81,7 @@ import Testing
             let ending = try await SingleNode.runUntilExit(
                 data: root + "/data", output: root + "/node.log",
                 ["--tls-cert", made.server.certificate, "--tls-key", made.client.key])
-            #expect(ending.exit == .code(1) && ending.text.contains("does not match TLS cert"), "\(ending.text)")
+            #expect(ending.exit == .code(78) && ending.text.contains("does not match TLS cert"), "\(ending.text)")
             #expect(!FileManager.default.fileExists(atPath: root + "/data"))
             let alone = try await SingleNode.runUntilExit(
                 data: root + "/data", output: root + "/alone.log", ["--tls-cert", made.server.certificate])
