@@ -2,8 +2,8 @@ import Testing
 
 @testable import API
 @testable import HTTPServer
-@testable import TestSupport
 @testable import Operations
+@testable import TestSupport
 
 /// Which requests may make a node hold a body above the ordinary limit.
 @Suite struct LargeBodyTests {
