@@ -134,3 +134,8 @@ def test_writes_a_watch_and_a_lease_survive_the_leader(cluster: Cluster) -> None
         keys = sorted(threads.map(write, range(40)))
         assert [next(watch).key for _ in keys] == keys
     assert sorted(record.value for record in client.records.find("log")) == list(range(40))
+
+
+def test_a_list_of_host_names_is_not_a_directory() -> None:
+    assert mnemedb.client_for("a,b:1").endpoints == ["http://a:9077", "http://b:1"]
+    assert mnemedb.client_for("a, b").endpoints == ["http://a:9077", "http://b:9077"]

@@ -178,3 +178,11 @@ def test_an_agent_loses_and_repeats_no_message_while_the_leader_is_killed_five_t
     assert [fault.result() for fault in faults] == [None] * 5
     assert texts(graph, configure("t")) == turns(*said)
     assert [item.key for item in store.search(("said",), limit=500)] == said[::-1]
+
+
+def test_a_single_id_is_not_a_sequence_of_characters(saver):
+    for thread in ("1", "12", "34"):
+        saver.put(configure(thread), empty_checkpoint(), {"run_id": thread[::-1]}, {})
+    saver.prune("12", strategy="delete")
+    saver.delete_for_runs("43")
+    assert [found.config["configurable"]["thread_id"] for found in saver.list(None)] == ["1"]

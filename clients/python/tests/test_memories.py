@@ -101,3 +101,9 @@ def test_both_clients_have_the_same_methods(twins: tuple[type, type]) -> None:
 
 def test_version_is_that_of_the_executable() -> None:
     assert mneme("--version") == f"mneme {mnemedb.__version__}"
+
+
+def test_forgetting_by_prefix_can_be_repeated(client: Client, name: str) -> None:
+    prefix = client.remember("gone", namespace=name).id[:13]
+    assert [client.forget(prefix, idempotency_key=name) for _ in range(2)] == [True, True]
+    assert not client.forget(prefix) and not client.forget("abcdef12")

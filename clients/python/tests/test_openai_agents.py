@@ -63,3 +63,17 @@ def test_the_examples_continue_in_a_second_process(directory):
     assert output("langgraph_chat.py") == "Noted. (2 messages)\n"
     assert output("langgraph_chat.py", "Any pizza?") == "You said: I like pizza (4 messages)\n"
     assert [output("openai_session.py") for _ in range(2)] == ["Hello, Ann. (2 items)\n", "Hello, Ann. (4 items)\n"]
+
+
+def test_close_ends_the_connections_of_the_running_loop(node, name):
+    async def run():
+        session = Session("s", node.url, root=name)
+        await session.get_items()
+        pool = await session._client.aio._session.io.pool()
+        assert any(pool._idle.values())
+        session.close()
+        await asyncio.sleep(0)
+        assert not any(pool._idle.values())
+        return session
+
+    asyncio.run(run()).close()

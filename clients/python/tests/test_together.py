@@ -74,3 +74,11 @@ def test_a_lost_lease_stops_writes(client: Client, node: Node, name: str) -> Non
     with pytest.raises(mnemedb.LeaseLost):
         client.with_options(if_lease=lease).remember("late", namespace=name)
     assert client.remember("late", namespace=name).created
+
+
+def test_a_lost_outer_lease_stops_writes(client: Client, node: Node, name: str) -> None:
+    with pytest.raises(mnemedb.LeaseLost), client.lease(name, ttl_secs=3) as outer, client.lease(f"{name}/inner"):
+        httpx.post(f"{node.url}/api/v2/leases/{name}/release", json={"token": outer.token})
+        wait_until(lambda: outer._loss)
+        client.records.put(name, "k", 1)
+    assert client.records.get(name, "k") is None

@@ -22,7 +22,7 @@ R = TypeVar("R")
 Consistency = Literal["linearizable", "lease", "stale"]
 
 _TIMEOUT_SECONDS = 30.0
-_ADDRESS = re.compile(r"unix:/|\w+://|(localhost|\d+(\.\d+){3}|[^/,]+:\d+)(,|/?$)")
+_ADDRESS = re.compile(r"unix:/|\w+://|[^/,]+,[^/]*$|(localhost|\d+(\.\d+){3}|[^/,]+:\d+)(,|/?$)")
 
 
 class AsyncClient(Memories):
@@ -251,7 +251,7 @@ def open_async(
 def client_for(target: Target) -> Client:
     """Returns a client for a client, for addresses, or for a directory.
 
-    A text is an address if it has a scheme or a port, or is `localhost` or an IPv4 address.
+    A text is an address if it has a scheme or a port, is `localhost` or an IPv4 address, or has commas and no slash.
     """
     if isinstance(target, Client | AsyncClient):
         return target if isinstance(target, Client) else target.sync

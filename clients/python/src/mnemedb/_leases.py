@@ -112,7 +112,7 @@ async def _release(session: Session, lease: Lease) -> LeaseLost | None:
 @contextmanager
 def _guarding(session: Session, lease: Lease) -> Iterator[None]:
     # `reset` would fail if the block ended in another context, as it can in a generator or a fixture.
-    entry = (session.cluster, lease.condition)
+    entry = (session.cluster, lease)
     held_leases.set((entry, *held_leases.get()))
     try:
         yield

@@ -1,6 +1,7 @@
 """Memories: short texts that are recalled by words and by meaning, and their history."""
 
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal
@@ -139,7 +140,10 @@ class Memories:
         if_absent: bool = False,
         idempotency_key: str | None = None,
     ) -> Stored:
-        """Stores a memory, or updates the one with this title in the namespace. By default it never expires."""
+        """Stores a memory, or updates the one with this title in the namespace.
+
+        By default a new memory never expires. An update without `ttl_secs` keeps an expiry that was set earlier.
+        """
         body = given(
             title=title, content=content, namespace=namespace, tags=text_list(tags), metadata=metadata, tier=tier,
             priority=priority, confidence=confidence, ttl_secs=ttl_secs,
@@ -251,9 +255,12 @@ class Memories:
 
     async def forget(self, id: str, *, idempotency_key: str | None = None) -> bool:
         """Moves a memory to the archive, from which `revert` brings it back. Returns whether it existed."""
-        # The archive takes only whole ids, whereas the other routes also take a prefix.
-        memory = await self.get(id) if len(id) < _ID_LENGTH else None
-        body = {"ids": [memory.id if memory else id], "reason": "forget"}
+        # The archive takes only whole ids. When the call is repeated, only the history still knows the prefix.
+        if len(id) < _ID_LENGTH:
+            memory = await self.get(id)
+            with suppress(NotFound):
+                id = memory.id if memory else (await self.history(id)).id
+        body = {"ids": [id], "reason": "forget"}
         return bool((await self._session.write("POST", "/api/v1/archive", body, idempotency_key)).body["archived"])
 
     async def delete(self, id: str, *, if_version: int | None = None, idempotency_key: str | None = None) -> bool:

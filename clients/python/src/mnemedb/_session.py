@@ -10,7 +10,7 @@ from contextlib import nullcontext
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import lru_cache, partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urlencode
 
 import httpx
@@ -20,6 +20,9 @@ from ._errors import Error, OutcomeUnknown, Refused, Unavailable, refusal
 from ._io import IO, AsyncIO, BlockingIO, Connection
 from ._local import LocalNode
 from ._values import encode
+
+if TYPE_CHECKING:
+    from ._leases import Lease
 
 # Every response of the API has this `Vary`, except the two that the node's HTTP layer sends by itself.
 _VARY = "origin, access-control-request-method, access-control-request-headers"
@@ -32,8 +35,8 @@ _PAUSE_SECONDS_MAX = 0.4
 # Parsing a URL is a tenth of the work of a small request, and most requests go to a few URLs.
 _parse_url = lru_cache(maxsize=64)(httpx.URL)
 
-held_leases: ContextVar[tuple[tuple["Cluster", str], ...]] = ContextVar("mnemedb.held_leases", default=())
-"""The `If-Lease` conditions of the enclosing `lease` blocks, innermost first."""
+held_leases: ContextVar[tuple[tuple["Cluster", "Lease"], ...]] = ContextVar("mnemedb.held_leases", default=())
+"""The leases of the enclosing `lease` blocks, innermost first."""
 
 
 class Cluster:
@@ -140,8 +143,10 @@ class Session:
     async def write(self, method: str, path: str, body: Any, key: str | None, **headers: str) -> Reply:
         """Sends a write under one idempotency key, guarded by the innermost lease of the same nodes."""
         nodes = set(self.cluster.endpoints)
-        held = (condition for cluster, condition in held_leases.get() if nodes.intersection(cluster.endpoints))
-        if condition := next(held, self.if_lease):
+        leases = [lease for cluster, lease in held_leases.get() if nodes.intersection(cluster.endpoints)]
+        # A node checks only one lease, so that of an outer block takes precedence once it is known to be lost.
+        leases = [lease for lease in leases if lease._loss and not lease._ended.is_set()] or leases
+        if condition := leases[0].condition if leases else self.if_lease:
             headers["If-Lease"] = quote(condition, safe="/%")
         return await self.send(Call(method, path, body, headers=headers, key=new_key(key)))
 

@@ -1,6 +1,8 @@
 """A session for the OpenAI Agents SDK: `Runner.run(agent, text, session=Session("chat-1", url))`."""
 
+import asyncio
 import json
+from contextlib import suppress
 from typing import Any, cast
 
 from agents.items import TResponseInputItem
@@ -80,4 +82,6 @@ class Session(SessionABC):
     def close(self) -> None:
         """Closes the idle connections, unless the caller supplied the client."""
         if self._owns_client:
-            self._client.close()
+            # The connections belong to the event loop. Without a running one, they close when it shuts down.
+            with suppress(RuntimeError):
+                self._closing = asyncio.get_running_loop().create_task(self._client.aio.close())

@@ -87,11 +87,15 @@ def _finite(wanted: Any) -> Any:
 
 
 def _filter(conditions: dict[str, Any] | None) -> dict[str, Any] | None:
-    """Returns the server's filter. In LangGraph, None also matches a missing member."""
-    parts = [
-        {"$or": [{name: None}, {name: {"$exists": False}}]} if wanted is None else {name: _finite(wanted)}
-        for name, wanted in _plain(conditions or {}).items()
-    ]
+    """Returns the server's filter. In LangGraph, a missing member equals None."""
+    parts: list[dict[str, Any]] = []
+    for name, wanted in _plain(conditions or {}).items():
+        if wanted in (None, {"$eq": None}):
+            parts.append({"$or": [{name: None}, {name: {"$exists": False}}]})
+            continue
+        parts.append({name: _finite(wanted)})
+        if isinstance(wanted, dict) and ("$ne", None) in wanted.items():
+            parts.append({name: {"$exists": True}})
     return {"$and": parts} if parts else None
 
 

@@ -24,6 +24,7 @@ from .._adapters import label, write_all
 from .._client import AsyncClient
 from .._errors import Conflict
 from .._records import Delete, DeletePrefix, Find, Get, Put, Record, Step
+from .._values import text_list
 from ._layout import CHECKPOINTS, Header, Space, config_of, key, pack, unpack, writes_prefix
 from ._transcripts import Transcripts, writes_in
 
@@ -251,7 +252,7 @@ class Threads:
             await self._records.write([DeletePrefix(prefix=self._thread(thread_id))])
 
     async def delete_runs(self, run_ids: Sequence[str]) -> None:
-        runs = sorted(set(map(str, run_ids)))
+        runs = sorted(set(map(str, text_list(run_ids) or ())))
         reads = (
             Find(
                 prefix=self._root,
@@ -269,6 +270,7 @@ class Threads:
             await self._remove(await self._headers([Find(space, key_prefix=CHECKPOINTS)]), ids)
 
     async def prune(self, thread_ids: Sequence[str], strategy: str) -> None:
+        thread_ids = text_list(thread_ids) or ()
         if strategy == "delete":
             return await self.delete(thread_ids)
         if strategy != "keep_latest":
