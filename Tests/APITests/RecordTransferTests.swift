@@ -76,6 +76,27 @@ import Testing
         await node.expect(400, "POST import", new.replacing(#"new\""#, with: #"new\",1"#), by: "root")
     }
 
+    @Test func `an import of the same content postpones the expiry`() async throws {
+        let step = put("'a'", "k", "'value':1,'ttl_secs':60")
+        await write([step])
+        let old = try await export().text
+        node.clock.advance(seconds: 5)
+        await write([step])
+        let new = try await export().text
+        let copy = try await KeyedNode.withRootKey()
+        copy.clock.advance(seconds: 9)
+        for (file, count) in [(old, "created"), (new, "replaced"), (old, "unchanged")] {
+            expectSame(await copy.expect(200, "POST import", file, by: "root")["records"]?[count], 1)
+        }
+        expectSame(await all(on: copy), await all())
+    }
+
+    @Test func `a write refuses a condition in a header`() async {
+        let body = "{'steps':[" + put("'a'", "k") + "]}"
+        await node.with("if-none-match", "*").expect(400, "POST /api/v2/write", body, by: "root")
+        await node.with("if-match", "\"7\"").expect(400, "POST /api/v2/write", body, by: "root")
+    }
+
     @Test func `a key exports, imports and audits only its own spaces, and cannot erase`() async throws {
         await node.grant("ada", "admin:team/**")
         await write([put("'team','x'", "own"), put("'team/x'", "foreign"), put("'teams'", "foreign")])

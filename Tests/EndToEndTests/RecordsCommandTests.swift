@@ -8,6 +8,8 @@ import Testing
             try await fixture.startNode(1)
             let value = #"{"b":1.0, "a":1180591620717411303424}"#
             try await fixture.expect(0, "records put users/ann settings '\(value)' --text lantern \(at[0])")
+            let filter = #"{"a":1180591620717411303424}"#
+            try await fixture.expect(0, "records list --filter '\(filter)' \(at[0])", says: "settings")
             try await fixture.expect(1, "records put users/ann settings 1 --if-absent \(at[0])")
             try await fixture.expect(0, #"records put '["a/b"]' Quokka '"Quokka"' --text Quokka "# + at[0])
             try await fixture.expect(0, "records list \(at[0])", says: #"["a/b"]"#, "users/ann")

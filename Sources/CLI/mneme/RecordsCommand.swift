@@ -96,19 +96,18 @@ struct RecordsCommand: ParsableCommand {
 
         @Argument(help: "A space. (default: all)") var space: Space?
         @Option(help: "Only keys that begin with this text.") var keyPrefix: String?
-        @Option(
-            help: ArgumentHelp("Only values that match this filter.", valueName: "json"),
-            transform: FilterArgument.parse)
-        var filter: JSONValue?
+        @Option(help: ArgumentHelp("Only values that match this filter.", valueName: "json")) var filter: String?
         @Option(help: "Only records with a text, the most relevant to this question first.") var query: String?
         @Option(help: "Maximum number of results.") var limit = 100
         @OptionGroup var client: ClientArguments
 
         func run() async throws {
+            if let filter { _ = try FilterArgument.parse(filter) }
             let read: JSONValue = ["prefix": space?.json ?? [], "values": false]
-            let narrowed = read.adding("key_prefix", keyPrefix.map(JSONValue.string)).adding("filter", filter)
+            let narrowed = read.adding("key_prefix", keyPrefix.map(JSONValue.string))
                 .adding("query", query.map(JSONValue.string))
-            try await client.list("records", narrowed, limit: limit, columns: ["key", "version", "size", "updated_at"])
+            try await client.list(
+                "records", narrowed, filter: filter, limit: limit, columns: ["key", "version", "size", "updated_at"])
         }
     }
 
@@ -191,14 +190,19 @@ extension ClientArguments {
     }
 
     /// Prints up to `limit` records or spaces, from as many responses as that takes.
-    fileprivate func list(_ name: String, _ request: JSONValue, limit: Int, columns: [String]) async throws {
+    /// - Parameter filter: JSON text. It is sent as it is, so that its numbers keep all their digits.
+    fileprivate func list(
+        _ name: String, _ request: JSONValue, filter: String? = nil, limit: Int, columns: [String]
+    ) async throws {
         guard limit > 0 else { throw ValidationError("--limit must be at least 1") }
         let cluster = try await memoryClient()
         var (rows, cursor) = ([JSONValue](), JSONValue?.none)
         repeat {
             let next = request.adding("limit", .count(limit - rows.count)).adding("cursor", cursor)
-            let (route, body): (String, JSONValue) = name == "spaces" ? (name, next) : ("read", ["reads": [next]])
-            let page = try JSONValue.parse(await cluster.records(route, body.encoded())).firstResult
+            var read = next.text
+            if let filter { read = #"{"filter":\#(filter),\#(read.dropFirst())"# }
+            let (route, body): (String, String) = name == "spaces" ? (name, read) : ("read", #"{"reads":[\#(read)]}"#)
+            let page = try JSONValue.parse(await cluster.records(route, Array(body.utf8))).firstResult
             rows += page[name]?.arrayValue ?? []
             cursor = page["cursor"]?.stringValue.map(JSONValue.string)
         } while cursor != nil && rows.count < limit

@@ -12,6 +12,9 @@ enum RecordRoutes {
     ]
 
     private static func write(_ call: RouteCall) async throws -> APIResponse {
+        guard try call.request.headers.existenceCondition() == nil else {
+            throw APIFailure.badRequest("records take no If-Match or If-None-Match; use if_version or if_absent")
+        }
         let steps = try fields(call, verbatim: "value").steps()
         let written = try await call.operations.writeRecords(steps, call.caller)
         return response(at: written.stamp) { writer in

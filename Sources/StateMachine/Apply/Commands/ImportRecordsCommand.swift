@@ -48,7 +48,11 @@ public struct ImportRecordsCommand: CommandDefinition {
         guard let existing else { return \.created }
         let (old, new) = (try writer.withContent(existing).content, record.content)
         // Strings are also equal if they differ only in their Unicode form.
-        if old == new, old.text.hasSameBytes(as: new.text) { return \.unchanged }
+        if old == new, old.text.hasSameBytes(as: new.text) {
+            // A renewal, or a put of the same content, postpones the expiry.
+            let livesLonger = (record.expiresNanoseconds ?? Int64.max) > (existing.expiresNanoseconds ?? Int64.max)
+            return livesLonger && rule != .skip ? \.replaced : \.unchanged
+        }
         let wins = rule == .replace || (rule == .newer && record.updatedNanoseconds > existing.updatedNanoseconds)
         return wins ? \.replaced : \.skipped
     }
