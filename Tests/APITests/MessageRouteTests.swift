@@ -1,3 +1,4 @@
+import HTTPServer
 import JSON
 import StateMachine
 import Testing
@@ -199,8 +200,11 @@ import Testing
     func importTooLarge() async throws {
         let fixture = try APIFixture()
         for path in ["/api/v1/import", "/cluster/v1/import"] {
-            let response = await fixture.send(
-                "POST", path, headers: [("content-type", "application/json")], bodyExceedsLimit: true)
+            var request = APIRequest(
+                method: "POST", path: path, headers: APIHeaders([("content-type", "application/json")]))
+            request.bodyExceedsLimit = true
+            if fixture.api.allowsLargeBody(request) { request.bodyBytesMax = APIRequest.largeBodyBytesMax }
+            let response = await fixture.api.respond(to: request)
             #expect(response.status == 413 && response.text.contains("mneme import FILE"), "\(response.text)")
         }
     }

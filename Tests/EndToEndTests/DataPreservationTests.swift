@@ -38,7 +38,7 @@ import Testing
             let other = try await SingleNode.runUntilExit(
                 data: data, output: outputs + "/other.log",
                 Self.serveArguments + ["--node-id", "2", "--peer", "2=127.0.0.1:1"])
-            #expect(other.exit == .code(1))
+            #expect(other.exit == .code(78))
             #expect(other.text.contains(data), "\(other.text)")
             #expect(other.text.contains("1"))
             #expect(other.text.contains("2"))

@@ -128,7 +128,7 @@ struct BootstrapTests {
         try withDirectory { root in
             #expect(try reconcile(root, flags(["1=h:1", "2=h:2"]), nil) == [])
             #expect(try reconcile(root, flags(), nil) == [])
-            let problem = #expect(throws: DataDirectory.Problem.self) {
+            let problem = #expect(throws: ServeConfiguration.Problem.self) {
                 try reconcile(root, flags(["1=h:1", "2=h:2", "3=h:3"]), nil)
             }
             #expect(
@@ -152,7 +152,7 @@ struct BootstrapTests {
         let bootstrap = try ServeConfiguration.readBootstrap(of: wrong)
         let server = NodeServer(
             configuration: try ServeConfiguration(flags: wrong, bootstrap: bootstrap), logger: Logger(label: "test"))
-        await #expect(throws: DataDirectory.Problem.self) { try await server.run() }
+        await #expect(throws: ServeConfiguration.Problem.self) { try await server.run() }
         #expect(try FileManager.default.contentsOfDirectory(atPath: "\(root)/log").sorted() == before)
     }
 
@@ -175,7 +175,7 @@ struct BootstrapTests {
             #expect(redirected.voters == replicated.voters)
             // A node that is the only member cannot have missed a membership change, so this is certainly an error.
             let alone = Configuration(members: [members[0]], voters: [NodeID(1)])
-            let problem = #expect(throws: DataDirectory.Problem.self) {
+            let problem = #expect(throws: ServeConfiguration.Problem.self) {
                 try reconcile(root, flags(["1=h:1", "2=h:2"]), alone)
             }
             #expect(problem?.description.contains("--peer lists node 2, which was never a member") == true)
