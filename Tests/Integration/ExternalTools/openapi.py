@@ -251,7 +251,9 @@ def members(call, nodes):
     nodes.start(port, "--join", nodes.urls[0], "--raft-port", str(raft_port), "--learner")
     until("the learner", lambda: fetch(nodes.urls[3] + "/api/v1/stats")[0] == 200)
     learner = str(json.loads(fetch(nodes.urls[3] + "/cluster/v1/status")[2])["node_id"])
-    call("promoteMember", {"wait_ms": 30000}, id=learner)
+    # The leader refuses with 409 until it has heard that the learner has caught up.
+    until("the promotion", lambda: "error" not in call(
+        "promoteMember", {"wait_ms": 30000}, expect=(200, 202, 409), id=learner))
     call("changeMembers", {"priorities": {learner: 1}})
     assert call("listMembers")["members"]
     call("transferLeadership", {"wait_ms": 30000})

@@ -2,6 +2,8 @@ import Operations
 
 /// The OpenAPI descriptions of the routes that store, find and remove memories.
 enum MemoryDescriptions {
+    private static let conflict: Shape = ["error": .text, "current?": .memory, "lease?": .text]
+
     private static let change = Shape.object([
         "title?": .text, "content?": .text, "tier?": .tier, "namespace?": .text, "tags?": .texts,
         "priority?": .priority, "confidence?": .confidence, "expires_at?": .writtenTime, "metadata?": .anyObject,
@@ -69,7 +71,7 @@ enum MemoryDescriptions {
             query: filter.adding(listing), responses: [200: page.adding(listed)]),
         RouteDescription(
             "POST /api/v1/memories", "storeMemory", "Store a memory, or merge it into the memory with the same title",
-            body: creation, responses: [201: receipt, 202: queued, 409: ["error": .text, "current?": .memory]]
+            body: creation, responses: [201: receipt, 202: queued, 409: conflict]
         ).with(\.headers, Shape.ifMatch.adding(["If-None-Match?": .text.described("`*`: only if the title is free.")]))
             .with(\.isVersioned, true),
         RouteDescription(
@@ -81,7 +83,7 @@ enum MemoryDescriptions {
         ).with(\.isVersioned, true),
         RouteDescription(
             "PUT /api/v1/memories/{id}", "updateMemory", "Change the given fields of a memory", body: change,
-            responses: [200: .memory, 202: queued, 409: ["error": .text, "current?": .memory]]
+            responses: [200: .memory, 202: queued, 409: conflict]
         ).with(\.headers, .ifMatch).with(\.isVersioned, true),
         RouteDescription(
             "POST /api/v2/remember", "remember", "Store a text without an expiry, unless a memory already has it",
@@ -93,7 +95,7 @@ enum MemoryDescriptions {
         ).with(\.isVersioned, true),
         RouteDescription(
             "DELETE /api/v1/memories/{id}", "deleteMemory", "Delete a memory",
-            responses: [200: ["deleted": .flag], 202: queued, 409: ["error": .text, "current?": .memory]]
+            responses: [200: ["deleted": .flag], 202: queued, 409: conflict]
         ).with(\.headers, .ifMatch),
         RouteDescription(
             "POST /api/v1/memories/{id}/promote", "promoteMemory", "Move a memory to the long tier",
