@@ -20,7 +20,7 @@ import Testing
         let many = (0..<RowPageReader.rowsMax + 5).map { (id: "m\($0)", time: "2026-01-01T00:00:00+00:00") }
         let later = (id: "later", time: "2026-01-01T00:00:01+00:00")
         var pages = RowPageReader(since: nil, pageSize: 500, peer: "test") { target async throws(ToolError) in
-            if target == "/api/v1/export" { return Self.page(many + [later]) }
+            if target == "/api/v1/export?records=false" { return Self.page(many + [later]) }
             if target.contains("00%3A00%3A01") { return Self.page([]) }
             if target.contains("since=") { return Self.page([later]) }
             return Self.page(Array(many.prefix(target.contains("limit=500") ? 500 : RowPageReader.rowsMax)))
