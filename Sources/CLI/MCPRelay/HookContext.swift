@@ -9,7 +9,7 @@ public struct HookContext: Sendable {
     private static let promptMemoriesMax = 5
     /// The characters taken from each end of a long prompt. Its middle is usually pasted material, and the time of a
     /// recall grows with the query.
-    private static let promptEndLength = 200
+    private static let promptEndLength = 120
 
     private let link: NodeLink
     private let agentID: String?

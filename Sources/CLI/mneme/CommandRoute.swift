@@ -40,6 +40,12 @@ struct CommandRoute {
     /// Parses the command line, with the common options moved after the command names.
     func parse() throws -> any ParsableCommand {
         let mistake = unknownCommand
+        // Parsing from the root inspects every command, which would delay each prompt that runs a hook.
+        if path.first == "mcp", mistake == nil, !asksForHelp {
+            // The root reports an error or a help request below, with the whole command line.
+            let parsed = try? command.parseAsRoot(common + rest)
+            if let parsed, parsed is MCPCommand.Hook || parsed is MCPCommand.Serve { return parsed }
+        }
         // After a command with a default subcommand the word may be an argument, as in `mneme backup FILE`.
         if let mistake, command.configuration.defaultSubcommand == nil { throw mistake }
         do { return try Mneme.parseAsRoot((asksForHelp ? ["help"] + path : path + common) + rest) } catch {
