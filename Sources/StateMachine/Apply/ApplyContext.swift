@@ -143,6 +143,7 @@ final class ApplyContext {
             if level >= FeatureLevel.mergeAndAuthFixes, !meta.hasLevel8Rules { try addLevel8Tables() }
             if level >= FeatureLevel.history, !meta.hasLevel9Rules { try addLevel9Tables() }
             if level >= FeatureLevel.records, !meta.hasLevel10Rules { try addLevel10Tables() }
+            if level >= FeatureLevel.externalVectors, !meta.hasLevel11Rules { try addLevel11Tables() }
             outcome = OutcomeCodec.encode(.none)
         } else if entry.command.isEmpty {
             digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)

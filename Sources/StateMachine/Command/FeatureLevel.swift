@@ -23,6 +23,8 @@ public enum FeatureLevel {
     public static let history: UInt16 = 9
     /// Level 10 adds records.
     public static let records: UInt16 = 10
+    /// Level 11 adds external embedding models, callers' own vectors on records, and indexing of text in batches.
+    public static let externalVectors: UInt16 = 11
     /// The highest level that this build supports.
-    public static let max = records
+    public static let max = externalVectors
 }

@@ -69,7 +69,8 @@ struct Table: Sendable {
         var keys = [
             "meta": "one", "configuration": "one", "memories": "row", "registers": "key", "sessions": "number",
         ]
-        for table in ofBaseline + ofChanges + ofLevel4 + ofKeys + ofModels + ofLevel8 + ofLevel9 + ofLevel10 {
+        for table in ofBaseline + ofChanges + ofLevel4 + ofKeys + ofModels + ofLevel8 + ofLevel9 + ofLevel10 + ofLevel11
+        {
             keys[table.name] = table.key
         }
         return keys
