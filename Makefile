@@ -12,13 +12,15 @@ TEST_ARGUMENTS ?=
 MUTANT_ARGUMENTS ?= --trials 3
 # The cache directory from which `make packages` takes the models, or "none".
 PACKED_MODEL ?= .build/packed
+# Whether `make packages` also packs mneme-index, which needs libpq: "yes" or "none".
+PACKED_INDEX ?= yes
 # A finished build from which `make wheel` links the executable. By default it makes an optimised build first.
 WHEEL_BUILD ?=
 
-BUILD_PACKAGES := libsqlite3-dev liblz4-dev libssl-dev zlib1g-dev pkg-config
-TEST_PACKAGES := zip openssl curl python3 jq sqlite3 gcc
+BUILD_PACKAGES := libsqlite3-dev liblz4-dev libssl-dev zlib1g-dev libpq-dev pkg-config
+TEST_PACKAGES := zip openssl curl python3 jq sqlite3 gcc postgresql
 LINT_PACKAGES := python3 flake8 mypy shellcheck cppcheck eslint node-typescript
-BENCH_PACKAGES := etcd-server etcd-client golang-go golang-etcd-server-dev
+BENCH_PACKAGES := postgresql etcd-server etcd-client golang-go golang-etcd-server-dev
 # For network partitions in the kernel, which only root can create.
 NAMESPACE_PACKAGES := iproute2 nftables
 # ICU is needed only for its licence text, which Foundation's built-in copy lacks.
@@ -27,15 +29,16 @@ PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev
 TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-base iproute2 python3-yaml
 
 # The non-Swift files that `make lint` checks. Add every new one; those of version 0.1.0 are exempt.
-CHECKED_PYTHON := packaging/wheel $(wildcard Tests/Integration/Recovery/*.py) Tests/Integration/ExternalTools/rolling.py Tests/Integration/MCPSession/projects.py scripts/cli-reference bench/mneme/hook bench/mneme/watch
-CHECKED_SHELL := bench/postgres/run scripts/python-environment packaging/try/wheel Tests/Integration/Recovery/run Tests/Integration/MCPSession/official Tests/Integration/CommandLine/mine.sh Tests/Integration/CommandLine/leases.sh Tests/Integration/CommandLine/mneme.sh
-CHECKED_C := Sources/StateMachine/CPageChecksums/frame_sums.c Sources/Support/CZlib/shim.h
+CHECKED_PYTHON := $(wildcard Tests/Integration/ExternalModel/*.py) $(wildcard Tests/Integration/SharedIndex/*.py) bench/index/run packaging/wheel $(wildcard Tests/Integration/Recovery/*.py) Tests/Integration/ExternalTools/rolling.py Tests/Integration/MCPSession/projects.py scripts/cli-reference bench/mneme/hook bench/mneme/watch bench/mneme/agents
+CHECKED_SHELL := Tests/Integration/ExternalModel/run scripts/test-crewai Tests/Integration/SharedIndex/with-pgvector $(wildcard packaging/debian/index/p*) bench/postgres/cluster bench/postgres/run scripts/python-environment packaging/try/wheel Tests/Integration/Recovery/run Tests/Integration/MCPSession/official Tests/Integration/CommandLine/mine.sh Tests/Integration/CommandLine/leases.sh Tests/Integration/CommandLine/mneme.sh
+CHECKED_C := Sources/StateMachine/CPageChecksums/frame_sums.c Sources/Support/CZlib/shim.h Sources/Support/CPostgres/shim.h
 # Each starts with `// @ts-check`, because `--checkJs` would also check the exempt files that they import.
 CHECKED_JAVASCRIPT := $(patsubst %,Sources/Server/Console/CConsolePage/page/%.js,agents archive comparison \
 	erasure history leases linking live markdown overview record records zoom)
 
 DEBUG := .build/debug/mneme
 RELEASE := .build/release/mneme
+WITH_PGVECTOR := MNEME_BUILD=.build/release Tests/Integration/SharedIndex/with-pgvector
 # The programs of the virtual environment that `scripts/python-environment` creates.
 PYTHON_TOOLS := $(CURDIR)/.build/python/bin
 # `scripts/test` appends each skipped test and its reason to this file.
@@ -80,6 +83,9 @@ build: setup ## build the optimised executable, .build/release/mneme
 	scripts/swift build -c release --product mneme
 	@ln -sf mneme .build/release/ai-memory
 
+index: build ## build the indexer for PostgreSQL, .build/release/mneme-index
+	scripts/swift build -c release --product mneme-index
+
 debug: setup ## build the unoptimised executable, .build/debug/mneme
 	@scripts/packages fetch
 	scripts/swift build --product mneme
@@ -109,13 +115,13 @@ lint: ## run the linters, and check import rules, mutant patches and the bug cat
 	@scripts/mutants check
 	@scripts/packages debian $(LINT_PACKAGES)
 	@scripts/catalogue
-	flake8 --max-line-length 120 $(CHECKED_PYTHON) bench/postgres/compare.py
+	flake8 --max-line-length 120 $(CHECKED_PYTHON) bench/postgres/*.py
 	mypy --strict --scripts-are-modules --cache-dir .build/mypy $(CHECKED_PYTHON)
 	@scripts/python-environment
 	$(PYTHON_TOOLS)/ruff check --no-cache clients/python
 	$(PYTHON_TOOLS)/ruff format --no-cache --check clients/python
-	$(PYTHON_TOOLS)/mypy --strict --cache-dir .build/mypy-package clients/python/src clients/python/examples/remember.py \
-		bench/postgres/compare.py
+	$(PYTHON_TOOLS)/mypy --config-file clients/python/pyproject.toml --cache-dir .build/mypy-package clients/python/src clients/python/examples/remember.py \
+		bench/postgres/*.py
 	shellcheck --shell bash $(CHECKED_SHELL)
 	cppcheck --quiet --error-exitcode=1 --enable=warning,portability $(CHECKED_C)
 	NODE_PATH=/usr/share/nodejs eslint --format unix --config scripts/eslintrc.json $(CHECKED_JAVASCRIPT)
@@ -124,6 +130,10 @@ lint: ## run the linters, and check import rules, mutant patches and the bug cat
 test-python: debug ## run only the tests of the Python package; ARGUMENTS='-k lease' selects some
 	@scripts/python-environment
 	@$(PYTHON_TOOLS)/pytest --quiet clients/python $(ARGUMENTS)
+
+test-crewai: debug ## test the CrewAI adapter with CrewAI, in a virtual environment of 700 MB
+	@scripts/packages debian python3 python3-venv
+	@scripts/test-crewai $(ARGUMENTS)
 
 test-models: debug ## download the three models (315 MB) that the model parity tests of `make test` need
 	@XDG_CACHE_HOME="$(CURDIR)/.build/test-models" $(DEBUG) model fetch $(TEST_MODELS)
@@ -151,6 +161,10 @@ try-recovery: build ## validate the chart, and run the manual's recipes for Helm
 	@scripts/packages debian python3 python3-venv
 	@Tests/Integration/Recovery/run $(RELEASE) $(ARGUMENTS)
 
+try-external-model: build ## change three nodes to a model in llama.cpp and back, under writes and a killed leader
+	@scripts/packages debian python3 python3-venv
+	@Tests/Integration/ExternalModel/run $(RELEASE) $(ARGUMENTS)
+
 try-monitoring: build ## test the shipped alerts and dashboard with Prometheus while three nodes are killed in turn
 	@scripts/packages debian python3 prometheus
 	@python3 Tests/Integration/ExternalTools/monitoring.py $(RELEASE)
@@ -158,6 +172,12 @@ try-monitoring: build ## test the shipped alerts and dashboard with Prometheus w
 try-rolling: build ## restart three nodes behind HAProxy while clients write, and check that every write is applied once
 	@scripts/packages debian python3 haproxy
 	@python3 Tests/Integration/ExternalTools/rolling.py $(RELEASE)
+
+try-index: index ## install PostgreSQL and pgvector with micromamba, run the shared index's recipe, and kill each part 20 times
+	@scripts/packages debian python3
+	@XDG_CACHE_HOME="$(CURDIR)/.build/test-models" $(RELEASE) model fetch
+	@$(WITH_PGVECTOR) python3 -B Tests/Integration/SharedIndex/vectors.py
+	@$(WITH_PGVECTOR) python3 -B Tests/Integration/SharedIndex/faults.py --models "$(CURDIR)/.build/test-models" $(ARGUMENTS)
 
 fuzz: setup ## send a million generated inputs to the decoders, full-text queries and HTTP routes
 	@scripts/packages fetch
@@ -243,13 +263,24 @@ mutants-real: harness ## inject one bug at a time into real nodes and check that
 	scripts/mutants build mneme
 	@.build/release/mneme-jepsen mutants --mneme .build-mutants/release/mneme $(ARGUMENTS)
 
+mutants-index: setup ## inject one bug at a time into the feed and mneme-index, and check that the kill campaign finds it
+	@scripts/packages debian python3 postgresql
+	scripts/mutants build mneme
+	scripts/mutants build mneme-index
+	@MNEME_BUILD=.build-mutants/release python3 -B Tests/Integration/SharedIndex/faults.py --mutants $(ARGUMENTS)
+
 ##@ Benchmarks
 
-bench: build ## compare three nodes with etcd, and the vector index with other libraries; ARGUMENTS=--quick
+bench: build ## compare three nodes with PostgreSQL and etcd, and the vector index with other libraries; ARGUMENTS=--quick
 	@scripts/packages debian $(BENCH_PACKAGES)
 	scripts/swift build -c release --product ann-bench
 	cd bench/etcd && GO111MODULE=off GOPATH=/usr/share/gocode GOFLAGS= go build -o etcd-load .
 	@bench/run $(ARGUMENTS)
+
+bench-index: index ## measure mneme-index: first copy, lag under load and vectors; ARGUMENTS=--help
+	@scripts/packages debian python3
+	@XDG_CACHE_HOME="$(CURDIR)/.build/test-models" $(RELEASE) model fetch
+	@$(WITH_PGVECTOR) bench/index/run $(ARGUMENTS)
 
 failover: build ## kill the leader under load 20 times and measure the time until the next write
 	@$(RELEASE) drill kill-leader --repetitions 20 $(ARGUMENTS)
@@ -273,7 +304,11 @@ console-speed: build ## measure search latency in the console with 100 000 memor
 packages: build ## build the Debian package, archive, image, chart and compose file in dist/
 	@scripts/packages debian $(PACKING_PACKAGES)
 	@[ "$(PACKED_MODEL)" = none ] || XDG_CACHE_HOME="$$(realpath -m "$(PACKED_MODEL)")" $(RELEASE) model fetch
-	@packaging/build .build/release "$(PACKED_MODEL)" dist
+ifeq ($(PACKED_INDEX),yes)
+	@scripts/packages debian libpq-dev
+	scripts/swift build -c release --product mneme-index
+endif
+	@packaging/build .build/release "$(PACKED_MODEL)" dist "$(PACKED_INDEX)"
 
 wheel: $(if $(WHEEL_BUILD),,build) ## build the Python wheels in dist/, with and without the executable
 	@scripts/packages debian $(PACKING_PACKAGES)

@@ -25,6 +25,8 @@ let support: [Target] = [
     .systemLibrary(
         name: "COpenSSL", path: "Sources/Support/COpenSSL", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
     .systemLibrary(name: "CZlib", path: "Sources/Support/CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
+    .systemLibrary(
+        name: "CPostgres", path: "Sources/Support/CPostgres", pkgConfig: "libpq", providers: [.apt(["libpq-dev"])]),
     .target(name: "CChecksum", path: "Sources/Support/CChecksum"),
     .target(name: "Version", path: "Sources/Support/Version"),
     .target(name: "JSON", path: "Sources/Support/JSON"),
@@ -103,8 +105,8 @@ let server: [Target] = [
     .target(
         name: "Operations",
         dependencies: [
-            "BackupFormat", "Embedding", "JSON", "MnemeHTTPClient", "Service", "StateMachine", "TextFormats", logging,
-            nioPosix,
+            "BackupFormat", "Embedding", "JSON", "MnemeCrypto", "MnemeHTTPClient", "Service", "StateMachine",
+            "TextFormats", logging, nioCore, nioPosix,
         ],
         path: "Sources/Server/Operations"),
     .target(name: "APICodec", dependencies: ["HTTPServer", "JSON", "Operations"], path: "Sources/Server/APICodec"),
@@ -140,7 +142,7 @@ let server: [Target] = [
         ], path: "Sources/Server/Node"),
 ]
 
-/// The `mneme` executable and the code behind its commands.
+/// The executables `mneme` and `mneme-index`, and the code behind their commands.
 let commandLine: [Target] = [
     .target(
         name: "ClusterTools",
@@ -160,8 +162,8 @@ let commandLine: [Target] = [
     .target(
         name: "MCPRelay",
         dependencies: [
-            "Client", "ClusterTools", "Import", "JSON", "MCP", "MnemeCrypto", "Operations", "PersonalNode", "Posix",
-            "TextFormats", nioPosix,
+            "Client", "ClusterTools", "Import", "JSON", "MCP", "MnemeCrypto", "MnemeHTTPClient", "Operations",
+            "PersonalNode", "Posix", "TextFormats", nioPosix,
         ], path: "Sources/CLI/MCPRelay"),
     .target(
         name: "LegacyCLI",
@@ -171,7 +173,9 @@ let commandLine: [Target] = [
         ], path: "Sources/CLI/LegacyCLI"),
     .target(
         name: "Doctor",
-        dependencies: ["Client", "ClusterTools", "JSON", "Posix", "Raft", "Server", "TLS", nioCore, nioPosix],
+        dependencies: [
+            "Client", "ClusterTools", "Embedding", "JSON", "Posix", "Raft", "Server", "TLS", nioCore, nioPosix,
+        ],
         path: "Sources/CLI/Doctor"),
     .target(
         name: "Drills", dependencies: ["Client", "ClusterTools", "JSON", "Posix", nioCore, nioPosix],
@@ -185,6 +189,15 @@ let commandLine: [Target] = [
             "PersonalNode", "Posix", "Raft", "RaftCore", "RaftTCP", "Server", "StateMachine", "TextFormats", "TLS",
             "Version", "WebConsole", argumentParser, logging,
         ], path: "Sources/CLI/mneme", swiftSettings: mutants),
+    .target(
+        name: "SharedIndex", dependencies: ["Client", "ClusterTools", "CPostgres", "JSON", "TextFormats"],
+        path: "Sources/CLI/SharedIndex"),
+    .executableTarget(
+        name: "mneme-index",
+        dependencies: [
+            "Client", "ClusterTools", "HTTPServer", "JSON", "PersonalNode", "Posix", "SharedIndex", "Version",
+            argumentParser,
+        ], path: "Sources/CLI/mneme-index"),
 ]
 
 /// The simulators, the model checker and the fault-injection harness. None of this is part of the product.
@@ -298,7 +311,9 @@ let tests: [Target] = [
     .testTarget(name: "JSONTests", dependencies: ["JSON"]),
     .testTarget(name: "LegacyPeerTests", dependencies: ["JSON", "LegacyPeer"]),
     .testTarget(name: "LegacySyncTests", dependencies: ["LegacySync"]),
-    .testTarget(name: "MCPRelayTests", dependencies: ["ClusterTools", "Harness", "JSON", "MCPRelay", "Posix"]),
+    .testTarget(
+        name: "MCPRelayTests",
+        dependencies: ["ClusterTools", "Harness", "HTTPServer", "JSON", "MCP", "MCPRelay", "Posix", "TestSupport"]),
     .testTarget(
         name: "MCPTests", dependencies: ["API", "Harness", "HTTPServer", "JSON", "MCP", "Operations", "TestSupport"]),
     .testTarget(name: "MnemeCryptoTests", dependencies: ["MnemeCrypto", "TextFormats"]),
@@ -322,9 +337,10 @@ let tests: [Target] = [
     .testTarget(
         name: "ServerTests",
         dependencies: [
-            "API", "Client", "ClusterTools", "Drills", "Embedding", "HTTPServer", "JSON", "Operations", "Posix", "Raft",
-            "RaftTCP", "Server", "Service", "StateMachine", "TestSupport", logging,
+            "API", "Client", "ClusterTools", "Drills", "Embedding", "HTTPServer", "JSON", "MnemeHTTPClient",
+            "Operations", "Posix", "Raft", "RaftTCP", "Server", "Service", "StateMachine", "TestSupport", logging,
         ]),
+    .testTarget(name: "SharedIndexTests", dependencies: ["JSON", "RaftCore", "SharedIndex"]),
     .testTarget(
         name: "SimulatorTests", dependencies: ["ModelChecker", "Raft", "RaftCore", "SimulationCheckers", "Simulator"]),
     .testTarget(
@@ -354,6 +370,7 @@ let package = Package(
     platforms: [.macOS(.v15)],
     products: [
         .executable(name: "mneme", targets: ["mneme"]),
+        .executable(name: "mneme-index", targets: ["mneme-index"]),
         .library(name: "MnemeClient", targets: ["MnemeClient"]),
         .library(name: "DiskShim", type: .dynamic, targets: ["DiskShim"]),
         .library(name: "ClockShim", type: .dynamic, targets: ["ClockShim"]),

@@ -28,6 +28,9 @@ x-node: &node
   environment:
     MNEME_API_KEY: ${MNEME_API_KEY:?write it into .env, as the top of compose.yaml shows}
     MNEME_ENDPOINTS: 127.0.0.1:9077
+    # The URL that `mneme model use --endpoint` may choose, and its key. Both are optional.
+    MNEME_EMBEDDING_ENDPOINT: ${MNEME_EMBEDDING_ENDPOINT:-}
+    MNEME_EMBEDDING_KEY: ${MNEME_EMBEDDING_KEY:-}
   # A read needs a leader, so this check passes once the cluster is available.
   healthcheck:
     test: [CMD, /usr/bin/mneme, list, --limit=1, --namespace=health-check, --timeout=3]

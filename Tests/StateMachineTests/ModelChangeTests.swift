@@ -123,6 +123,25 @@ import Testing
         #expect(try behind.store.contentDigest() == test.store.contentDigest())
     }
 
+    @Test func `a refused text is listed and waits for no vector, until its text changes`() throws {
+        try test.raise(to: FeatureLevel.externalVectors)
+        try set("a", RefusedText.marker[0], of: "old")
+        func refused() throws -> [RefusedText] {
+            try test.read { reader throws(StoreError) in try reader.refusedTexts(of: "old", limit: 9) }
+        }
+        let other = try TestStore(options: test.options)
+        try other.install(from: test)
+        for store in [test.store, other.store] {
+            let report = store.vectorReport()
+            #expect((report.vectors, report.refusedTexts, report.refused, report.pending) == (1, 1, 0, 0))
+        }
+        #expect(try refused() == [.memory(id: "a")] && test.store.problems() == [])
+        var changed = storing("a")
+        changed.content = "other"
+        try test.apply(.store(changed))
+        #expect(try refused() == [] && test.store.vectorReport().pending == 1)
+    }
+
     @Test func `opening a store reports which models it has vectors for`() throws {
         try set("a", [0, 0, 1, 0], of: "new")
         test.store.close()

@@ -58,7 +58,7 @@ import Testing
             try log.filter { $0.kind == .command }.map { entry in
                 String("\(try CommandCodec.decode(entry.command).command)".prefix { $0 != "(" })
             })
-        #expect(kinds.count == 58, "the log holds \(kinds.sorted())")
+        #expect(kinds.count == 59, "the log holds \(kinds.sorted())")
 
         let (_, reference) = try Self.machine()
         var outcomes: Set<String> = []

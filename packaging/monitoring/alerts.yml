@@ -12,7 +12,7 @@ groups:
 
       # The second count covers service discovery that drops the targets of stopped nodes.
       - alert: MnemeClusterDown
-        expr: (count by (job) (up{job=~"mneme.*"}) or count by (job) (max_over_time(mneme_build_info[1h]))) unless on (job) mneme_raft_is_leader
+        expr: (count by (job) (up{job=~"mneme.*", job!~"mneme-index.*"}) or count by (job) (max_over_time(mneme_build_info[1h]))) unless on (job) mneme_raft_is_leader
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -36,7 +36,7 @@ groups:
           description: "mneme cluster status lists the clusters. After a restore, permanently stop the previous cluster's nodes."
 
       - alert: MnemeNodeDown
-        expr: up{job=~"mneme.*"} == 0
+        expr: up{job=~"mneme.*", job!~"mneme-index.*"} == 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -211,6 +211,22 @@ groups:
           summary: "{{ $labels.instance }} uses more than 80 % of its open file limit."
           description: "Raise the node's open file limit."
 
+      - alert: MnemeEmbeddingEndpointDown
+        expr: avg_over_time(mneme_embedding_endpoint_down[5m]) > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its embedding endpoint, so recall matches words only."
+          description: "mneme doctor shows the cause."
+
+      - alert: MnemeTextsRefused
+        expr: mneme_embedding_refused_texts > mneme_embedding_refused_texts offset 30m
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The embedding endpoint of {{ $labels.instance }} refused further texts, which are found by their words only."
+          description: "mneme model status lists them."
+
       - alert: MnemeFederationBehind
         expr: mneme_peer_lag_seconds > 900
         for: 5m
@@ -218,3 +234,35 @@ groups:
         annotations:
           summary: "Federation peer {{ $labels.peer }} has not acknowledged any changes from {{ $labels.job }} for 15 minutes."
           description: "GET /cluster/v1/status on the leader shows the most recent error."
+
+      - alert: MnemeIndexBehind
+        expr: min by (job, source) (mneme_index_lag_seconds unless mneme_index_copying == 1) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "PostgreSQL lacks the latest writes and deletions of {{ $labels.source }}."
+          description: "The log of mneme-index says whether the cluster or the database fails. It catches up by itself."
+
+      - alert: MnemeIndexCopyStalled
+        expr: min by (job, source) (mneme_index_copying) == 1 and sum by (job, source) (increase(mneme_index_rows_written_total[15m])) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The copy of {{ $labels.source }} into PostgreSQL makes no progress."
+          description: "The log of mneme-index says whether the cluster or the database fails."
+
+      - alert: MnemeIndexDown
+        expr: max by (job) (up{job=~"mneme-index.*"}) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No instance of {{ $labels.job }} can be scraped, so PostgreSQL may get no writes or deletions."
+          description: "Check the log of mneme-index, and its --metrics address."
+
+      - alert: MnemeIndexRefusedRows
+        expr: max by (job, source) (mneme_index_refused_rows) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "PostgreSQL refused {{ $value }} rows of {{ $labels.source }}."
+          description: "The table mneme.refused names each row and the reason."

@@ -9,6 +9,12 @@ extension ClusterStatusView {
         guard let newest = reports.max(by: { $0.appliedIndex < $1.appliedIndex }) else { return "" }
         let model = newest.document["model"]
         var lines = (model?["warnings"]?.arrayValue ?? []).map { "WARNING: \($0.stringValue ?? "")" }
+        for report in reports {
+            let problems = (report.document["model"]?["external"]?.arrayValue ?? []).compactMap {
+                $0["problem"]?.stringValue
+            }
+            lines += problems.map { "WARNING: node \(report.nodeID): \($0)" }
+        }
         let current = model?["current"]?.stringValue
         if let next = model?["next"]?.stringValue {
             let counts = newest.nextVectors.map { " (\($0.count) of \($0.memories) memories)" } ?? ""

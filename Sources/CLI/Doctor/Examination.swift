@@ -1,4 +1,5 @@
 import Client
+import Embedding
 
 /// Implements `mneme doctor`: checks this machine, data directories, certificates and running nodes, and suggests a fix
 /// for each problem.
@@ -11,6 +12,8 @@ public struct Examination: Sendable {
     public var certificates: String?
     /// Whether a node that starts on this machine would find no embedding model.
     public var lacksModel = false
+    /// The directories whose model files are checked.
+    public var modelFolders: ModelFolders?
     /// The stores that the user's agents use in place of the one that the user's commands use.
     public var otherStores: [(text: String, advice: String)] = []
 
@@ -42,6 +45,7 @@ public struct Examination: Sendable {
         if let certificates {
             diagnosis.add("certificates in \(certificates)", CertificateChecks.findings(in: certificates, of: identity))
         }
+        if let modelFolders { diagnosis.add("models on this machine", ModelChecks.findings(in: modelFolders)) }
         let probes = await NodeProbe.all(client)
         let reports = probes.compactMap(\.report)
         // A node that is down gets one finding, not one for its endpoint and another for its membership.

@@ -17,7 +17,8 @@ enum NodeChecks {
             let groups: [[Finding]] = [
                 [raftStatus(report)], disk(status["storage"]),
                 clock(status["clock"], leadSeconds: probe.clockLeadSeconds),
-                keys(status["keys"]), transport(report), certificates(status["tls"]), model(status["model"]),
+                keys(status["keys"]), transport(report), certificates(status["tls"]),
+                ModelChecks.findings(of: probe.model ?? status["model"]),
             ]
             return groups.flatMap(\.self)
         }
@@ -174,10 +175,6 @@ enum NodeChecks {
             + texts(tls?["problems"]).map {
                 .warning(.certificate, $0, "fix the certificate files; no restart is needed")
             }
-    }
-
-    private static func model(_ model: JSONValue?) -> [Finding] {
-        model?["hint"]?.stringValue.map { [.warning(.model, "the node cannot recall by meaning", $0)] } ?? []
     }
 
     private static func texts(_ list: JSONValue?) -> [String] { (list?.arrayValue ?? []).compactMap(\.stringValue) }

@@ -1,5 +1,6 @@
 import Client
 import Foundation
+import JSON
 
 /// The result of requesting the status and the time from one endpoint.
 struct NodeProbe: Sendable {
@@ -7,6 +8,8 @@ struct NodeProbe: Sendable {
     var status: Result<NodeReport, ClientError>
     /// A lower bound on how many seconds the node's clock is ahead of this machine's. Negative if it is behind.
     var clockLeadSeconds: Int?
+    /// The result of the node's check of its embedding endpoint. Nil if it has none.
+    var model: JSONValue?
 
     var report: NodeReport? { if case .success(let report) = status { report } else { nil } }
 
@@ -35,7 +38,14 @@ struct NodeProbe: Sendable {
                 // The node generated its response at some time between the two local clock readings.
                 there - min(max(there, before), time(nil))
             }
-            return NodeProbe(endpoint: endpoint, status: .success(report), clockLeadSeconds: lead)
+            var probe = NodeProbe(endpoint: endpoint, status: .success(report), clockLeadSeconds: lead)
+            if report.document["model"]?["external"]?.arrayValue?.isEmpty == false {
+                let check = try await client.sendOnce(
+                    ClientRequest(method: "GET", target: "/cluster/v1/model"), to: index)
+                // Without a usable response, the findings come from the status.
+                if check.response.status == 200 { probe.model = try? JSONValue.parse(check.response.bodyBytes) }
+            }
+            return probe
         } catch {
             return NodeProbe(endpoint: endpoint, status: .failure(error))
         }

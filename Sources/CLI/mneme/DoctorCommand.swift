@@ -2,6 +2,7 @@ import ArgumentParser
 import Client
 import ClusterTools
 import Doctor
+import Embedding
 import Foundation
 import MCPRelay
 import PersonalNode
@@ -19,8 +20,8 @@ struct DoctorCommand: AsyncParsableCommand {
             mneme doctor --endpoints 10.0.0.1:9077,10.0.0.2:9077,10.0.0.3:9077
 
             It checks file limits, clocks, disks, the log of a stopped node, ports, certificates, versions, members, the
-            embedding model, and ports that are open without keys. It changes nothing and starts no node. The exit code
-            is 1 if it finds a problem, and 0 if it finds none, or only warnings.
+            embedding model's files or endpoint, and ports that are open without keys. It changes nothing and starts no
+            node. The exit code is 1 if it finds a problem, and 0 if it finds none, or only warnings.
             """)
     private static let defaultDirectory = "./mneme-data"
 
@@ -52,6 +53,10 @@ struct DoctorCommand: AsyncParsableCommand {
         var examination = Examination(nodes, expectsNodes: areNamed, version: productVersion)
         examination.directories = dataDirectory.map { [$0] } ?? (areNamed ? [] : Self.defaultDirectories)
         examination.lacksModel = !areNamed && ModelOffer.isModelMissing
+        let environment = ProcessInfo.processInfo.environment
+        if environment["MNEME_EMBEDDINGS"] != "off" {
+            examination.modelFolders = ModelFolders(environment: environment)
+        }
         if case .directory(let path) = trust { examination.certificates = path }
         if client.endpoints == nil, client.connection == nil, dataDirectory == nil {
             examination.otherStores = await Self.otherStores(orServerAt: local)
@@ -61,7 +66,7 @@ struct DoctorCommand: AsyncParsableCommand {
         progress.show("checking")
         let diagnosis = await examination.run()
         progress.finish()
-        let usesColor = SystemText.isTerminal(1) && ProcessInfo.processInfo.environment["NO_COLOR", default: ""].isEmpty
+        let usesColor = SystemText.isTerminal(1) && environment["NO_COLOR", default: ""].isEmpty
         if client.json {
             print(diagnosis.document.text)
         } else {

@@ -30,6 +30,9 @@ struct FreshnessDrillCommand: AsyncParsableCommand {
     var consistency: ReadLevel = .linearizable
     @Option(name: .long, help: "Directory in which to keep data and logs. (default: a temporary one)")
     var directory: String?
+    @Option(
+        name: .long, help: "Use the running nodes of an empty cluster, as HOST:PORT,HOST:PORT.")
+    var against: String?
     @Flag(name: .long, help: "Print one line of JSON instead of the summary.")
     var json = false
     @Flag(name: .long, help: "Keep the temporary directory with data and logs.")
@@ -49,8 +52,12 @@ struct FreshnessDrillCommand: AsyncParsableCommand {
         let run = FreshnessRun.Options(
             rounds: rounds, clients: clients, seed: seed ?? UInt64.random(in: 0...999_999_999),
             consistency: consistency)
-        let options = FreshnessDrill.Options(
+        var options = FreshnessDrill.Options(
             run: run, nodes: nodes, directory: directory, printsJSON: json, keepsDirectory: keep)
+        if let against {
+            options.endpoints = try Endpoint.list(parsing: against)
+            guard options.endpoints.count >= 2 else { throw ValidationError("--against needs at least two nodes") }
+        }
         let code = await FreshnessDrill(options: options).run()
         if code != ExitStatus.success { throw ExitCode(code) }
     }

@@ -14,9 +14,10 @@ struct ModelCommand: AsyncParsableCommand {
         discussion: """
             mneme model fetch
             mneme model fetch e5-small-v2 && mneme model use e5-small-v2
+            mneme model use nomic-embed-text --endpoint http://127.0.0.1:11434/v1
             mneme model list
             """,
-        subcommands: [Fetch.self, List.self, ModelUseCommand.self])
+        subcommands: [Fetch.self, List.self, ModelUseCommand.self, ModelStatusCommand.self, ModelClearCommand.self])
 
     /// Returns the directory in which a node with this environment looks for the model.
     private static func folder(of model: KnownModel) throws(ToolError) -> String {

@@ -71,6 +71,18 @@ public final class EmbeddingCache: Sendable {
         return vectors
     }
 
+    /// Returns the cached vector of `text`, or nil.
+    public subscript(text: String) -> [Float]? { cachedVector(for: SHA256Digest.of(Array(text.utf8))) }
+
+    /// Caches a vector that the caller computed.
+    public func insert(_ vector: [Float], of text: String) {
+        guard capacity > 0 else { return }
+        let key = SHA256Digest.of(Array(text.utf8))
+        state.withLock { EmbeddingCache.insert(key, vector, into: &$0, capacity: capacity) }
+    }
+
+    public func removeAll() { state.withLock { $0 = State() } }
+
     private func cachedVector(for key: [UInt8]) -> [Float]? {
         state.withLock { state in
             guard let index = state.slotIndexes[key] else {

@@ -271,6 +271,8 @@ struct NodeRuntime {
         options.unreadiness = { await service.unreadiness() }
         options.leaseTimer = leaseTimer
         options.waitForNewModel = { [models, store] in await models.waitForNewModel(in: store) }
+        options.externalModels = { [models] in models.external }
+        options.embeddingEnvironment = models.environment
         options.modelHint = { [models, store, isPersonal = configuration.personal != nil] in
             models.hint(for: store.modelState(), isPersonal: isPersonal)
         }

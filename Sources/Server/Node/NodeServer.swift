@@ -135,16 +135,17 @@ public final class NodeServer: Sendable {
     private func openModels() throws -> (NodeModels, NodeReranker) {
         let own = try openEmbedder(logger)
         let files = modelFiles(logger)
+        let models = NodeModels(own: own, files: files, logger: logger)
         let hasOwn = own is TextEmbedder
         let folders = ModelFolders(environment: ProcessInfo.processInfo.environment)
         let reranking = try NodeReranker {
             NodeReranker.Installed(
-                hasEmbedder: hasOwn || !files.tags().isEmpty,
+                hasEmbedder: hasOwn || !files.tags().isEmpty || !models.external.isEmpty,
                 rerankers: KnownModel.all.filter { $0.role == .reranker && folders.isComplete($0) })
         } open: { [configuration, logger] in
             try configuration.reranker.open(hasEmbedder: $0.hasEmbedder, logger: logger)
         }
-        return (NodeModels(own: own, files: files, logger: logger), reranking)
+        return (models, reranking)
     }
 
     /// - Returns: The address of the Raft listener, or nil for a single-node cluster that cannot be joined.

@@ -1,4 +1,5 @@
 import Embedding
+import Glibc
 import NIOPosix
 import StateMachine
 import Synchronization
@@ -19,7 +20,7 @@ extension TextEmbedding {
     public func embed(question: String) -> [Float] { embed(question) }
 }
 
-/// Runs an embedding model on a thread pool, with a bounded queue and a cache of recent vectors.
+/// Runs an embedding model, on a thread pool or behind an endpoint, with a bounded queue and a cache of recent vectors.
 ///
 /// Writes never wait for this service. The leader embeds memories in the background, and a query that arrives before
 /// then computes the missing vectors itself.
@@ -35,39 +36,70 @@ public final class EmbeddingService: Sendable {
         public init() {}
     }
 
-    private static let defaultDimension = 384
+    private enum Model {
+        case local(any TextEmbedding, NIOThreadPool)
+        case external(ExternalEmbedder, monitor: Task<Void, Never>)
+    }
 
-    private let embedder: any TextEmbedding
+    private static let defaultDimension = 384
+    /// The batch size for embedding memories on demand. Small batches let other queries run in between.
+    private static let onDemandBatchSize = 4
+
+    public let model: VectorModel
+    private let backend: Model
     private let options: Options
-    private let pool: NIOThreadPool
     private let cache: EmbeddingCache
     /// Queries have their own cache, because some models embed a query differently from a memory with the same text.
     private let questionCache: EmbeddingCache
     private let waitingQueries = Mutex(0)
 
-    /// The batch size for embedding memories on demand. Small batches let other queries run in between.
-    private static let onDemandBatchSize = 4
+    public convenience init(_ embedder: any TextEmbedding, options: Options = Options()) {
+        let pool = NIOThreadPool(numberOfThreads: options.threads)
+        pool.start()
+        self.init(embedder.model, .local(embedder, pool), options)
+    }
 
-    public init(_ embedder: any TextEmbedding, options: Options = Options()) {
-        self.embedder = embedder
+    /// Starts to check the model's endpoint in the background.
+    public convenience init(_ embedder: ExternalEmbedder) {
+        self.init(
+            embedder.model.vectorModel, .external(embedder, monitor: Task { await embedder.monitor() }), Options())
+    }
+
+    private init(_ model: VectorModel, _ backend: Model, _ options: Options) {
+        self.model = model
+        self.backend = backend
         self.options = options
         cache = EmbeddingCache(capacity: options.cacheCountMax)
         questionCache = EmbeddingCache(capacity: options.cacheCountMax / 4)
-        pool = NIOThreadPool(numberOfThreads: options.threads)
-        pool.start()
     }
 
-    public var model: VectorModel { embedder.model }
+    /// Nil if the model runs in this process.
+    public var external: ExternalEmbedder? { if case .external(let embedder, _) = backend { embedder } else { nil } }
 
-    /// Shuts down the embedding thread pool.
-    public func stop() async throws { try await pool.shutdownGracefully() }
+    /// Why `query` returns nil, in words for any caller. Only those who may monitor the node see an endpoint's errors.
+    var unavailability: String {
+        guard let external else { return "too many queries are waiting for the embedder" }
+        return external.servesQueries
+            ? "the embedding endpoint refused this text or is overloaded"
+            : "the embedding endpoint is failing or too slow, and `mneme doctor` shows why"
+    }
+
+    /// Shuts down the embedding threads, or closes the connections to the endpoint.
+    public func stop() async throws {
+        switch backend {
+        case .local(_, let pool): try await pool.shutdownGracefully()
+        case .external(let embedder, let monitor):
+            monitor.cancel()
+            await embedder.close()
+        }
+    }
 
     /// Waits until at least `queries` queries are queued. For tests.
     func untilWaiting(queries: Int) async {
         while waitingQueries.withLock({ $0 < queries }) { await Task.yield() }
     }
 
-    /// Returns the vector of a query, or nil if the queue is full or the service is stopping.
+    /// Returns the vector of a query, or nil if the queue is full, the endpoint fails or the service is stopping.
     /// - Parameter isQuestion: Pass false to embed the text as if it were a memory, as the duplicate check does.
     func query(_ text: String, isQuestion: Bool = true) async -> [Float]? {
         let mayWait = waitingQueries.withLock { count in
@@ -77,9 +109,22 @@ public final class EmbeddingService: Sendable {
         }
         guard mayWait else { return nil }
         defer { waitingQueries.withLock { $0 -= 1 } }
-        return await inPool {
-            guard isQuestion else { return self.cache.vector(of: text) { self.embedder.embed($0) } }
-            return self.questionCache.vector(of: text) { self.embedder.embed(question: $0) }
+        let cache = isQuestion ? questionCache : cache
+        switch backend {
+        case .local(let embedder, let pool):
+            return await pool.result {
+                cache.vector(of: text) { isQuestion ? embedder.embed(question: $0) : embedder.embed($0) }
+            }
+        case .external(let embedder, _):
+            guard embedder.servesQueries else {
+                // If the endpoint changed its model, the last queries before that was noticed got wrong vectors.
+                questionCache.removeAll()
+                return nil
+            }
+            if let known = cache[text] { return known }
+            let vector = await embedder.query(text, isQuestion: isQuestion)
+            if let vector { cache.insert(vector, of: text) }
+            return vector
         }
     }
 
@@ -87,7 +132,7 @@ public final class EmbeddingService: Sendable {
     /// processed last to first. Those not started by the deadline are omitted from the result.
     func embedOnDemand(_ texts: [String], until deadline: ContinuousClock.Instant) async -> [String: [Float]] {
         // A started batch runs past the deadline, so larger and slower models get smaller batches.
-        let batchSize = model.dimension > Self.defaultDimension ? 1 : Self.onDemandBatchSize
+        let batchSize = external?.batchSize ?? (model.dimension > Self.defaultDimension ? 1 : Self.onDemandBatchSize)
         return await withTaskGroup(of: [(String, [Float])].self) { group in
             var rest = texts[...]
             var found = [String: [Float]]()
@@ -96,7 +141,9 @@ public final class EmbeddingService: Sendable {
                 guard !batch.isEmpty else { return }
                 rest = rest.dropLast(batch.count)
                 group.addTask {
-                    Array(zip(batch, await self.inPool(until: deadline) { self.compute(batch) } ?? []))
+                    zip(batch, await self.vectors(of: batch, until: deadline) ?? []).compactMap { text, vector in
+                        vector.map { (text, $0) }
+                    }
                 }
             }
             for _ in 0..<options.threads { startBatch() }
@@ -113,15 +160,44 @@ public final class EmbeddingService: Sendable {
         TextVectors.Entry(text: TextDigest(text), vector: VectorBytes.bytes(vector))
     }
 
-    /// Embeds texts on the calling thread, so that background work does not occupy the pool that serves queries.
-    public func compute(_ texts: [String]) -> [[Float]] { cache.vectors(of: texts) { embedder.embed($0) } }
+    /// Embeds stored texts for the backlog.
+    /// - Parameter threads: Where a local model computes, so that it does not occupy the pool that serves queries.
+    /// - Returns: Nil if the endpoint fails. Otherwise a vector for each text, or nil for a text that it refuses.
+    public func compute(_ texts: [String], on threads: NIOThreadPool) async -> [[Float]?]? {
+        guard case .local(let embedder, _) = backend else { return await vectors(of: texts, until: nil) }
+        return await threads.result {
+            // On Linux this lowers only this thread's priority. If the call fails, writes just get less CPU time.
+            _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10)
+            return self.cache.vectors(of: texts) { embedder.embed($0) }.map(Optional.some)
+        }
+    }
 
-    /// Runs `body` on the pool. Returns nil if it could not start before the deadline or the service is stopping.
-    private func inPool<Result: Sendable>(
+    private func vectors(of texts: [String], until deadline: ContinuousClock.Instant?) async -> [[Float]?]? {
+        switch backend {
+        case .local(let embedder, let pool):
+            return await pool.result(until: deadline) {
+                self.cache.vectors(of: texts) { embedder.embed($0) }.map(Optional.some)
+            }
+        case .external(let embedder, _):
+            var vectors = texts.map { cache[$0] }
+            let missing = texts.indices.filter { vectors[$0] == nil }
+            guard let found = await embedder.documents(missing.map { texts[$0] }, until: deadline) else { return nil }
+            for (index, vector) in zip(missing, found) {
+                vectors[index] = vector
+                if let vector { cache.insert(vector, of: texts[index]) }
+            }
+            return vectors
+        }
+    }
+}
+
+extension NIOThreadPool {
+    /// Runs `body` on the pool. Returns nil if it could not start before the deadline or the pool is stopping.
+    fileprivate func result<Result: Sendable>(
         until deadline: ContinuousClock.Instant? = nil, _ body: @escaping @Sendable () -> Result
     ) async -> Result? {
         do {
-            return try await pool.runIfActive {
+            return try await runIfActive {
                 if let deadline, ContinuousClock.now >= deadline { return nil }
                 return body()
             }

@@ -28,6 +28,10 @@ public struct OperationOptions: Sendable {
     public var waitForNewModel: @Sendable () async -> Void = {}
     /// Names the command that installs the node's missing embedding model, or returns nil.
     public var modelHint: @Sendable () -> String? = { nil }
+    /// Returns the external models that the node has loaded.
+    public var externalModels: @Sendable () -> [ExternalEmbedder] = { [] }
+    /// The variables that permit embedding endpoints and give their key. Nil if embeddings are off on this node.
+    public var embeddingEnvironment: [String: String]? = [:]
     /// Returns why the node should get no requests now, or nil if it is ready.
     public var unreadiness: @Sendable () async -> Unreadiness? = { nil }
     /// The approximate number of bytes written by one command of a large removal.
@@ -65,8 +69,5 @@ public struct OperationOptions: Sendable {
     }
 
     /// Returns 64 bits from the system's random number generator.
-    @Sendable public static func systemRandom() -> UInt64 {
-        var generator = SystemRandomNumberGenerator()
-        return generator.next()
-    }
+    @Sendable public static func systemRandom() -> UInt64 { SystemRandom.next() }
 }

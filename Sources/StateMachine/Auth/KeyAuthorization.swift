@@ -91,7 +91,8 @@ extension ApplyContext {
         case .collect: return everywhere(.write)
         case .push: return everywhere(.sync)
         case .erase, .eraseRecords, .reportScrub: return everywhere(.admin)
-        case .useModel, .modelStep, .setPassages, .retention, .capacity, .trimHistory: return everywhere(.admin)
+        case .useModel, .modelChoice, .modelStep, .setPassages, .retention, .capacity, .trimHistory:
+            return everywhere(.admin)
         // Only a node proposes a touch (the record of a recall), for memories that the key has read.
         case .touch: return meta.hasLevel8Rules ? nil : everywhere(.admin)
         case .key, .recordProgress, .importRows, .settleDeliveries, .requestTime, .reportTime, .migrateRows:

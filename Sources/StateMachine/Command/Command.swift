@@ -44,6 +44,7 @@ public enum Command: Hashable, Sendable {
     case setPassages(SetPassagesCommand)
     case useModel(UseModelCommand)
     case modelStep(ModelStepCommand)
+    case modelChoice(ModelChoiceCommand)
     case lease(LeaseCommand)
     case ageLeases(AgeLeasesCommand)
     case endLeases(EndLeasesCommand)
@@ -105,6 +106,7 @@ public enum Command: Hashable, Sendable {
         case .setPassages(let body): try visitor.visit(body)
         case .useModel(let body): try visitor.visit(body)
         case .modelStep(let body): try visitor.visit(body)
+        case .modelChoice(let body): try visitor.visit(body)
         case .lease(let body): try visitor.visit(body)
         case .ageLeases(let body): try visitor.visit(body)
         case .endLeases(let body): try visitor.visit(body)
@@ -170,6 +172,7 @@ public enum Command: Hashable, Sendable {
         CommandDecoder(Command.setPassages),
         CommandDecoder(Command.useModel),
         CommandDecoder(Command.modelStep),
+        CommandDecoder(Command.modelChoice),
         CommandDecoder(Command.lease),
         CommandDecoder(Command.ageLeases),
         CommandDecoder(Command.endLeases),

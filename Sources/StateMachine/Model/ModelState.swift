@@ -6,7 +6,7 @@
 public struct ModelState: Hashable, Sendable {
     /// The models that one node last reported.
     public struct Node: Hashable, Sendable {
-        /// The models whose files the node has.
+        /// The models whose files the node has, or whose endpoints have answered it.
         public var files: [String]
         /// The models that the node has loaded and can embed with.
         public var loaded: [String]
@@ -20,12 +20,17 @@ public struct ModelState: Hashable, Sendable {
     public var current: String?
     /// The model that will replace `current` once its vectors have been computed.
     public var next: String?
+    /// The definitions of those of the two that are external, in the order of their tags.
+    public var external: [ExternalModel] = []
     /// Reports by node id. A node without models has no entry, and a removed node may still have one.
     public var nodes: [UInt64: Node] = [:]
     /// The log index of the last entry that dropped vectors of memories whose text did not change.
     var droppedIndex: UInt64 = 0
 
     public init() {}
+
+    /// Returns the definition of a chosen model, or nil if it is not external.
+    public func external(_ tag: String) -> ExternalModel? { external.first { $0.tag == tag } }
 
     /// Returns the members that have not reported having the model's files.
     public func nodesMissing(_ model: String, among members: [UInt64]) -> [UInt64] {
@@ -43,6 +48,7 @@ extension ModelState {
     init(_ database: Database) throws(StoreError) {
         self.init()
         guard database.hasModelTables else { return }
+        external = try ExternalModel.all(in: database)
         let choice = try database.statement("SELECT current, next, dropped_index FROM model_choice")
         defer { choice.reset() }
         if try choice.step() {

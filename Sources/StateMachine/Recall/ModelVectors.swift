@@ -15,6 +15,8 @@ struct ModelVectors {
     var missing = EmbeddingQueue()
     /// The rows that need a vector, including those that were already dequeued.
     private var awaiting = UnembeddedRows()
+    /// The rows whose texts the model's endpoint refused. They have no vector, and wait for none.
+    private var refusedTexts = Set<Int64>()
     private var singlyWritten = SinglyWrittenRows()
     /// The number of vector changes since the index file was last written.
     var unsavedCount = 0
@@ -41,7 +43,7 @@ struct ModelVectors {
     /// - Parameter directory: must already reflect `change`.
     mutating func apply(_ change: RowChange, _ directory: RowDirectory) {
         switch change {
-        case .written(let row, _): if !vectors.has(row) { markUnembedded(row, directory) }
+        case .written(let row, _): if !vectors.has(row), !refusedTexts.contains(row) { markUnembedded(row, directory) }
         case .recordText(let row): missing.add(row)
         case .touched, .measured: break
         case .removed(let row):
@@ -63,13 +65,15 @@ struct ModelVectors {
     mutating func awaitingRows(_ directory: RowDirectory) -> [Int64] {
         let vectors = vectors
         guard directory.count > vectors.count else { return [] }
-        guard directory.count - vectors.count <= UnembeddedRows.countMax else {
-            return singlyWritten.awaiting { !vectors.has($0) && directory.packed($0) != nil }
+        let refusedTexts = refusedTexts
+        func isAwaiting(_ row: Int64) -> Bool { !vectors.has(row) && !refusedTexts.contains(row) }
+        guard directory.count - vectors.count - refusedTexts.count <= UnembeddedRows.countMax else {
+            return singlyWritten.awaiting { isAwaiting($0) && directory.packed($0) != nil }
         }
         if !awaiting.isComplete {
             // This full scan runs once after startup and once after an import, not for every query.
             var all: Set<Int64> = []
-            directory.eachRow { row, _ in if !vectors.has(row) { all.insert(row) } }
+            directory.eachRow { row, _ in if isAwaiting(row) { all.insert(row) } }
             awaiting.replace(by: all)
         }
         return awaiting.sorted
@@ -89,6 +93,12 @@ struct ModelVectors {
     }
 
     mutating func set(_ row: Int64, _ passages: [[Float]]) {
+        guard passages != RefusedText.marker else {
+            remove(row)
+            refusedTexts.insert(row)
+            return
+        }
+        refusedTexts.remove(row)
         unsavedCount += passages.count
         do throws(VectorIndexError) {
             if try !vectors.set(row, passages) { refuse("the vector has the wrong dimension or zero length") }
@@ -101,6 +111,7 @@ struct ModelVectors {
     }
 
     mutating func remove(_ row: Int64) {
+        refusedTexts.remove(row)
         guard vectors.has(row) else { return }
         unsavedCount += 1
         vectors.remove(row)
@@ -118,7 +129,9 @@ struct ModelVectors {
         var report = VectorReport(
             vectors: vectors.count, rows: rows, unlinked: vectors.index.unlinkedCount,
             bytes: vectors.index.memory.total, refused: refused?.count ?? 0, refusal: refused?.reason)
+        report.queuedRecords = missing.recordCount
         report.passages = vectors.slots.passageCount
+        report.refusedTexts = refusedTexts.count
         return report
     }
 }
@@ -129,7 +142,11 @@ public struct VectorReport: Sendable, Equatable {
     public var vectors: Int
     public var rows: Int
     /// The number of rows that still wait for a vector.
-    public var pending: Int { max(0, rows - vectors - refused) }
+    public var pending: Int { max(0, rows - vectors - refused - refusedTexts) }
+    /// The number of rows whose texts the model's endpoint refused.
+    public var refusedTexts = 0
+    /// The number of records whose texts are queued for embedding. Only a leader looks for those from before its start.
+    public var queuedRecords = 0
     /// The total number of vectors. A long memory has one per passage.
     public var passages: Int
     /// Vectors not yet linked into the HNSW graph. Searches find them by a linear scan.

@@ -5,7 +5,7 @@
 extension Table {
     /// The vectors of one model for one memory: `count` of them, of 16-bit floats, one after the other.
     static let passages = Table(30, "passages", key: ["row", "model"], ["changed_index", "count", "vectors"])
-    /// At most one row: the fields of `ModelState` other than `nodes`.
+    /// At most one row: the fields of `ModelState` other than `nodes` and `external`.
     static let modelChoice = Table(31, "model_choice", key: ["one"], ["current", "next", "dropped_index"])
     /// The models that each node reported. Both lists are JSON arrays of model tags.
     static let nodeModels = Table(32, "node_models", key: ["node"], ["files", "loaded"])
@@ -37,6 +37,10 @@ extension ApplyContext {
     func writeModelChoice() throws(StoreError) {
         let dropped = Value.integer(Int64(bitPattern: models.droppedIndex))
         try put(.modelChoice, [.integer(1), .optional(models.current), .optional(models.next), dropped])
+        for model in models.external where !models.isChosen(model.tag) {
+            try remove(.externalModels, key: [.text(model.tag)])
+        }
+        models.external = models.external.filter { models.isChosen($0.tag) }
     }
 }
 

@@ -35,6 +35,8 @@ tests:
       - {series: 'process_open_fds{job="mneme", instance="a"}', values: 100x60}
       - {series: 'process_max_fds{job="mneme", instance="a"}', values: 1000x60}
       - {series: 'mneme_peer_lag_seconds{job="mneme", instance="a", peer="p"}', values: 5x60}
+      - {series: 'mneme_embedding_endpoint_down{job="mneme", instance="a"}', values: 0x60}
+      - {series: 'mneme_embedding_refused_texts{job="mneme", instance="a"}', values: 3x60}
       - {series: 'mneme_raft_voters{job="mneme", instance="a"}', values: 3x60}
       - {series: 'mneme_cluster_voters_alive{job="mneme", instance="a"}', values: 3x60}
       - {series: 'mneme_cluster_failures_tolerated{job="mneme", instance="a"}', values: 1x60}
@@ -86,6 +88,8 @@ tests:
       - {series: 'process_open_fds{job="mneme", instance="a"}', values: 900x60}
       - {series: 'process_max_fds{job="mneme", instance="a"}', values: 1000x60}
       - {series: 'mneme_peer_lag_seconds{job="mneme", instance="a", peer="p"}', values: 1000x60}
+      - {series: 'mneme_embedding_endpoint_down{job="mneme", instance="a"}', values: 1x60}
+      - {series: 'mneme_embedding_refused_texts{job="mneme", instance="a"}', values: 0+1x60}
       - {series: 'mneme_raft_voters{job="mneme", instance="a"}', values: 3x60}
       - {series: 'mneme_cluster_voters_alive{job="mneme", instance="a"}', values: 2x60}
       - {series: 'mneme_cluster_failures_tolerated{job="mneme", instance="a"}', values: 0x60}
@@ -128,6 +132,32 @@ tests:
           - {labels: '{alertname="MnemeOpenToNetwork"}', value: 1}
           - {labels: '{alertname="MnemeFilesRunningOut"}', value: 1}
           - {labels: '{alertname="MnemeFederationBehind"}', value: 1}
+          - {labels: '{alertname="MnemeEmbeddingEndpointDown"}', value: 1}
+          - {labels: '{alertname="MnemeTextsRefused"}', value: 1}
+  # One instance of mneme-index is enough, a long copy is not a lag, and its job is not a cluster.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="mneme-index", instance="a"}', values: 1x60}
+      - {series: 'up{job="mneme-index", instance="b"}', values: 0x60}
+      - {series: 'up{job="mneme-index-down", instance="c"}', values: 0x60}
+      - {series: 'mneme_index_lag_seconds{job="mneme-index", instance="a", source="good"}', values: 1x60}
+      - {series: 'mneme_index_lag_seconds{job="mneme-index", instance="d", source="good"}', values: 0+60x60}
+      - {series: 'mneme_index_lag_seconds{job="mneme-index", instance="e", source="late"}', values: 0+60x60}
+      - {series: 'mneme_index_copying{job="mneme-index", instance="e", source="late"}', values: 0x60}
+      - {series: 'mneme_index_refused_rows{job="mneme-index", instance="e", source="late"}', values: 2x60}
+      - {series: 'mneme_index_lag_seconds{job="mneme-index", instance="f", source="new"}', values: 0+60x60}
+      - {series: 'mneme_index_copying{job="mneme-index", instance="f", source="new"}', values: 1x60}
+      - {series: 'mneme_index_rows_written_total{job="mneme-index", instance="f", source="new"}', values: 0+900x60}
+      - {series: 'mneme_index_copying{job="mneme-index", instance="g", source="stuck"}', values: 1x60}
+      - {series: 'mneme_index_rows_written_total{job="mneme-index", instance="g", source="stuck"}', values: 900x60}
+    promql_expr_test:
+      - expr: count by (alertname, source) (ALERTS{alertstate="firing"})
+        eval_time: 55m
+        exp_samples:
+          - {labels: '{alertname="MnemeIndexBehind", source="late"}', value: 1}
+          - {labels: '{alertname="MnemeIndexRefusedRows", source="late"}', value: 1}
+          - {labels: '{alertname="MnemeIndexCopyStalled", source="stuck"}', value: 1}
+          - {labels: '{alertname="MnemeIndexDown"}', value: 1}
   - interval: 1m
     input_series:
       - {series: 'mneme_backup_timestamp_seconds{job="old", instance="a"}', values: 60x1700}

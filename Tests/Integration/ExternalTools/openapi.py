@@ -219,6 +219,9 @@ def node(call):
     position = call.answer_headers["X-Mneme-Position"]
     assert position.encode() in call("watch", namespace="home/**", Last_Event_ID=position)
     call("watch", after="0" * 32, expect=[410])
+    page = call("getFeed")
+    assert page["memories"] and call("getFeed", after=page["position"], limit=5, wait=0)["restart"] is None
+    assert call("getFeedQuery", {"text": "Tea"})["words"] == ["tea"]
     erasure = call("eraseMemory", {"wait_ms": 0}, id=store(call, "to erase")["id"])["erasure"]
     until("the erasure", lambda: call("getErasure", erasure=str(erasure))["complete"])
     call("eraseRecords", {"prefix": ["erased"], "key": "k", "wait_ms": 0})
@@ -234,12 +237,16 @@ def node(call):
     call("writeRecords", {"steps": [put]}, expect=[409])
     assert call("readRecords", {"reads": [{"prefix": [], "filter": {"n": 1}}]})["results"][0]["records"]
     assert call("readRecords", {"reads": [{"prefix": [], "query": "lantern"}]})["results"][0]["mode"]
+    call("writeRecords", {"steps": [{"op": "put", "space": ["v"], "key": "k", "value": 1, "vector": [3, 4]}]})
+    assert call("readRecords", {"reads": [{"prefix": [], "vector": [1, 0], "with_vectors": True}]})["results"][0]["records"][0]["vectors"]
     assert call("listSpaces", {"prefix": [None], "limit": 1})["cursor"]
     assert call("writeRecords", {"steps": [{"op": "pop", "space": ["b"]}]})["results"][0]["record"]
     assert call("getBackup").startswith(b"manifest.json")
     call("forgetPeer", address="unknown", expect=[404])
     call("useModel", {"name": "e5-small-v2"}, expect=[409])
     assert "lack" in call("useModel", {"name": "e5-small-v2", "force": True})["warning"]
+    assert call("checkModel")["next"].startswith("e5-small-v2")
+    assert call("clearModel")["cleared"]
     assert call("getStatus")["model"]["nodes"]
 
 

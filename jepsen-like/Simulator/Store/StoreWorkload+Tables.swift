@@ -165,7 +165,11 @@ extension StoreWorkload {
     private mutating func modelCommand() -> Command {
         let tag = random.next(below: 3) == 0 ? "other" : Self.model.tag
         switch random.next(below: 12) {
-        case 0: return .useModel(UseModelCommand(model: tag))
+        case 0:
+            var external = ExternalModel(endpoint: "http://127.0.0.1:\(1 + random.next(below: 9))/v1", name: tag)
+            (external.tag, external.fingerprint) = (tag, floats())
+            let use = Command.useModel(UseModelCommand(model: tag))
+            return [use, use, .modelChoice(.external(external)), .modelChoice(.clear)][random.next(below: 4)]
         case 1: return .modelStep(.finish(model: tag))
         case 2: return .modelStep(.report(node: UInt64(1 + random.next(below: 3)), .init(files: [tag], loaded: [tag])))
         case 3, 4: return .modelStep(.drop(model: tag, rows: (0..<20).map { _ in Int64(random.next(below: 60)) }))

@@ -23,6 +23,28 @@ backup:
   size: 50Gi
   className: ""
 
+# Runs mneme-index, which keeps a copy of the memories in PostgreSQL. `serviceMonitor` covers its pods too.
+index:
+  enabled: false
+  # A Secret with the database's URL, including its password, under `url`.
+  postgresSecret: ""
+  # A Secret with a key that may `read`, under `key`. Its grants decide what is copied. Defaults to the administrator's key.
+  keySecret: ""
+  # The cluster's name in the tables. By default it is derived from the cluster's own.
+  name: ""
+  # One instance does the work, and another takes over within a second.
+  replicas: 2
+  # A tag in `image.repository`. Defaults to VERSION-index, where VERSION is the chart's appVersion.
+  tag: ""
+  resources:
+    requests:
+      cpu: 100m
+      memory: 256Mi
+  # For example PGSSLROOTCERT, with the volume that holds the database's certificate authority.
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
+
 # Clear these values again once the restored cluster runs.
 restore:
   # A new cluster starts from this backup file, which every pod must be able to read. `volume` is mounted at /restore.
@@ -40,6 +62,13 @@ existingKeySecret: ""
 # Enables TLS for clients and between nodes: a Secret with ca.crt, plus node-N.crt and node-N.key for each pod N.
 # Create them with `mneme certs create --spare-ids 20`, so that they stay valid when a pod is replaced.
 tlsSecret: ""
+
+# Permits an external embedding model, which `mneme model use NAME --endpoint URL` then chooses.
+embedding:
+  # The URL of its OpenAI-compatible API.
+  endpoint: ""
+  # A Secret whose entry `key` is the key of that API. A changed key needs no restart.
+  keySecret: ""
 
 storage:
   # Allow 2.5 times the size of the data.

@@ -1,17 +1,20 @@
 import Client
 import ClusterTools
 import Foundation
+import JSON
 import Posix
 
 /// Stores, updates and deletes through one node and immediately recalls through another, using real processes.
 ///
-/// The drill starts its own cluster and always stops it. It fails on any miss (a write that is not found) or ghost
-/// (deleted or replaced content that is found).
+/// Unless it is given running nodes, the drill starts its own cluster and always stops it. It fails on any miss (a write
+/// that is not found) or ghost (deleted or replaced content that is found).
 public struct FreshnessDrill: Sendable {
     /// The workload, cluster size and output settings of the drill.
     public struct Options: Hashable, Sendable {
         public var run: FreshnessRun.Options
         public var nodes: Int
+        /// Running nodes to use. If there are none, the drill starts its own.
+        public var endpoints: [Endpoint] = []
         /// The directory in which data and logs are kept. If nil, a temporary directory is used.
         public var directory: String?
         public var printsJSON: Bool
@@ -44,6 +47,7 @@ public struct FreshnessDrill: Sendable {
     /// Runs the drill and prints its report.
     /// - Returns: The exit code: 0 on success, 1 on any fault or error, or 128 plus the signal number if interrupted.
     public func run() async -> Int32 {
+        guard options.endpoints.isEmpty else { return exitCode(reporting: await drill(nil)) }
         let temporary: TemporaryDirectory?
         let cluster: LocalCluster
         do throws(ToolError) {
@@ -62,6 +66,10 @@ public struct FreshnessDrill: Sendable {
             Console.error("interrupted; all nodes are stopped")
             return 128 + signal
         }
+        return exitCode(reporting: outcome)
+    }
+
+    private func exitCode(reporting outcome: Result<FreshnessReport, ToolError>) -> Int32 {
         switch outcome {
         case .success(let report):
             console.line(options.printsJSON ? report.json.text : "\n" + report.summary)
@@ -84,18 +92,20 @@ public struct FreshnessDrill: Sendable {
         return LocalCluster(layout: layout, executable: executable)
     }
 
-    private func drill(_ cluster: LocalCluster) async -> Result<FreshnessReport, ToolError> {
+    private func drill(_ cluster: LocalCluster?) async -> Result<FreshnessReport, ToolError> {
         let console = console
         let options = options
         let shown = SharedCounter()
         do throws(ToolError) {
-            try cluster.startAll()
-            let poller = ClusterPoller(endpoints: cluster.endpoints)
+            try cluster?.startAll()
+            let endpoints = cluster?.endpoints ?? options.endpoints
+            let poller = ClusterPoller(endpoints: endpoints)
             let results = try await poller.wait(
-                for: "all nodes up with a leader", within: Self.startLimit, abort: { cluster.unexpectedExits().first },
+                for: "all nodes up with a leader", within: Self.startLimit, abort: { cluster?.unexpectedExits().first },
                 until: ClusterPoller.isHealthy)
+            if cluster == nil { try await Self.requireEmptyStore(at: endpoints) }
             if !options.printsJSON { console.line(introduction(results)) }
-            let report = try await FreshnessRun(endpoints: cluster.endpoints, options: options.run).run { event in
+            let report = try await FreshnessRun(endpoints: endpoints, options: options.run).run { event in
                 switch event {
                 case .round(let number):
                     guard number % Self.roundsPerLine == 0, !options.printsJSON else { return }
@@ -104,11 +114,19 @@ public struct FreshnessDrill: Sendable {
                     if shown.next() < Self.faultsShown { Console.error(block: text) }
                 }
             }
-            if let death = cluster.unexpectedExits().first { throw ToolError(death) }
+            if let death = cluster?.unexpectedExits().first { throw ToolError(death) }
             return .success(report)
         } catch {
             return .failure(error)
         }
+    }
+
+    /// The drill deletes by pattern, and an earlier run's texts would look like faults.
+    private static func requireEmptyStore(at endpoints: [Endpoint]) async throws(ToolError) {
+        let stats: JSONValue
+        let client = MemoryClient(endpoints: endpoints, options: ClientOptions())
+        do { stats = try await client.document("GET", "/api/v1/stats") } catch { throw ToolError("\(error)") }
+        guard stats["total"] == 0 else { throw ToolError("the cluster holds memories; the drill needs an empty one") }
     }
 
     private func introduction(_ results: [ClusterPoller.PollResult]) -> String {
@@ -118,7 +136,7 @@ public struct FreshnessDrill: Sendable {
             ? "by keyword and by vector similarity"
             : "by keyword only, because the nodes have no embedding model (`make model` downloads one)"
         return
-            "\(options.run.rounds) rounds by \(options.run.clients) clients on \(options.nodes) nodes, recall \(how); "
+            "\(options.run.rounds) rounds by \(options.run.clients) clients on \(results.count) nodes, recall \(how); "
             + "seed \(options.run.seed)"
     }
 }

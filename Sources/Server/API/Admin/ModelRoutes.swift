@@ -3,14 +3,31 @@ import HTTPServer
 import JSON
 import Operations
 
-/// The route that changes the cluster's embedding model, and the `model` field of the node status.
+/// The routes that change and check the cluster's embedding model, and the `model` field of the node status.
 enum ModelRoutes {
-    static let all = [Route("PUT", "/cluster/v1/model", .admin, use, optionHeaders: .idempotency)]
+    static let all = [
+        Route("PUT", "/cluster/v1/model", .admin, use, optionHeaders: .idempotency),
+        Route("DELETE", "/cluster/v1/model", .admin, clear, optionHeaders: .idempotency),
+        Route("GET", "/cluster/v1/model", .monitor, check, optionHeaders: .ignored),
+    ]
+
+    private static let endpointSettings = ["query_prefix", "document_prefix", "max_input_bytes"]
 
     private static func use(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.strictFields(body: ["name", "force"], needsBody: true)
-        let found = try await call.operations.useModel(
-            fields.requiredText("name"), isForced: fields.optionalBool("force") ?? false, call.caller)
+        let fields = try call.strictFields(body: ["name", "force", "endpoint"] + endpointSettings, needsBody: true)
+        let (name, isForced) = (try fields.requiredText("name"), try fields.optionalBool("force") ?? false)
+        let found: Stamped<ModelChange>
+        if let endpoint = try fields.optionalText("endpoint") {
+            var model = ExternalModel(endpoint: endpoint, name: name)
+            model.queryPrefix = try fields.optionalText("query_prefix") ?? ""
+            model.documentPrefix = try fields.optionalText("document_prefix") ?? ""
+            model.inputBytesMax = try fields.optionalUnsigned("max_input_bytes") ?? model.inputBytesMax
+            found = try await call.operations.useModel(model, call.caller)
+        } else if let setting = endpointSettings.first(where: { fields.present($0) != nil }) {
+            throw APIFailure.badRequest("\(setting) applies only to an external model; also give its endpoint")
+        } else {
+            found = try await call.operations.useModel(name, isForced: isForced, call.caller)
+        }
         let change = found.value
         return found.response(
             change.isInProgress ? 202 : 200,
@@ -18,6 +35,44 @@ enum ModelRoutes {
                 "model": .string(change.tag), "state": change.isInProgress ? "under way" : "done",
                 "warning": .nullable(change.warning),
             ])
+    }
+
+    private static func clear(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields()
+        let found = try await call.operations.clearModel(call.caller)
+        return found.response(200, ["cleared": .bool(found.value)])
+    }
+
+    private static func check(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.strictFields()
+        await call.operations.checkExternalModels(call.caller)
+        var external = [JSONValue]()
+        for embedder in call.operations.externalModels {
+            let refused = try await call.operations.refusedTexts(of: embedder.model.tag, call.caller)
+            external.append(
+                document(embedder).adding("refused_count", .integer(Int64(refused.count)))
+                    .adding("refused", .array(refused.texts.map { document($0) })))
+        }
+        let status = await call.operations.status(call.caller)
+        return APIResponse(200, document(status, call).adding("external", .array(external)), at: nil)
+    }
+
+    private static func document(_ embedder: ExternalEmbedder) -> JSONValue {
+        let model = embedder.model
+        return [
+            "dimensions": .integer(Int64(model.vectorModel.dimension)),
+            "document_prefix": .string(model.documentPrefix),
+            "endpoint": .string(model.endpoint), "max_input_bytes": .integer(Int64(model.inputBytesMax)),
+            "model": .string(model.tag), "name": .string(model.name), "problem": .nullable(embedder.health.problem),
+            "query_prefix": .string(model.queryPrefix),
+        ]
+    }
+
+    private static func document(_ text: RefusedText) -> JSONValue {
+        switch text {
+        case .memory(let id): ["id": .string(id)]
+        case .record(let space, let key): ["key": .string(key), "space": .strings(space.labels)]
+        }
     }
 
     static func document(_ status: NodeStatus, _ call: RouteCall) -> JSONValue {
@@ -30,6 +85,7 @@ enum ModelRoutes {
         }
         return [
             "answering": .nullable(call.operations.vectorModel?.tag), "current": .nullable(status.models.current),
+            "external": .array(call.operations.externalModels.map { document($0) }),
             "hint": .nullable(call.operations.modelHint),
             "next": .nullable(status.models.next), "next_vectors": status.nextVectors.map(NodeRoutes.document) ?? .null,
             "nodes": .array(nodes), "warnings": .strings(status.modelWarnings),

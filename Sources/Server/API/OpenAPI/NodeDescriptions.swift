@@ -41,7 +41,14 @@ enum NodeDescriptions {
     private static let model = Shape.object([
         "current": .text.orNull, "next": .text.orNull, "answering": .text.orNull, "next_vectors": vectors.orNull,
         "nodes": .list(["id": .count, "files": .texts, "loaded": .texts]), "warnings": .texts, "hint?": .text.orNull,
+        "external?": .list(externalModel),
     ]).named("ModelStatus")
+
+    private static let externalModel = Shape.object([
+        "model": .text, "name": .text, "endpoint": .text, "dimensions": .count, "query_prefix": .text,
+        "document_prefix": .text, "max_input_bytes": .count, "problem": .text.orNull, "refused_count?": .count,
+        "refused?": .list(["id?": .text, "space?": .texts, "key?": .text]),
+    ]).named("ExternalModel")
 
     private static let modelChange = Shape.object([
         "model": .text, "state": .choice(["done", "under way"]), "warning": .text.orNull,
@@ -115,8 +122,18 @@ enum NodeDescriptions {
             responses: [200: status]),
         RouteDescription(
             "PUT /cluster/v1/model", "useModel", "Change the cluster's embedding model",
-            body: ["name": .text, "force?": .flag.described("Proceed even if some members lack the model's files.")],
-            responses: [200: modelChange, 202: modelChange]),
+            body: [
+                "name": .text, "force?": .flag.described("Proceed even if some members lack the model's files."),
+                "endpoint?": .text.described("The URL of an OpenAI-compatible API that serves the model."),
+                "query_prefix?": .text, "document_prefix?": .text,
+                "max_input_bytes?": .count.described("Longer texts are sent in pieces. The default is 1024."),
+            ], responses: [200: modelChange, 202: modelChange]),
+        RouteDescription(
+            "DELETE /cluster/v1/model", "clearModel", "Let each node's own settings choose its embedding model",
+            responses: [200: ["cleared": .flag]]),
+        RouteDescription(
+            "GET /cluster/v1/model", "checkModel", "Check the embedding endpoint, and list the texts that it refused",
+            responses: [200: model]),
         RouteDescription(
             "GET /cluster/v1/digests", "getDigests", "Read the digests used to compare replicas",
             query: ["tables?": .flag], responses: [200: digests]),

@@ -18,6 +18,8 @@ struct EmbeddingBacklog: Sendable {
     /// The number of texts that one thread embeds per command, which takes a fraction of a second.
     private static let batchSize = 16
     private static let threadCount = min(4, System.coreCount)
+    /// The number of concurrent requests to the endpoint of an external model.
+    private static let requestCount = 2
     private static let pause = Duration.milliseconds(100)
     /// This pause is longer because a full disk or a lost majority lasts a while, and scanning all rows is costly.
     private static let pauseAfterFailure = Duration.seconds(5)
@@ -38,6 +40,7 @@ struct EmbeddingBacklog: Sendable {
         var complete: (tag: String, since: ContinuousClock.Instant)?
         /// The models to keep, set once the vectors of all other models have been dropped.
         var keptTags: Set<String>?
+        var retries: [String: RefusalRetries] = [:]
     }
 
     let service: ReplicatedMemoryService
@@ -84,17 +87,23 @@ struct EmbeddingBacklog: Sendable {
         var completeTags = [String]()
         for embedding in models.wantedTags(status).compactMap({ models.ready($0, in: store) }) {
             let tag = embedding.model.tag
+            guard embedding.external?.servesBacklog != false else { continue }
             if progress.longRows[tag] == nil { try await scanAllRows(tag, &progress) }
+            store.enqueueRowsWithoutVector(progress.retries[tag]?.takeDue(at: .now) ?? [], of: tag)
             // Reserve a quarter of the batch for the newest rows, so that new memories do not wait behind an import.
-            let limit = Self.batchSize * Self.threadCount
+            let pace = Self.pace(of: embedding)
+            let limit = pace.batchSize * pace.concurrency
             let rows = store.takeRowsWithoutVector(of: tag, limit: limit, newest: limit / 4)
-            try await embed(rows, by: embedding, threads)
+            guard try await embed(rows, by: embedding, threads, &progress) else { continue }
             if !rows.isEmpty { isBusy = true }
             guard rows.count < limit else { continue }
             let report = store.vectorReport(of: tag)
             if store.takeRowsWithoutVectorOverflow(of: tag) {
                 progress.longRows.removeValue(forKey: tag)
-            } else if report.pending <= Self.missingVectorsMax {
+            } else if report.pending <= Self.missingVectorsMax,
+                report.refusedTexts <= max(Self.missingVectorsMax, report.vectors)
+            {
+                // An endpoint that refuses most texts must not replace a model that works.
                 completeTags.append(tag)
             }
             if hasPassages, try await scanLongRows(tag, &progress) { isBusy = true }
@@ -111,6 +120,7 @@ struct EmbeddingBacklog: Sendable {
         _ = store.takeRowsWithoutVectorOverflow(of: tag)
         let rows = try await service.read { (reader) throws(StoreError) in
             try reader.allRows() + reader.recordRows(withoutVectorsOf: tag)
+                + reader.refusedRows(of: tag, limit: RefusalRetries.countMax)
         }
         store.enqueueRowsWithoutVector(rows, of: tag)
         progress.longRows[tag] = 0
@@ -130,8 +140,15 @@ struct EmbeddingBacklog: Sendable {
 
     // MARK: Vectors
 
-    private func embed(_ rows: [Int64], by embedding: EmbeddingService, _ threads: NIOThreadPool) async throws {
-        guard !rows.isEmpty else { return }
+    private static func pace(of embedding: EmbeddingService) -> (batchSize: Int, concurrency: Int) {
+        embedding.external.map { ($0.batchSize, requestCount) } ?? (batchSize, threadCount)
+    }
+
+    /// - Returns: False if the model's endpoint failed. The rows without vectors are then queued again.
+    private func embed(
+        _ rows: [Int64], by embedding: EmbeddingService, _ threads: NIOThreadPool, _ progress: inout Progress
+    ) async throws -> Bool {
+        guard !rows.isEmpty else { return true }
         var found = try await service.read { (reader) throws(StoreError) in
             var found = [Texts]()
             for row in rows {
@@ -142,19 +159,28 @@ struct EmbeddingBacklog: Sendable {
         let hasPassages = service.featureLevel() >= FeatureLevel.embeddingModels
         if !hasPassages { found = found.map { ($0.row, $0.id, Array($0.texts.prefix(1))) } }
         let tag = embedding.model.tag
-        let portions = Self.batches(of: found)
-        for start in stride(from: 0, to: portions.count, by: Self.threadCount) {
+        let pace = Self.pace(of: embedding)
+        let portions = Self.batches(of: found, size: pace.batchSize)
+        var left = Set(found.map(\.row))
+        for start in stride(from: 0, to: portions.count, by: pace.concurrency) {
             try Task.checkCancellation()
-            let computed = try await withThrowingTaskGroup(of: [Computed].self) { group in
-                for portion in portions[start...].prefix(Self.threadCount) {
-                    group.addTask { try await threads.runIfActive { Self.compute(portion, by: embedding) } }
+            let computed = await withTaskGroup(of: [Computed].self) { group in
+                for portion in portions[start...].prefix(pace.concurrency) {
+                    group.addTask { await Self.compute(portion, by: embedding, threads) }
                 }
-                return try await group.reduce(into: [], +=)
+                return await group.reduce(into: [], +=)
             }
             for command in Self.commands(storing: computed, of: tag, hasPassages: hasPassages) {
                 try await submit(command)
             }
+            for one in computed {
+                left.remove(one.row)
+                let isRefused = one.vectors == RefusedText.marker
+                progress.retries[tag, default: RefusalRetries()].record(one.row, isRefused: isRefused, at: .now)
+            }
         }
+        store.enqueueRowsWithoutVector(left.sorted(), of: tag)
+        return left.isEmpty
     }
 
     private static func commands(storing computed: [Computed], of tag: String, hasPassages: Bool) -> [Command] {
@@ -178,7 +204,7 @@ struct EmbeddingBacklog: Sendable {
     }
 
     /// Splits memories into batches, keeping all passages of one memory in the same batch.
-    private static func batches(of memories: [Texts]) -> [[Texts]] {
+    private static func batches(of memories: [Texts], size batchSize: Int) -> [[Texts]] {
         var portions = [[Texts]]()
         var count = batchSize
         for memory in memories {
@@ -200,13 +226,15 @@ struct EmbeddingBacklog: Sendable {
         var vectors: [[Float]]
     }
 
-    private static func compute(_ memories: [Texts], by embedding: EmbeddingService) -> [Computed] {
-        // On Linux this lowers only this thread's priority. If the call fails, writes just get less CPU time.
-        _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10)
-        var rest = embedding.compute(memories.flatMap(\.texts))[...]
+    /// - Returns: Nothing if the model's endpoint failed.
+    private static func compute(
+        _ memories: [Texts], by embedding: EmbeddingService, _ threads: NIOThreadPool
+    ) async -> [Computed] {
+        guard var rest = await embedding.compute(memories.flatMap(\.texts), on: threads)?[...] else { return [] }
         return memories.map { memory in
             defer { rest = rest.dropFirst(memory.texts.count) }
-            let vectors = Array(rest.prefix(memory.texts.count))
+            let found = rest.prefix(memory.texts.count).compactMap(\.self)
+            let vectors = found.count == memory.texts.count ? found : RefusedText.marker
             return Computed(row: memory.row, id: memory.id, text: memory.texts[0], vectors: vectors)
         }
     }
@@ -216,8 +244,8 @@ struct EmbeddingBacklog: Sendable {
     private func finish(_ tag: String, _ status: ModelState, _ progress: inout Progress) async throws {
         let since = progress.complete.flatMap { $0.tag == tag ? $0.since : nil } ?? .now
         progress.complete = (tag, since)
-        let isLoading = members().compactMap { status.nodes[$0] }.contains {
-            $0.files.contains(tag) && !$0.loaded.contains(tag)
+        let isLoading = members().map { status.nodes[$0] ?? ModelState.Node() }.contains {
+            (status.external(tag) != nil || $0.files.contains(tag)) && !$0.loaded.contains(tag)
         }
         guard !isLoading || ContinuousClock.now >= since + Self.loadTimeout else { return }
         try await submit(.modelStep(.finish(model: tag)))

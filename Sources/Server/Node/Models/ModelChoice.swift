@@ -85,7 +85,7 @@ public enum ModelChoice: Hashable, Sendable {
             previousDefaultTags: choice == .automatic ? KnownModel.releasedDefaultTags : [],
             defaultTag: {
                 choice == .automatic && folders.isComplete(.defaultEmbedder) ? KnownModel.defaultEmbedder.tag : nil
-            })
+            }, environment: environment)
     }
 
     private static func open(_ model: KnownModel, in folders: ModelFolders, _ logger: Logger) throws -> TextEmbedder {

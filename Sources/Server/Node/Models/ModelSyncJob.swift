@@ -1,5 +1,6 @@
 import Dispatch
 import Logging
+import Operations
 import Raft
 import Service
 import StateMachine
@@ -30,15 +31,15 @@ struct ModelSyncJob: Sendable {
     }
 
     private func follow() async {
-        var kept: [VectorModel]?
+        var kept: [EmbeddingService]?
         var activeTag = models.activeModel(in: store)?.model.tag
         while !Task.isCancelled {
             do {
                 let wanted = try await blocking { models.load(for: store.modelState()) }
-                if wanted.map(\.model) != kept {
+                if kept?.elementsEqual(wanted, by: ===) != true {
                     try await blocking { try store.keepVectors(of: wanted.map(\.model)) }
                     try await models.release(allBut: wanted)
-                    kept = wanted.map(\.model)
+                    kept = wanted
                 }
                 while try await blocking({ try store.loadVectors() }) { try await Task.sleep(for: Self.loadPause) }
             } catch {

@@ -16,6 +16,8 @@ struct ModelFiles: Sendable {
     var defaultTag: @Sendable () -> String? = { nil }
     /// Whether embeddings are turned off on this node.
     var isOff = false
+    /// The variables that permit the endpoints of external models and give their key.
+    var environment: [String: String] = [:]
 }
 
 /// The embedding models that a node has loaded: the active one and, during a model change, the next one.
@@ -51,6 +53,9 @@ final class NodeModels: Sendable {
     }
 
     var isOff: Bool { files.isOff }
+    /// Nil if embeddings are off.
+    var environment: [String: String]? { isOff ? nil : files.environment }
+    var external: [ExternalEmbedder] { state.withLock { $0.loaded.compactMap(\.external) } }
 
     /// Loads the required models while the store is being opened.
     /// - Parameter stored: The tags of the models for which the store has vectors.
@@ -72,9 +77,11 @@ final class NodeModels: Sendable {
     func load(for status: ModelState) -> [EmbeddingService] {
         adoptDefaultModel()
         return wantedTags(status).compactMap { tag in
-            if let loaded = service(tag) { return loaded }
-            guard let embedder = open(tag) else { return nil }
-            let service = EmbeddingService(embedder)
+            let definition = status.external(tag)
+            if let loaded = service(tag), loaded.external?.model == definition { return loaded }
+            let external = definition.map { ExternalEmbedder($0, environment: files.environment, logger: logger) }
+            guard let service = external.map({ EmbeddingService($0) }) ?? open(tag).map({ EmbeddingService($0) })
+            else { return nil }
             state.withLock { $0.loaded.append(service) }
             return service
         }
@@ -132,9 +139,8 @@ final class NodeModels: Sendable {
         let ownTag = state.withLock { $0.own?.model.tag }
         let dropsOwn = ownTag.map { !tags.contains($0) && files.tags().contains($0) } ?? false
         let released = state.withLock { state in
-            defer { state.loaded.removeAll { !tags.contains($0.model.tag) } }
             if dropsOwn { state.own = nil }
-            return state.loaded.filter { !tags.contains($0.model.tag) }
+            return exchange(&state.loaded, with: kept).filter { service in !kept.contains { $0 === service } }
         }
         for service in released { try await service.stop() }
     }
@@ -149,7 +155,7 @@ final class NodeModels: Sendable {
     private func activeTag(_ status: ModelState) -> String? { status.current ?? state.withLock { $0.ownTag } }
 
     private func service(_ tag: String) -> EmbeddingService? {
-        state.withLock { $0.loaded.first { $0.model.tag == tag } }
+        state.withLock { $0.loaded.last { $0.model.tag == tag } }
     }
 
     /// Returns the model with this tag if it is loaded and its vectors are in memory.
@@ -167,6 +173,8 @@ final class NodeModels: Sendable {
         let wanted = wantedTags(store.modelState())
         let (own, failed) = state.withLock { ($0.own?.model.tag, Set($0.failures.keys)) }
         let present = Set(files.tags() + [own].compactMap { $0 }).subtracting(failed.intersection(wanted))
-        return ModelState.Node(files: present.sorted(), loaded: wanted.filter { ready($0, in: store) != nil })
+        let loaded = wanted.filter { ready($0, in: store).map { $0.external?.health.hasAnswered ?? true } ?? false }
+        let reached = external.filter(\.health.hasAnswered).map(\.model.tag)
+        return ModelState.Node(files: present.union(reached).sorted(), loaded: loaded)
     }
 }

@@ -10,6 +10,9 @@ extension MemoryOperations {
 
     /// Explains a recall that lacks hits because of the token budget, its namespace or a missing embedding model.
     public func hint(for query: RecallQuery, _ found: RecallResponse) -> String? {
+        if !found.isHybrid, query.ranking != .keyword, let embedding, embedding.external != nil {
+            return "this recall matched words only, because \(embedding.unavailability)"
+        }
         if found.oversizedCount > 0 {
             let subject =
                 found.oversizedCount == 1 ? "1 matching memory is" : "\(found.oversizedCount) matching memories are"
@@ -61,7 +64,7 @@ extension MemoryOperations {
     public func status(_ caller: Caller) async -> NodeStatus { await service.status() }
 
     /// Returns the Raft and storage metrics in Prometheus text format.
-    public func metricsText(_ caller: Caller) async -> String { await service.metricsText() }
+    public func metricsText(_ caller: Caller) async -> String { await service.metricsText() + externalModelMetrics() }
 
     // MARK: Digests, for comparing replicas without exposing their content
 

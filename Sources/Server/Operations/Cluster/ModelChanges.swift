@@ -47,14 +47,26 @@ extension MemoryOperations {
             ModelChange(tag: tag, isInProgress: found.value > 0, warning: status.missingFilesWarning(forModel: tag)))
     }
 
+    /// Withdraws the cluster's choice of a model, so that each node's own settings decide again.
+    /// - Returns: Whether a model was chosen.
+    public func clearModel(_ caller: Caller) async throws(OperationError) -> Stamped<Bool> {
+        try caller.authorize(.admin)
+        try await requireLevel(FeatureLevel.externalVectors, for: "clearing the model", caller)
+        let found = try await submitCounting(.modelChoice(.clear), caller, needs: .admin, at: now())
+        return found.with(found.value > 0)
+    }
+
     private static func tag(named name: String, _ status: NodeStatus) throws(OperationError) -> String {
         if let known = KnownModel.named(name), known.role == .embedder { return known.tag }
+        if let external = status.models.external.first(where: { $0.name == name }) { return external.tag }
         let chosen = [status.models.current, status.models.next].compactMap { $0 }
         let reported = status.members.flatMap { status.models.nodes[$0.id]?.files ?? [] } + chosen
         let own = Set(reported).filter { KnownModel.tagged($0) == nil }.sorted()
         if let tag = (own + KnownModel.embedders.map(\.tag)).first(where: { $0 == name.nonBlank }) { return tag }
         let names = (KnownModel.embedders.map(\.name) + own).joined(separator: ", ")
-        throw .invalid("unknown embedding model '\(Validation.shortened(name))'; available models: \(names)")
+        throw .invalid(
+            "unknown embedding model '\(Validation.shortened(name))'; available models: \(names). "
+                + "For any other model, give the URL of its server with --endpoint")
     }
 }
 
@@ -78,6 +90,10 @@ extension NodeStatus {
         let ids = models.nodesMissing(tag, among: members.map(\.id))
         guard !ids.isEmpty else { return nil }
         let list = ids.map { "\($0)" }.joined(separator: ", ")
+        if models.external(tag) != nil {
+            return "\(ids.count == 1 ? "node \(list) has" : "nodes \(list) have") not reached the endpoint of \(tag): "
+                + "run `mneme doctor` there"
+        }
         let remedy =
             KnownModel.tagged(tag).map { "run `mneme model fetch \($0.name)`" } ?? "pass its directory to --model"
         return "\(ids.count == 1 ? "node \(list) lacks" : "nodes \(list) lack") the model \(tag): \(remedy) there "

@@ -26,7 +26,7 @@ extension MemoryOperations {
         if requested.reachesSubtree, requested.namespace == nil { throw .invalid(Self.subtreeWithoutNamespace) }
         var query = requested
         query.limit = min(query.limit, PageLimits.rowsMax)
-        return try await pagedQuery("list", caller) { [query] (reader, now) throws(StoreError) in
+        return try await pagedQuery("list", caller, limit: query.limit) { [query] (reader, now) throws(StoreError) in
             var page = try reader.page(reader.select(query, now: now.text), limit: query.limit)
             if counts { page?.total = try reader.count(query, now: now.text, limit: PageLimits.totalMax + 1) }
             let isFirst = query.offset == 0 && query.after == nil && query.afterTime == nil
@@ -46,7 +46,7 @@ extension MemoryOperations {
         if requested.reachesSubtree, requested.namespace == nil { throw .invalid(Self.subtreeWithoutNamespace) }
         var query = requested
         query.limit = min(query.limit, PageLimits.rowsMax)
-        return try await pagedQuery("search", caller) { [query] (reader, now) throws(StoreError) in
+        return try await pagedQuery("search", caller, limit: query.limit) { [query] (reader, now) throws(StoreError) in
             var page = try reader.page(reader.select(query, now: now.text), limit: query.limit)
             if page?.count == 0, query.limit > 0, !query.reachesSubtree {
                 let count = try reader.count(below: query.namespace, asAgent: query.asAgent, now: now.text)
@@ -78,6 +78,12 @@ extension MemoryOperations {
         if requested.budgetTokens == 0 { throw .invalid("budget_tokens must be >= 1") }
         if requested.tags.count > Validation.tagsMax { throw .invalid("tags are limited to \(Validation.tagsMax)") }
         if requested.reach == .subtree, requested.namespace == nil { throw .invalid(Self.subtreeWithoutNamespace) }
+        if let minScore = requested.minScore {
+            guard (0...1).contains(minScore) else {
+                throw .invalid("min_score must be 0 to 1; \(RecallQuery.usualMinScore) suits the default model")
+            }
+            if requested.ranking == .compat { throw .invalid("min_score cannot be combined with ranking=compat") }
+        }
         guard Self.utcOffsetsMinutes.contains(requested.utcOffsetMinutes) else {
             let (first, last) = (Self.utcOffsetsMinutes.lowerBound, Self.utcOffsetsMinutes.upperBound)
             throw .invalid("utc_offset_minutes must be \(first) to \(last), such as -480 for 8 hours behind UTC")
@@ -117,7 +123,7 @@ extension MemoryOperations {
             query.vector = Self.blend(question, recent)
         }
         if query.vector == nil, query.ranking == .vector {
-            let reason = embedding == nil ? "no embedder is loaded" : "too many queries are waiting for the embedder"
+            let reason = embedding?.unavailability ?? "no embedder is loaded"
             throw OperationError(.noEmbedder("ranking=vector needs an embedder: \(reason)"))
         }
         return try await semanticQuery("recall", by: embedding, caller) {
@@ -164,8 +170,8 @@ extension MemoryOperations {
                 .noEmbedder("memory_check_duplicate needs an embedder, and none is loaded"), cause: .embedderNotLoaded)
         }
         guard let vector = await embedding.query(text, isQuestion: false) else {
-            throw OperationError(
-                .noEmbedder("memory_check_duplicate: embedder failed to encode input: too many queries are waiting"))
+            let reason = embedding.unavailability
+            throw OperationError(.noEmbedder("memory_check_duplicate: embedder failed to encode input: \(reason)"))
         }
         return try await semanticQuery("check_duplicate", by: embedding, caller) {
             (reader, late, now) throws(StoreError) in

@@ -1,3 +1,4 @@
+{{- $embedding := .Values.embedding | default dict }}
 {{- $name := include "mneme.name" . }}
 {{- $domain := include "mneme.domain" . }}
 {{- $restore := .Values.restore | default dict }}
@@ -92,6 +93,15 @@ spec:
             - name: MNEME_CERTS
               value: /etc/mneme/certs/node-$(POD_NUMBER)
             {{- end }}
+            {{- with $embedding.endpoint }}
+            - name: MNEME_EMBEDDING_ENDPOINT
+              value: {{ quote . }}
+            {{- end }}
+            {{- if $embedding.keySecret }}
+            {{- $_ := required "embedding.keySecret needs embedding.endpoint, the URL that gets the key" $embedding.endpoint }}
+            - name: MNEME_EMBEDDING_KEY_FILE
+              value: /etc/mneme/embedding/key
+            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -139,6 +149,11 @@ spec:
               mountPath: /etc/mneme/certs
               readOnly: true
             {{- end }}
+            {{- if $embedding.keySecret }}
+            - name: embedding-key
+              mountPath: /etc/mneme/embedding
+              readOnly: true
+            {{- end }}
             {{- if $restore.volume }}
             - name: restore
               mountPath: /restore
@@ -166,6 +181,12 @@ spec:
               - {key: {{ $node }}.crt, path: {{ $node }}/tls.crt}
               - {key: {{ $node }}.key, path: {{ $node }}/tls.key}
               {{- end }}
+        {{- end }}
+        {{- with $embedding.keySecret }}
+        - name: embedding-key
+          secret:
+            secretName: {{ quote . }}
+            defaultMode: 0440
         {{- end }}
         {{- with $restore.volume }}
         - name: restore

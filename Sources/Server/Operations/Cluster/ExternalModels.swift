@@ -1,0 +1,146 @@
+// Choosing a model behind an embedding endpoint, and reporting on it.
+
+import MnemeCrypto
+import MnemeHTTPClient
+
+extension MemoryOperations {
+    /// Clients give up on a request after ten seconds.
+    private static let firstAnswerMilliseconds = 8_000
+    private static let checkTime = Duration.seconds(2)
+    private static let inputBytes = 64...32_768
+    private static let refusedListedMax = 1_000
+
+    /// The external models that this node has loaded: the current one and the next.
+    public var externalModels: [ExternalEmbedder] { options.externalModels() }
+
+    /// Switches the cluster to a model behind an OpenAI-compatible endpoint, once this node has had a vector from it.
+    /// If the cluster has already chosen that model, its vectors are kept, and only the way to reach it changes.
+    /// - Parameter requested: The endpoint, the name and the settings. The other fields are filled in.
+    public func useModel(
+        _ requested: ExternalModel, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<ModelChange> {
+        try caller.authorize(.admin)
+        var model = try Self.validated(requested)
+        try await requireLevel(FeatureLevel.externalVectors, for: "an external model", caller)
+        guard let environment = options.embeddingEnvironment else {
+            let reason = "embeddings are off on this node; restart it without --no-embeddings and MNEME_EMBEDDINGS=off"
+            throw OperationError(.conflict(reason))
+        }
+        try await barrier(.linearizable, caller)
+        try await identify(&model, environment, caller)
+        let same = await service.status().models.external.first {
+            ($0.name, $0.queryPrefix, $0.documentPrefix) == (model.name, model.queryPrefix, model.documentPrefix)
+                && ExternalEmbedder.isSameModel($0.fingerprint, model.fingerprint)
+        }
+        model.fingerprint = same?.fingerprint ?? model.fingerprint
+        model.tag = same?.tag ?? Self.tag(of: model)
+        let found = try await submitCounting(.modelChoice(.external(model)), caller, needs: .admin, at: now())
+        return found.with(ModelChange(tag: model.tag, isInProgress: found.value > 0))
+    }
+
+    private static func validated(_ requested: ExternalModel) throws(OperationError) -> ExternalModel {
+        var model = requested
+        do { model.endpoint = try ModelAPIURL(model.endpoint).description } catch {
+            throw .invalid("invalid endpoint: \(error)")
+        }
+        if Validation.isBlank(model.name) { throw .invalid("name is required: the model's name at the endpoint") }
+        let texts = [
+            ("name", model.name), ("endpoint", model.endpoint), ("query_prefix", model.queryPrefix),
+            ("document_prefix", model.documentPrefix),
+        ]
+        for (field, text) in texts where text.utf8.count > ExternalModel.fieldBytesMax || text.utf8.contains(0) {
+            throw .invalid("\(field) must have at most \(ExternalModel.fieldBytesMax) bytes and no NUL character")
+        }
+        guard inputBytes.contains(model.inputBytesMax) else {
+            throw .invalid("max_input_bytes must be \(inputBytes.lowerBound) to \(inputBytes.upperBound)")
+        }
+        return model
+    }
+
+    /// Asks the endpoint for the model's fingerprint, which also gives its dimension.
+    private func identify(
+        _ model: inout ExternalModel, _ environment: [String: String], _ caller: Caller
+    ) async throws(OperationError) {
+        let url = model.endpoint
+        func unusable(_ reason: String) -> OperationError {
+            OperationError(.conflict("the embedding endpoint \(url) cannot be used: \(reason). Nothing was changed"))
+        }
+        let endpoint = EmbeddingEndpoint(url: url, name: model.name, environment: environment)
+        // A closed endpoint keeps no connection.
+        await endpoint.close()
+        let time = Duration.milliseconds(caller.milliseconds(atMost: Self.firstAnswerMilliseconds))
+        let answer: EmbeddingEndpoint.Answer
+        do { answer = try await endpoint.fingerprint(within: time) } catch {
+            throw unusable(error.text + (error.kind == .timedOut ? ", and try again if it was loading the model" : ""))
+        }
+        let dimensionMax = CommandLimits.vectorBytesMax / 4
+        guard answer.dimension <= dimensionMax else {
+            throw unusable(
+                "its vectors have \(answer.dimension) dimensions; choose a model with at most \(dimensionMax)")
+        }
+        guard let fingerprint = answer.vectors[0] else {
+            throw unusable("it returned a vector that is zero or not finite; check that it serves an embedding model")
+        }
+        model.fingerprint = fingerprint
+        model.answeredName = answer.name ?? model.name
+        guard model.answeredName.utf8.count <= ExternalModel.fieldBytesMax else {
+            throw unusable("its response names a model of more than \(ExternalModel.fieldBytesMax) bytes")
+        }
+    }
+
+    /// Returns the model's name, reduced to what is safe in any output, and a hash of all that decides its vectors.
+    private static func tag(of model: ExternalModel) -> String {
+        let settings = [model.name, model.queryPrefix, model.documentPrefix].joined(separator: "\0")
+        let bytes = Array(settings.utf8) + VectorBytes.bytes(model.fingerprint)
+        let name = model.name.suffix(100).map {
+            $0.isASCII && ($0.isLetter || $0.isNumber || "._:/".contains($0)) ? $0 : "-"
+        }
+        return String(name) + "@" + bytes.withUnsafeBytes { SHA256Digest.hexadecimal(of: $0) }.prefix(8)
+    }
+
+    /// Sends a request to each external model's endpoint, so that `ExternalEmbedder.health` is up to date.
+    public func checkExternalModels(_ caller: Caller) async {
+        for embedder in externalModels { await embedder.check(within: Self.checkTime) }
+    }
+
+    /// Counts the texts that the endpoint of an external model refused.
+    /// - Returns: Also the first thousand of them, if the caller is an administrator.
+    public func refusedTexts(
+        of tag: String, _ caller: Caller
+    ) async throws(OperationError) -> (count: Int, texts: [RefusedText]) {
+        // The caller learns the count either way.
+        let limit = (try? caller.authorize(.admin)) == nil ? 0 : Self.refusedListedMax
+        do throws(ServiceError) {
+            return try await service.read { (reader) throws(StoreError) in
+                (try reader.refusedCount(of: tag), try reader.refusedTexts(of: tag, limit: limit))
+            }
+        } catch {
+            throw failure(error, during: "refused texts")
+        }
+    }
+
+    /// The metrics of embedding endpoints, in Prometheus text format. They are 0 without an external model.
+    func externalModelMetrics() async -> String {
+        let (status, health) = (await service.status(), externalModels.map(\.health))
+        var refused = 0
+        for tag in status.models.external.map(\.tag) {
+            // The other metrics must be served even if the store cannot be read.
+            let count = try? await service.read { (reader) throws(StoreError) in try reader.refusedCount(of: tag) }
+            refused += count ?? 0
+        }
+        let isDown = health.contains { $0.problem != nil }
+        let metrics: [(name: String, kind: String, help: String, value: Int)] = [
+            ("endpoint_down", "gauge", "1 while this node cannot use its embedding endpoint.", isDown ? 1 : 0),
+            (
+                "failures_total", "counter", "Requests to the endpoint that failed.",
+                health.reduce(0) { $0 + $1.failures }
+            ),
+            ("refused_texts", "gauge", "Memories and records whose texts the endpoint refused.", refused),
+            ("requests_total", "counter", "Requests to the endpoint.", health.reduce(0) { $0 + $1.requests }),
+        ]
+        return metrics.map { name, kind, help, value in
+            let name = "mneme_embedding_" + name
+            return "# HELP \(name) \(help)\n# TYPE \(name) \(kind)\n\(name){node=\"\(status.nodeID)\"} \(value)\n"
+        }.joined()
+    }
+}

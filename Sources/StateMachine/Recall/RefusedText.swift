@@ -1,0 +1,51 @@
+/// A memory or record whose text an embedding endpoint refused. It is found by its words only.
+///
+/// The refusal is stored in place of the text's vectors. It is therefore replicated, and goes when the text changes or
+/// the model is dropped.
+public enum RefusedText: Hashable, Sendable {
+    case memory(id: String)
+    case record(space: RecordSpace, key: String)
+
+    /// The vectors that stand for a refusal. No model's unit vector equals them.
+    public static let marker: [[Float]] = [[0]]
+    static let conditionSQL = "vectors = x'0000'"
+}
+
+extension StoreReader {
+    private static let refusedSQL =
+        "passages INDEXED BY passages_refused WHERE model = ?1 AND \(RefusedText.conditionSQL)"
+
+    /// Counts the texts that the model's endpoint refused.
+    public func refusedCount(of model: String) throws(StoreError) -> Int {
+        guard database.hasLevel11Tables else { return 0 }
+        return try database.row("SELECT count(*) FROM \(Self.refusedSQL)", [.text(model)]) { Int($0.int64(0)) } ?? 0
+    }
+
+    /// Returns the `VectorRow` of up to `limit` texts that the model's endpoint refused.
+    public func refusedRows(of model: String, limit: Int) throws(StoreError) -> [Int64] {
+        guard database.hasLevel11Tables else { return [] }
+        return try database.rows(
+            "SELECT row FROM \(Self.refusedSQL) ORDER BY row LIMIT ?2", [.text(model), .count(limit)]
+        ) { $0.int64(0) }
+    }
+
+    /// Returns up to `limit` texts that the model's endpoint refused, whatever their namespaces.
+    public func refusedTexts(of model: String, limit: Int) throws(StoreError) -> [RefusedText] {
+        var texts = [RefusedText]()
+        for row in try refusedRows(of: model, limit: limit) {
+            guard let version = VectorRow.recordVersion(row) else {
+                texts += try database.rows("SELECT id FROM memories WHERE row = ?1", [.integer(row)]) {
+                    RefusedText.memory(id: $0.text(0))
+                }
+                continue
+            }
+            texts += try database.rows(
+                "SELECT path, key FROM records JOIN record_spaces ON id = space WHERE version = ?1", [.integer(version)]
+            ) {
+                RefusedText.record(
+                    space: RecordSpace(path: $0.blob(0)), key: String(decoding: $0.blob(1), as: UTF8.self))
+            }
+        }
+        return texts
+    }
+}

@@ -1,0 +1,115 @@
+// The address and the key of an OpenAI-compatible API, which serves embeddings or chat.
+
+import Foundation
+import NIOCore
+
+/// Why the address or the key of a model's API is unusable. It quotes neither, because both may hold a secret.
+package struct ModelAPIError: Error, Hashable, Sendable, CustomStringConvertible {
+    package let description: String
+    package init(_ description: String) { self.description = description }
+}
+
+/// The base URL of an OpenAI-compatible API, such as `http://127.0.0.1:11434/v1`.
+package struct ModelAPIURL: Hashable, Sendable, CustomStringConvertible {
+    package static let bytesMax = 1_024
+
+    private static let operations = ["/embeddings", "/chat/completions"]
+
+    /// The server, without the path.
+    package let endpoint: Endpoint
+    private let path: String
+
+    /// Parses a base URL, or the URL of one of its operations. A URL without a path stands for `/v1`.
+    package init(_ text: String) throws(ModelAPIError) {
+        let text = text.trimmingCharacters(in: .whitespacesAndNewlines)
+        guard !text.contains("?"), !text.contains("#"), !text.contains("@") else {
+            throw ModelAPIError(
+                "the URL must not contain a user name, a password, a query or a fragment; give a key in the environment"
+            )
+        }
+        guard ["http://", "https://"].contains(where: text.lowercased().hasPrefix), text.utf8.count <= Self.bytesMax
+        else {
+            throw ModelAPIError(
+                "the URL must begin with http:// or https:// and have at most \(Self.bytesMax) bytes, such as "
+                    + "http://127.0.0.1:11434/v1")
+        }
+        let slash = text.indices.filter { text[$0] == "/" }.dropFirst(2).first ?? text.endIndex
+        do { endpoint = try Endpoint(parsing: text[..<slash].lowercased()) } catch {
+            throw ModelAPIError("the URL has no valid host and port; write it like http://127.0.0.1:11434/v1")
+        }
+        let given = text[slash...].split(separator: "/").map { "/" + $0 }.joined()
+        guard given.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) else {
+            throw ModelAPIError("the URL's path contains characters that must be percent-encoded")
+        }
+        let operation = Self.operations.first(where: given.hasSuffix)
+        path = given.isEmpty ? "/v1" : String(given.dropLast(operation?.count ?? 0))
+    }
+
+    /// The URL in a form that parses to the same value.
+    package var description: String {
+        let isAmbiguous = path.isEmpty || Self.operations.contains(where: path.hasSuffix)
+        let scheme = endpoint.trust == nil ? "http://" : "https://"
+        return scheme + endpoint.hostHeader + path + (isAmbiguous ? "/embeddings" : "")
+    }
+
+    /// Whether the host is `localhost` or a loopback address. No name is resolved.
+    package var isLoopback: Bool {
+        // The only failure is that the host is not an IP address.
+        guard let address = try? SocketAddress(ipAddress: endpoint.host, port: 0).ipAddress else {
+            return endpoint.host == "localhost"
+        }
+        return address.hasPrefix("127.") || address == "::1"
+    }
+
+    /// Returns the request that posts JSON to an operation, such as `embeddings`.
+    package func request(_ operation: String, key: ModelAPIKey?, body: [UInt8]) -> HTTPRequest {
+        let authorization = key.map { [("Authorization", "Bearer " + $0.secret)] } ?? []
+        return HTTPRequest(
+            method: "POST", target: path + "/" + operation, host: endpoint.hostHeader,
+            headers: [("Content-Type", "application/json")] + authorization, body: body)
+    }
+}
+
+/// The key of a model's API.
+package struct ModelAPIKey: Sendable, CustomStringConvertible {
+    private static let bytesMax = 8_192
+
+    fileprivate let secret: String
+
+    /// Reads the key from the environment variable, or else from the file that `VARIABLE_FILE` names.
+    /// - Returns: nil if neither variable is set.
+    package init?(variable: String, in environment: [String: String]) throws(ModelAPIError) {
+        var (text, source) = (environment[variable, default: ""], variable)
+        if text.isEmpty {
+            guard let path = environment[variable + "_FILE"], !path.isEmpty else { return nil }
+            source = "the file in \(variable)_FILE"
+            // The system's error is left out, because it quotes the path, which may be a misplaced key.
+            guard let bytes = try? FileHandle(forReadingAtPath: path)?.read(upToCount: Self.bytesMax + 1) else {
+                throw ModelAPIError("\(source) is missing, empty or unreadable; check its path and permissions")
+            }
+            text = String(decoding: bytes, as: UTF8.self)
+        }
+        secret = text.trimmingCharacters(in: .whitespacesAndNewlines)
+        guard !secret.isEmpty, text.utf8.count <= Self.bytesMax, secret.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
+        else { throw ModelAPIError("\(source) must hold only the key: one word of printable ASCII characters") }
+    }
+
+    package var description: String { "[key]" }
+
+    /// Replaces each word that contains the key's beginning or end. Servers quote a wrong key, whole or abbreviated.
+    package func redacting(_ text: String) -> String {
+        let ends = [String(secret.prefix(6)), String(secret.suffix(4))]
+        return text.split(separator: " ").map { word in ends.contains { word.contains($0) } ? description : String(word)
+        }
+        .joined(separator: " ")
+    }
+}
+
+extension HTTPResponse {
+    /// The delay that `Retry-After` requests, as a number of seconds or as a date.
+    package var retryDelaySeconds: Double? {
+        guard let value = header("retry-after") else { return nil }
+        let delay = Double(value) ?? HTTPDate.seconds(value).map { Double($0) - Date().timeIntervalSince1970 }
+        return delay.flatMap { $0.isFinite ? max(0, $0) : nil }
+    }
+}
