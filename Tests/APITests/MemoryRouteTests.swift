@@ -136,7 +136,7 @@ struct MemoryRouteTests {
         let before = try LocalService()
         // A running node has idle store connections, so create one with a first read.
         let known = try before.store.read { (reader) throws(StoreError) in
-            try reader.similarTitles(title: "deploy", namespace: "global")
+            try reader.similarTitles(SimilarTitlesQuery(title: "deploy", namespace: "global"))
         }
         #expect(known.isEmpty)
         let behind = MemoryAPI(MemoryOperations(service: LaggingNode(ahead: fixture.service, before: before)))

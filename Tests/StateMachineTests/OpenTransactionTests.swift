@@ -13,7 +13,7 @@ import Testing
         var options = StoreOptions()
         options.openEntriesMax = 50
         test = try TestStore(options: options)
-        let many = (0...StoreReader.exactRowsMax).map { storing("old\($0)", title: "filler\($0)") }
+        let many = (0...SmallStoreLookup.rowsMax).map { storing("old\($0)", title: "filler\($0)") }
         try test.apply(many.map { envelope(.store($0)) })
     }
 
@@ -22,9 +22,7 @@ import Testing
     }
 
     private func similar(to title: String, in namespace: String = "global") throws -> [String]? {
-        try test.store.readHintIfIdle { reader throws(StoreError) in
-            try reader.similarTitles(title: title, namespace: namespace)
-        }
+        try test.store.loadSimilarTitles(SimilarTitlesQuery(title: title, namespace: namespace))
     }
 
     private func expectSameAsReplay() throws {

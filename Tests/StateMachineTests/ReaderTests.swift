@@ -89,7 +89,7 @@ import Testing
                 storing("e", title: "old apple", content: "x", expiresAt: time(-9)),
             ]))
         let ids = try test.read { reader throws(StoreError) in
-            try reader.similarTitles(title: "red apple", namespace: "global", limit: 5)
+            try reader.similarTitles(SimilarTitlesQuery(title: "red apple", namespace: "global", limit: 5))
         }
         #expect(ids.first == "a")
         #expect(Set(ids) == ["a", "b", "e"], "expired rows are included, other namespaces are not")
@@ -110,7 +110,7 @@ import Testing
                 storing("d", title: "red apple common", content: "x", namespace: "other"),
             ]))
         let ids = try test.read { reader throws(StoreError) in
-            try reader.similarTitles(title: "Red, apple (common)", namespace: "global", limit: 3)
+            try reader.similarTitles(SimilarTitlesQuery(title: "Red, apple (common)", namespace: "global", limit: 3))
         }
         #expect(ids == ["a", "b", "f1199"], "most shared words first, then newest")
     }

@@ -225,8 +225,8 @@ private struct ReferenceRanking {
         Sanitised(text: "\"\" (*) AND", all: #""_empty_""#, any: #""_empty_""#),
     ])
     func `free text becomes quoted phrases`(_ row: Sanitised) {
-        #expect(FullTextQuery.make(row.text, join: .all) == row.all)
-        #expect(FullTextQuery.make(row.text, join: .any) == row.any)
+        #expect(FullTextQuery.make(row.text, join: .all).expression == row.all)
+        #expect(FullTextQuery.make(row.text, join: .any).expression == row.any)
     }
 
     @Test func `no query text causes a syntax error`() throws {
@@ -245,12 +245,12 @@ private struct ReferenceRanking {
             _ = try test.search(text)
             _ = try recall(test, RecallQuery(context: text))
             _ = try test.read { reader throws(StoreError) in
-                try reader.similarTitles(title: text, namespace: "global", limit: 5)
+                try reader.similarTitles(SimilarTitlesQuery(title: text, namespace: "global", limit: 5))
             }
         }
         let long = String(repeating: "word ", count: 100_000)
         _ = try recall(test, RecallQuery(context: long))
-        #expect(FullTextQuery.make(long, join: .any).utf8.count < 20_000)
+        #expect(FullTextQuery.make(long, join: .any).expression.utf8.count < 20_000)
     }
 
     @Test func `visibility depends on the scope and the viewing namespace`() throws {

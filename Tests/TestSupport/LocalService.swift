@@ -145,6 +145,11 @@ final class LocalService: MemoryService {
         }
     }
 
+    func similarTitles(_ query: SimilarTitlesQuery, _ context: ReadContext) async throws(ServiceError) -> [String] {
+        if let failure = state.withLock({ $0.readFailure }) { throw failure }
+        do throws(StoreError) { return try store.loadSimilarTitles(query) } catch { throw .storage(error.description) }
+    }
+
     func status() async -> NodeStatus {
         var member = MembershipView.Member(
             id: 2, address: "127.0.0.1:1", role: .learner, priority: 100, incarnation: 0)

@@ -64,6 +64,25 @@ import Testing
         #expect(queue.next(nowNanoseconds: 20 * Self.second).map(\.subscription.id) == ["live"])
     }
 
+    @Test("a finished delivery makes the scheduler examine only its own subscription")
+    func crowd() throws {
+        let names = (0..<700).map { "s\($0)" }
+        var queue = Self.queue(names)
+        queue.fill(0, Self.page(names.map { ($0, 1) }))
+        queue.markCommitted(queue.pendingUpdate(countMax: names.count))
+        var running = queue.next(nowNanoseconds: 0)
+        var served: [String] = []
+        while let due = running.popLast() {
+            served.append(due.subscription.id)
+            _ = queue.recordAttempt(due, .delivered, nowNanoseconds: 0)
+            try #require(queue.progressed == [due.subscription.id])
+            queue.markCommitted(queue.pendingUpdate(countMax: names.count))
+            try #require(Set(queue.unexamined) == [due.subscription.id])
+            running += queue.next(nowNanoseconds: 0)
+        }
+        #expect(served.sorted() == names.sorted())
+    }
+
     @Test("subscriptions take turns")
     func turns() {
         let names = (0..<50).map { "s\($0)" }

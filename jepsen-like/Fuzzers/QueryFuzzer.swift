@@ -41,7 +41,8 @@ public struct QueryFuzzer: Fuzzer {
                     query.ranking = which == 1 ? .compat : .default
                     _ = try reader.recall(query, now: now)
                 default:
-                    _ = try reader.similarTitles(title: text, namespace: namespace ?? "global", limit: 5)
+                    _ = try reader.similarTitles(
+                        SimilarTitlesQuery(title: text, namespace: namespace ?? "global", limit: 5))
                 }
             }
         } catch {

@@ -15,9 +15,37 @@ struct DictionaryEncoder {
     /// The search step grows by one after this many positions without a match, because vectors and ids do not compress.
     private static let missesPerSkip = 24
 
-    /// Hash tables from the first 4, 6 or 8 bytes of a sequence to its last offset in the dictionary. Longer keys find
-    /// longer matches.
-    private static let indexes = (short: index(keyBytes: 4), middle: index(keyBytes: 6), long: index(keyBytes: 8))
+    /// The index of the dictionary. It lives as long as the process, so its memory is not reference counted.
+    private struct Index: @unchecked Sendable {
+        // Sendable: the memory is never written after initialization.
+
+        /// Hash tables from the first 4, 6 or 8 bytes of a sequence to its last offset in the dictionary. Longer keys
+        /// find longer matches.
+        let short = DictionaryEncoder.offsets(keyBytes: 4)
+        let middle = DictionaryEncoder.offsets(keyBytes: 6)
+        let long = DictionaryEncoder.offsets(keyBytes: 8)
+        /// One bit for each hash of 4 bytes that the dictionary contains. Most positions have no match, and this
+        /// small set shows it without three cache misses in the tables and three in the dictionary.
+        let present: UnsafeMutableBufferPointer<UInt8>
+
+        init() {
+            let present = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 1 << (presentBits - 3))
+            present.initialize(repeating: 0)
+            DictionaryEncoder.forEachWord { word, _ in
+                let bit = DictionaryEncoder.slot(of: word, keyBytes: 4, bits: presentBits)
+                present[bit >> 3] |= 1 << (bit & 7)
+            }
+            self.present = present
+        }
+
+        func mayContain(_ word: UInt64) -> Bool {
+            let bit = DictionaryEncoder.slot(of: word, keyBytes: 4, bits: presentBits)
+            return present[bit >> 3] & 1 << (bit & 7) != 0
+        }
+    }
+
+    private static let sharedIndex = Index()
+    private static let presentBits = 17
     private static let indexBits = 15
     private static let ownIndexBits = 9
 
@@ -28,7 +56,8 @@ struct DictionaryEncoder {
 
     private let input: UnsafeRawBufferPointer
     private let dictionary: UnsafeRawBufferPointer
-    /// A hash table like `indexes` for the input processed so far.
+    private let index = sharedIndex
+    /// A hash table like `Index.short` for the input processed so far.
     private var ownIndex = [UInt16](repeating: 0, count: 1 << ownIndexBits)
 
     /// Appends the compressed form of `raw`, which must be at most `inputBytesMax` bytes, to `output`.
@@ -82,21 +111,29 @@ struct DictionaryEncoder {
         if earlier < position {
             best = Match(distance: position - earlier, length: length(at: position, in: input, earlier))
         }
-        func consider(_ index: [UInt16], keyBytes: Int) -> Bool {
-            let start = Int(index[Self.slot(of: word, keyBytes: keyBytes, bits: Self.indexBits)])
+        guard index.mayContain(word) else { return best }
+        func consider(_ offsets: UnsafeBufferPointer<UInt16>, keyBytes: Int) -> Bool {
+            let start = Int(offsets[Self.slot(of: word, keyBytes: keyBytes, bits: Self.indexBits)])
             let length = length(at: position, in: dictionary, start)
             if length > best.length { best = Match(distance: position + dictionary.count - start, length: length) }
             return length >= keyBytes
         }
         _ =
-            consider(Self.indexes.long, keyBytes: 8) || consider(Self.indexes.middle, keyBytes: 6)
-            || consider(Self.indexes.short, keyBytes: 4)
+            consider(index.long, keyBytes: 8) || consider(index.middle, keyBytes: 6)
+            || consider(index.short, keyBytes: 4)
         return best
     }
 
     private func length(at position: Int, in source: UnsafeRawBufferPointer, _ start: Int) -> Int {
         let lengthMax = min(input.count - Self.lastLiteralBytes - position, source.count - start)
         var length = 0
+        while length + 8 <= lengthMax {
+            let difference =
+                input.loadUnaligned(fromByteOffset: position + length, as: UInt64.self)
+                ^ source.loadUnaligned(fromByteOffset: start + length, as: UInt64.self)
+            if difference != 0 { return length + difference.littleEndian.trailingZeroBitCount / 8 }
+            length += 8
+        }
         while length < lengthMax, input[position + length] == source[start + length] { length += 1 }
         return length
     }
@@ -119,18 +156,24 @@ struct DictionaryEncoder {
         appendRest(of: matchLength)
     }
 
+    @inline(__always)
     private static func slot(of word: UInt64, keyBytes: Int, bits: Int) -> Int {
         Int(truncatingIfNeeded: ((word &<< (64 - 8 * keyBytes)) &* 0x9E37_79B9_7F4A_7C15) &>> (64 - bits))
     }
 
-    private static func index(keyBytes: Int) -> [UInt16] {
-        var index = [UInt16](repeating: 0, count: 1 << indexBits)
+    private static func offsets(keyBytes: Int) -> UnsafeBufferPointer<UInt16> {
+        let offsets = UnsafeMutableBufferPointer<UInt16>.allocate(capacity: 1 << indexBits)
+        offsets.initialize(repeating: 0)
+        forEachWord { word, offset in offsets[slot(of: word, keyBytes: keyBytes, bits: indexBits)] = UInt16(offset) }
+        return UnsafeBufferPointer(offsets)
+    }
+
+    /// Calls `body` with the 8 bytes at each offset of the dictionary.
+    private static func forEachWord(_ body: (_ word: UInt64, _ offset: Int) -> Void) {
         EntryDictionary.bytes.withUnsafeBytes { dictionary in
-            for position in 0...dictionary.count - 8 {
-                let word = dictionary.loadUnaligned(fromByteOffset: position, as: UInt64.self).littleEndian
-                index[slot(of: word, keyBytes: keyBytes, bits: indexBits)] = UInt16(position)
+            for offset in 0...dictionary.count - 8 {
+                body(dictionary.loadUnaligned(fromByteOffset: offset, as: UInt64.self).littleEndian, offset)
             }
         }
-        return index
     }
 }

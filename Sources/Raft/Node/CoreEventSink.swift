@@ -11,7 +11,9 @@ final class CoreEventSink: Sendable {
     func attach(_ node: RaftNode) { self.node.withLock { $0 = node } }
     func close() { node.withLock { $0 = nil } }
 
-    func put(_ event: NodeEvent) {
+    /// - Parameter canWait: Whether the event may wait for the core's next turn, which the next tick causes at the latest.
+    func put(_ event: NodeEvent, canWait: Bool = false) {
+        if canWait { return mailbox.add(event) }
         guard mailbox.put({ $0.events.append(event) }) else { return }
         node.withLock { $0 }?.wake()
     }

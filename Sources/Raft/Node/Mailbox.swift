@@ -46,6 +46,9 @@ final class Mailbox: Sendable {
         }
     }
 
+    /// Adds an event without requesting a wakeup.
+    func add(_ event: NodeEvent) { state.withLock { $0.batch.events.append(event) } }
+
     /// Removes and returns the current batch. The next `put` requests a new wakeup.
     func take() -> Batch {
         state.withLock { state in

@@ -90,6 +90,8 @@ public final class RaftNode: @unchecked Sendable {
     private var effects: [Effect] = []
     private var logWork: [LogWriter.Work] = []
     private var applyWork: [Applier.Work] = []
+    /// Nil if no work is held back.
+    private var unawaited: UnawaitedWork?
     private var stopped = false
     private var lastRole: Role = .follower
     private var lastTerm: Term = .zero
@@ -126,6 +128,7 @@ public final class RaftNode: @unchecked Sendable {
         self.waiters = Waiters(
             node: nodeID, run: run, countMax: options.waitersMax, bytesMax: options.waitersBytesMax,
             applied: started.recovered.applied)
+        self.unawaited = options.holdsUnawaitedWork ? UnawaitedWork() : nil
         self.lastTerm = started.recovered.hardState.term
         self.core = RaftCore(
             options: coreOptions, nodeID: nodeID, configuration: configuration, seed: seed,
@@ -145,7 +148,7 @@ public final class RaftNode: @unchecked Sendable {
             machine: machine, serialQueue: queues.apply, clock: clock, options: options, waiters: waiters,
             gauges: gauges,
             callbacks: Applier.Callbacks(
-                applied: { sink.put(.input(.applied($0))) },
+                applied: { sink.put(.input(.applied($0)), canWait: options.holdsUnawaitedWork) },
                 snapshot: { sink.put(.snapshot($0)) },
                 checkpointed: {
                     writer.submit([.compact(floor.compactionRange(checkpoint: $0.index), checkpoint: $0)])
@@ -169,6 +172,8 @@ public final class RaftNode: @unchecked Sendable {
     /// Stops ticking and completes every waiter. `done` runs once the log and apply queues have finished their work.
     public func stop(_ done: @escaping @Sendable () -> Void) {
         queues.core.submit { [self] in
+            unawaited = nil
+            flush()
             stopped = true
             waiters.stop()
             logWriter.submit([
@@ -237,7 +242,10 @@ public final class RaftNode: @unchecked Sendable {
     private func handle(_ event: NodeEvent) {
         switch event {
         case .input(let input):
-            if input == .tick { statusChanged = true }
+            if input == .tick {
+                statusChanged = true
+                for notice in unawaited?.tick() ?? [] { transport.send(notice) }
+            }
             if case .storageLow(let isLow) = input { handleDiskSpaceChange(isLow) }
             inputs.append(input)
         case .messages(let messages):
@@ -273,8 +281,10 @@ public final class RaftNode: @unchecked Sendable {
             compare(reply, of: message)
         case .append:
             claimedLeader = (message.from, message.term)
-        case .preVoteRequest, .preVoteReply, .voteRequest, .voteReply, .appendReply, .forward,
-            .forwardRefused, .readRequest, .readReply, .timeoutNow, .transferRequest:
+        case .forward, .readRequest:
+            if let notice = unawaited?.recordRequest(from: message.from) { transport.send(notice) }
+        case .preVoteRequest, .preVoteReply, .voteRequest, .voteReply, .appendReply, .forwardRefused, .readReply,
+            .timeoutNow, .transferRequest:
             break
         }
     }
@@ -305,7 +315,7 @@ public final class RaftNode: @unchecked Sendable {
     private func carryOut(_ effect: Effect) {
         switch effect {
         case .send(let message):
-            transport.send(addingStateChecksum(message))
+            if unawaited?.holds(message) != true { transport.send(addingStateChecksum(message)) }
         case .persist(let request):
             logWork.append(.persist(request))
         case .apply(let entries):
@@ -375,7 +385,7 @@ public final class RaftNode: @unchecked Sendable {
             logWriter.submit(logWork)
             logWork.removeAll(keepingCapacity: true)
         }
-        if !applyWork.isEmpty {
+        if !applyWork.isEmpty, unawaited?.holds(applyWork, isAwaited: waiters.count > 0) != true {
             applier.submit(applyWork)
             applyWork.removeAll(keepingCapacity: true)
         }

@@ -65,10 +65,8 @@ struct FederatedService<Base: MemoryService>: MemoryService {
     ) throws(ServiceError) -> Result? {
         try base.readIfIdle(body)
     }
-    func readHintIfIdle<Result: Sendable>(
-        _ body: @Sendable (StoreReader) throws(StoreError) -> Result
-    ) throws(ServiceError) -> Result? {
-        try base.readHintIfIdle(body)
+    func similarTitles(_ query: SimilarTitlesQuery, _ context: ReadContext) async throws(ServiceError) -> [String] {
+        try await base.similarTitles(query, context)
     }
     func status() async -> NodeStatus { await base.status() }
     func metricsText() async -> String { await base.metricsText() }

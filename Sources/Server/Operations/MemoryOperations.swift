@@ -70,14 +70,16 @@ public final class MemoryOperations: Sendable {
     /// Authorizes the caller, waits for its consistency level, and reads from the store.
     /// - Parameters:
     ///   - isBrief: Whether the read takes only microseconds, so that it is cheaper to run on the calling thread.
+    ///   - isSmall: Whether the read asks for few rows (`ReadContext.isSmall`).
     ///   - body: The read. It receives the time against which expiry is checked.
     func query<Value: Sendable>(
-        _ name: String, _ caller: Caller, needs access: Access = .read, isBrief: Bool = false,
+        _ name: String, _ caller: Caller, needs access: Access = .read, isBrief: Bool = false, isSmall: Bool = false,
         _ body: @escaping @Sendable (StoreReader, Moment) throws(StoreError) -> Value
     ) async throws(OperationError) -> Stamped<Value> {
         try caller.authorize(access)
         let (stamp, now) = (try await barrier(caller.consistency, caller), now())
-        return try await read(name, caller, after: stamp, isBrief: isBrief) { (reader) throws(StoreError) in
+        return try await read(name, caller, after: stamp, isBrief: isBrief, isSmall: isSmall) {
+            (reader) throws(StoreError) in
             try body(reader, now)
         }
     }
@@ -98,10 +100,9 @@ public final class MemoryOperations: Sendable {
 
     /// Reads this node's current state, restricted to the caller's visibility. That state may be newer than the one
     /// that the barrier waited for.
-    /// - Parameter isHint: Whether the brief read only looks up similar titles, which does not require the latest
-    ///   writes to be committed to the database.
     func read<Value: Sendable>(
-        _ name: String, _ caller: Caller, after barrier: StateStamp? = nil, isBrief: Bool = false, isHint: Bool = false,
+        _ name: String, _ caller: Caller, after barrier: StateStamp? = nil, isBrief: Bool = false,
+        isSmall: Bool = false,
         _ body: @escaping Read<Value>
     ) async throws(OperationError) -> Stamped<Value> {
         let viewingNamespace = caller.asAgent
@@ -121,14 +122,10 @@ public final class MemoryOperations: Sendable {
         let result: Stamped<Value>
         do throws(ServiceError) {
             // A read with a viewing namespace is never brief, because it may skip any number of hidden rows.
-            if isBrief, viewingNamespace == nil,
-                let brief = try isHint ? service.readHintIfIdle(stamping) : service.readIfIdle(stamping)
-            {
+            if isBrief, viewingNamespace == nil, let brief = try service.readIfIdle(stamping) {
                 result = brief
             } else {
-                let wait = Duration.milliseconds(caller.milliseconds(atMost: options.readTimeoutMilliseconds))
-                result = try await service.read(
-                    ReadContext(client: caller.client, name: name, deadline: .now + wait), in: nil, stamping)
+                result = try await service.read(readContext(name, caller, isSmall: isSmall), in: nil, stamping)
             }
         } catch {
             throw failure(error, during: name)
@@ -139,11 +136,18 @@ public final class MemoryOperations: Sendable {
         return result
     }
 
+    func readContext(_ name: String, _ caller: Caller, isSmall: Bool) -> ReadContext {
+        let wait = Duration.milliseconds(caller.milliseconds(atMost: options.readTimeoutMilliseconds))
+        var context = ReadContext(client: caller.client, name: name, deadline: .now + wait)
+        context.isSmall = isSmall
+        return context
+    }
+
     /// Performs an optional read and returns nil on failure. Storage errors are still logged.
     func readIfPossible<Value: Sendable>(
-        _ name: String, _ caller: Caller, isBrief: Bool = false, isHint: Bool = false, _ body: @escaping Read<Value>
+        _ name: String, _ caller: Caller, isBrief: Bool = false, _ body: @escaping Read<Value>
     ) async -> Value? {
-        do { return try await read(name, caller, isBrief: isBrief, isHint: isHint, body).value } catch { return nil }
+        do { return try await read(name, caller, isBrief: isBrief, body).value } catch { return nil }
     }
 
     // MARK: Writes

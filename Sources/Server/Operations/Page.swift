@@ -29,6 +29,8 @@ public struct Page<Row: SizedRow>: Sendable {
 /// The size limits of pages and of streamed chunks.
 public enum PageLimits {
     public static let rowsMax = 1_000
+    /// A page of at most this many rows is read ahead of larger ones.
+    static let smallRowsMax = 100
     public static let totalMax = 10_000
     /// Pages larger than this are streamed instead of being held in memory.
     static let loadedBytesMax = 2 << 20
@@ -54,14 +56,16 @@ extension StoreReader {
 extension MemoryOperations {
     /// Runs a query that may need to pin its snapshot. If `body` returns nil because it could not, the query is retried
     /// with backoff until the read timeout.
+    /// - Parameter limit: The most rows that the query returns.
     func pagedQuery<Value: Sendable>(
-        _ name: String, _ caller: Caller, _ body: @escaping @Sendable (StoreReader, Moment) throws(StoreError) -> Value?
+        _ name: String, _ caller: Caller, limit: Int = .max,
+        _ body: @escaping @Sendable (StoreReader, Moment) throws(StoreError) -> Value?
     ) async throws(OperationError) -> Stamped<Value> {
         let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: options.readTimeoutMilliseconds))
         let refusal = OperationError(.service(.overloaded(reason: "too many large responses are in progress")))
         var pause = Duration.milliseconds(100)
         while true {
-            let found = try await query(name, caller, body)
+            let found = try await query(name, caller, isSmall: limit <= PageLimits.smallRowsMax, body)
             if let value = found.value { return found.with(value) }
             guard ContinuousClock.now + pause < deadline else { throw refusal }
             do { try await Task.sleep(for: pause) } catch { throw refusal }

@@ -4,8 +4,8 @@ import StateMachine
 /// The store's limits, derived from the node's storage budget.
 extension StorageBudget {
     /// The approximate number of bytes that one command of a large removal writes. It is at most half the default
-    /// low-space threshold.
-    public var removalStepBytes: Int { min(unitBytes, 64 << 20) }
+    /// low-space threshold, and small enough that other writes wait only briefly for a step.
+    public var removalStepBytes: Int { min(unitBytes, 8 << 20) }
 
     /// Returns `options` with its size limits adjusted to this budget.
     public func fit(_ options: StoreOptions) -> StoreOptions {

@@ -9,12 +9,13 @@ struct FairQueue<Job> {
         var context: ReadContext
         /// The expected CPU time of the read.
         var cost: Duration
+        var isCostKnown: Bool
         var isLong: Bool
 
         /// The CPU time after which a short read is reclassified as long. A read of unknown cost gets a small slice,
         /// because many can arrive at once. A read that was short last time gets a larger one, in case its pages are no
         /// longer cached.
-        var slice: Duration { (cost == FairQueue.unknownCost ? cost : FairQueue.shortCostMax) * 2 }
+        var slice: Duration { (isCostKnown ? FairQueue.shortCostMax : FairQueue.unknownCost) * 2 }
     }
     private struct Subqueue {
         /// The waiting reads, in arrival order.
@@ -33,12 +34,14 @@ struct FairQueue<Job> {
     private struct CostKey: Hashable {
         var client: UInt64
         var name: String
+        var isSmall: Bool
     }
 
     /// A read whose expected CPU time exceeds this limit is classified as long.
     static var shortCostMax: Duration { .milliseconds(10) }
     /// The assumed cost of a client's first read of each kind (`ReadContext.name`).
     static var unknownCost: Duration { .milliseconds(1) }
+    private static var unknownSmallCost: Duration { .microseconds(500) }
     /// The nominal cost of encoding a response. Encoding frees memory, so it runs before all reads except those known
     /// to be tiny, which use little memory.
     private static var encodingCost: Duration { .microseconds(900) }
@@ -62,9 +65,12 @@ struct FairQueue<Job> {
     ///   preempted again.
     mutating func add(_ job: Job, _ context: ReadContext, isLong: Bool = false) {
         let known = costKey(context).flatMap { costs[$0] }
-        var cost = context.isEncoding ? Self.encodingCost : known ?? Self.unknownCost
+        let assumed = context.isSmall ? Self.unknownSmallCost : Self.unknownCost
+        var cost = context.isEncoding ? Self.encodingCost : known ?? assumed
         if isLong { cost = known ?? longCosts[context.name] ?? Self.unknownLongCost }
-        let entry = Entry(job: job, context: context, cost: cost, isLong: isLong || cost > Self.shortCostMax)
+        let entry = Entry(
+            job: job, context: context, cost: cost, isCostKnown: known != nil || context.isEncoding,
+            isLong: isLong || cost > Self.shortCostMax)
         if entry.isLong { long.entries.append(entry) } else { short.entries.append(entry) }
     }
 
@@ -106,6 +112,6 @@ struct FairQueue<Job> {
     }
 
     private func costKey(_ context: ReadContext) -> CostKey? {
-        context.client.map { CostKey(client: $0.number, name: context.name) }
+        context.client.map { CostKey(client: $0.number, name: context.name, isSmall: context.isSmall) }
     }
 }

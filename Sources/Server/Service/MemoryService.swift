@@ -184,11 +184,8 @@ public protocol MemoryService: Sendable {
     func readIfIdle<Result: Sendable>(
         _ body: @Sendable (StoreReader) throws(StoreError) -> Result
     ) throws(ServiceError) -> Result?
-    /// Like `readIfIdle`, but also works while the store's latest writes are in an open SQLite transaction. Only
-    /// `StoreReader.similarTitles` sees those writes, so use it for no other lookup.
-    func readHintIfIdle<Result: Sendable>(
-        _ body: @Sendable (StoreReader) throws(StoreError) -> Result
-    ) throws(ServiceError) -> Result?
+    /// Finds similar titles among all writes that this node has applied. `context` schedules the read, if one is needed.
+    func similarTitles(_ query: SimilarTitlesQuery, _ context: ReadContext) async throws(ServiceError) -> [String]
     func status() async -> NodeStatus
     /// Returns counters and gauges in Prometheus text format, excluding the `ai_memory_` families that the API adds.
     func metricsText() async -> String
@@ -219,9 +216,9 @@ extension MemoryService {
         nil
     }
 
-    public func readHintIfIdle<Result: Sendable>(
-        _ body: @Sendable (StoreReader) throws(StoreError) -> Result
-    ) throws(ServiceError) -> Result? {
-        try readIfIdle(body)
+    public func similarTitles(
+        _ query: SimilarTitlesQuery, _ context: ReadContext
+    ) async throws(ServiceError) -> [String] {
+        try await read(context, in: nil) { (reader) throws(StoreError) in try reader.similarTitles(query) }
     }
 }

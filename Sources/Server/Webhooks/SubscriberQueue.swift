@@ -51,7 +51,8 @@ struct SubscriberQueue: Sendable {
     private(set) var waiting: [WebhookItem] = []
     private(set) var isFailing = false
     private var tries = 0
-    private var nextNanoseconds: UInt64 = 0
+    /// No attempt starts before this time.
+    private(set) var nextNanoseconds: UInt64 = 0
     private var probeState = ProbeState.none
     private var reason = ""
     /// The committed cursor (the last change that needs no further delivery), or nil if none has been committed yet.
@@ -194,6 +195,8 @@ struct SubscriberQueue: Sendable {
         update.cursor = cursor
         return update
     }
+
+    var hasProgress: Bool { !unsettled.isEmpty || pendingUpdate != nil }
 
     /// Removes progress that has been committed from the pending update.
     mutating func markCommitted(_ update: SubscriberUpdate) {

@@ -4,7 +4,8 @@ import StateMachine
 ///
 /// It limits concurrent deliveries so that failing subscribers cannot occupy all slots, and tracks each subscription's
 /// position in the change stream. It never schedules a finished event again, even if the result is not committed yet.
-/// The caller performs the deliveries and the commits.
+/// The caller performs the deliveries and the commits. Only a poll examines all subscriptions, so a delivery costs the
+/// same at any number of them.
 struct WebhookScheduler: Sendable {
     /// The maximum number of deliveries in flight, in total and to subscribers whose last attempt failed.
     static let runningMax = 32
@@ -28,9 +29,31 @@ struct WebhookScheduler: Sendable {
         var count: Int { subscribers.count + settled.count }
     }
 
+    /// The time at which a subscription's backoff ends.
+    private struct Alarm: Comparable, Sendable {
+        var nanoseconds: UInt64
+        var id: String
+        static func < (left: Alarm, right: Alarm) -> Bool { left.nanoseconds < right.nanoseconds }
+    }
+
+    /// The subscriptions that wait for a slot or for the end of a backoff.
+    private struct Waiting: Sendable {
+        var healthy = ReadySubscribers()
+        var failing = ReadySubscribers()
+        /// In descending order.
+        var alarms: [Alarm] = []
+        /// The ids in all three.
+        var ids: Set<String> = []
+    }
+
     /// The queue of each subscription, by subscription id.
     private(set) var queues: [String: SubscriberQueue] = [:]
     private var running: [String: Int64] = [:]
+    private var waiting = Waiting()
+    /// The subscriptions that may have become ready since the last call of `next`.
+    private(set) var unexamined: [String] = []
+    /// The subscriptions that may have progress to commit.
+    private(set) var progressed: Set<String> = []
     private var lastTurns: [String: UInt64] = [:]
     private var turn: UInt64 = 0
     /// Incremented whenever leadership is lost. Results of attempts that started under an earlier value are ignored.
@@ -60,8 +83,9 @@ struct WebhookScheduler: Sendable {
         }
         for position in scanPositions {
             let page = try reader.changes(after: position, limit: Self.scanMax, onlyAnnounced: true)
-            fill(position, page)
+            enqueue(page, after: position)
         }
+        reexamineAll()
     }
 
     mutating func setSubscriptions(_ subscriptions: [Subscription], cursors: [String: Int64]) {
@@ -73,6 +97,7 @@ struct WebhookScheduler: Sendable {
         }
         queues = kept
         lastTurns = lastTurns.filter { kept[$0.key] != nil }
+        reexamineAll()
     }
 
     /// The stream positions to read from, starting with the subscriptions that have the shortest queues.
@@ -85,6 +110,17 @@ struct WebhookScheduler: Sendable {
     }
 
     mutating func fill(_ position: Int64, _ page: ChangePage) {
+        enqueue(page, after: position)
+        reexamineAll()
+    }
+
+    private mutating func reexamineAll() {
+        waiting = Waiting()
+        unexamined = queues.compactMap { $1.waiting.isEmpty ? nil : $0 }
+        progressed = Set(queues.compactMap { $1.hasProgress ? $0 : nil })
+    }
+
+    private mutating func enqueue(_ page: ChangePage, after position: Int64) {
         for (id, queue) in queues where queue.hasCapacity && queue.position == position { queues[id]?.enqueue(page) }
     }
 
@@ -93,44 +129,57 @@ struct WebhookScheduler: Sendable {
     /// Returns the deliveries to start now. Each counts as in flight until `recordAttempt` is called for it.
     mutating func next(nowNanoseconds now: UInt64) -> [Due] {
         guard running.count < Self.runningMax else { return [] }
-        let candidates = queues.compactMap { id, queue -> Due? in
-            guard running[id] == nil, let item = queue.next(nowNanoseconds: now) else { return nil }
-            return Due(item: item, subscription: queue.subscription, leadership: leadership)
-        }
-        // The subscription that was served least recently goes first.
-        let ordered = candidates.sorted { left, right in
-            let leftTurn = lastTurns[left.subscription.id] ?? 0
-            let rightTurn = lastTurns[right.subscription.id] ?? 0
-            return (leftTurn, left.item.delivery.number, left.subscription.number)
-                < (rightTurn, right.item.delivery.number, right.subscription.number)
-        }
+        examine(nowNanoseconds: now)
+        var inFlight: [String: Int] = [:]
+        for id in running.keys { inFlight[queues[id]?.subscription.createdBy ?? "", default: 0] += 1 }
         var failingCount = running.keys.count { queues[$0]?.isFailing ?? false }
         var due: [Due] = []
-        for each in alternatingAgents(ordered) {
-            guard running.count < Self.runningMax else { break }
-            let id = each.subscription.id
-            if queues[id]?.isFailing ?? false {
-                guard failingCount < Self.failingRunningMax else { continue }
+        while running.count < Self.runningMax {
+            let healthy = waiting.healthy.first(inFlight: inFlight)
+            let failing = failingCount < Self.failingRunningMax ? waiting.failing.first(inFlight: inFlight) : nil
+            guard let ticket = [healthy, failing].compactMap({ $0 }).min(by: { $0 < $1 })?.ticket else { break }
+            if ticket == failing?.ticket {
+                waiting.failing.removeFirst(of: ticket.agent)
                 failingCount += 1
+            } else {
+                waiting.healthy.removeFirst(of: ticket.agent)
             }
+            waiting.ids.remove(ticket.id)
+            guard let queue = queues[ticket.id], let item = queue.next(nowNanoseconds: now) else { continue }
             turn += 1
-            lastTurns[id] = turn
-            running[id] = each.item.delivery.number
-            due.append(each)
+            lastTurns[ticket.id] = turn
+            running[ticket.id] = item.delivery.number
+            inFlight[ticket.agent, default: 0] += 1
+            due.append(Due(item: item, subscription: queue.subscription, leadership: leadership))
         }
         return due
     }
 
-    /// Puts the agents with the fewest deliveries in flight first, so that an agent with many subscriptions cannot
-    /// delay the others.
-    private func alternatingAgents(_ ordered: [Due]) -> [Due] {
-        var counts: [String: Int] = [:]
-        for id in running.keys { counts[queues[id]?.subscription.createdBy ?? "", default: 0] += 1 }
-        let ranks: [Int] = ordered.map { due in
-            counts[due.subscription.createdBy, default: 0] += 1
-            return counts[due.subscription.createdBy, default: 0]
+    /// Gives a ticket to each subscription that has become ready, and an alarm to each that has begun a backoff.
+    private mutating func examine(nowNanoseconds now: UInt64) {
+        while let alarm = waiting.alarms.last, alarm.nanoseconds <= now {
+            waiting.alarms.removeLast()
+            waiting.ids.remove(alarm.id)
+            unexamined.append(alarm.id)
         }
-        return ordered.indices.sorted { (ranks[$0], $0) < (ranks[$1], $1) }.map { ordered[$0] }
+        var tickets: [(ticket: ReadySubscribers.Ticket, isFailing: Bool)] = []
+        for id in exchange(&unexamined, with: []) where running[id] == nil && !waiting.ids.contains(id) {
+            guard let queue = queues[id] else { continue }
+            if queue.nextNanoseconds > now {
+                let alarm = Alarm(nanoseconds: queue.nextNanoseconds, id: id)
+                waiting.alarms.insert(alarm, at: waiting.alarms.descendingPosition(of: alarm))
+            } else {
+                guard let item = queue.next(nowNanoseconds: now) else { continue }
+                let ticket = ReadySubscribers.Ticket(
+                    lastTurn: lastTurns[id] ?? 0, deliveryNumber: item.delivery.number,
+                    subscriptionNumber: queue.subscription.number, id: id, agent: queue.subscription.createdBy)
+                tickets.append((ticket, queue.isFailing))
+            }
+            waiting.ids.insert(id)
+        }
+        for (ticket, isFailing) in tickets.sorted(by: { $0.ticket > $1.ticket }) {
+            if isFailing { waiting.failing.insert(ticket) } else { waiting.healthy.insert(ticket) }
+        }
     }
 
     /// Records the result of an attempt and frees its slot.
@@ -143,15 +192,17 @@ struct WebhookScheduler: Sendable {
     ) -> Int? {
         let id = due.subscription.id
         if running[id] == due.item.delivery.number { running[id] = nil }
+        unexamined.append(id)
         guard due.leadership == leadership else { return nil }
+        progressed.insert(id)
         return queues[id]?.recordAttempt(due.item, result, nowNanoseconds: now, random: random)
     }
 
     // MARK: Progress to commit
 
     func pendingUpdate(countMax: Int) -> ProgressUpdate {
-        let subscribers = queues.values.compactMap(\.pendingUpdate).sorted { $0.id < $1.id }
-        let settled = queues.values.flatMap(\.unsettled).sorted { $0.key < $1.key }
+        let subscribers = progressed.compactMap { queues[$0]?.pendingUpdate }.sorted { $0.id < $1.id }
+        let settled = progressed.flatMap { queues[$0]?.unsettled ?? [:] }.sorted { $0.key < $1.key }
         return ProgressUpdate(
             subscribers: Array(subscribers.prefix(countMax)),
             settled: settled.prefix(countMax).map { .init(number: $0.key, isDelivered: $0.value) })
@@ -160,6 +211,9 @@ struct WebhookScheduler: Sendable {
     /// Records that the update has been committed.
     mutating func markCommitted(_ update: ProgressUpdate) {
         for subscriber in update.subscribers { queues[subscriber.id]?.markCommitted(subscriber) }
-        for id in queues.keys { for result in update.settled { queues[id]?.markSettled(result.number) } }
+        for id in progressed { for result in update.settled { queues[id]?.markSettled(result.number) } }
+        // Uncommitted progress may have held these subscriptions back.
+        unexamined += progressed
+        progressed = progressed.filter { queues[$0]?.hasProgress == true }
     }
 }

@@ -50,11 +50,11 @@ final class ApplyContext {
     var origin: String?
     /// The row changes of this transaction, collected for the in-memory indexes.
     var changes: [RowChange] = []
-    /// Written by `finishBatch`, before COMMIT.
+    /// Saved by `finishBatch`, before COMMIT.
     var textChanges = TextIndexChanges()
-    /// The texts written by a batch, collected while its transaction may stay open. Renaming or removing a row sets
-    /// this to nil, because the list cannot represent those changes.
-    var writtenTexts: [(row: Int64, memory: Memory)]?
+    let textTailEntriesMax: Int
+    /// The rows that a batch writes and removes, for `TitleLookups`. Nil while entries are applied a second time.
+    var titleChanges: [TitleChange]?
     /// The full-text index that will replace the current one, or nil unless stored rows are being migrated.
     var nextTextIndex: NextTextIndex?
     /// Whether pages of the replaced full-text index still have to be deleted.
@@ -73,9 +73,11 @@ final class ApplyContext {
         self.digest = StateDigest()
         self.meta = try Meta.read(database)
         self.outcomeLedger = try OutcomeLedger(database, options: options)
+        self.textTailEntriesMax = options.textTailEntriesMax
         self.index = meta.applied.index
         self.logTime = meta.applied.logTimeNanoseconds
         database.schemaVersion = meta.schemaVersion
+        textChanges = try TextIndexChanges(database)
         lastLeaseChange = index
         standardsCount = try database.integer("SELECT count(*) FROM standards")
         mayHaveSubtreePolicies = try database.integer("SELECT count(*) FROM standards WHERE instr(namespace, '**')") > 0
@@ -194,7 +196,7 @@ final class ApplyContext {
     /// Writes the state that is updated once per transaction: the full-text index and the counters.
     func finishBatch() throws(StoreError) {
         publishedKeys?.advance(to: keys)
-        try flushTextIndex()
+        try saveTextChanges()
         try meta.write(statements.updateMeta)
     }
 

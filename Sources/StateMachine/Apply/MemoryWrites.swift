@@ -9,7 +9,7 @@ extension ApplyContext {
     func remove(
         _ existing: MemoryRow, as kind: ChangeKind = .deleted, isArchived: Bool = false
     ) throws(StoreError) {
-        writtenTexts = nil
+        titleChanges?.append(TitleChange(row: existing.row, namespace: existing.memory.namespace))
         try recordCascades(of: existing.memory.id)
         try removeText(existing)
         try statements.deleteMemory.bind(1, existing.row)
@@ -88,6 +88,7 @@ extension ApplyContext {
             !memory.title.hasSameBytes(as: old.title) || !memory.content.hasSameBytes(as: old.content)
             || !tagsText.hasSameBytes(as: existing.tagsText)
         if textChanged { try removeText(existing) }
+        if moved { titleChanges?.append(TitleChange(row: existing.row, namespace: old.namespace)) }
         let statement = moved ? statements.moveMemory : statements.updateMemory
         try bindChangeable(memory, row: existing.row, tagsText: tagsText, to: statement)
         if moved {
@@ -99,7 +100,6 @@ extension ApplyContext {
         digest.memoryWritten(row: existing.row, memory)
         try vectorize(row: existing.row, memory, over: old)
         if moved {
-            writtenTexts = nil
             try removeNameKey(row: existing.row)
             try addNameKey(row: existing.row, memory)
             if meta.hasLevel8Rules, !memory.namespace.hasSameBytes(as: old.namespace) {
@@ -121,6 +121,7 @@ extension ApplyContext {
         try recordVersionOwner(memory.versionFingerprint, id: memory.id, isFirstHand: true)
     }
 
+    /// Binds the columns that every write sets, and notes the write for the lookups of similar titles.
     private func bindChangeable(
         _ memory: Memory, row: Int64, tagsText: String, to statement: Statement
     ) throws(StoreError) {
@@ -140,10 +141,13 @@ extension ApplyContext {
         try statement.bind(13, tagsText)
         try statement.bind(14, memory.metadata)
         try statement.bind(15, memory.content)
+        let text = TitleChange.Text(
+            id: memory.id, title: memory.title, content: memory.content, tags: tagsText,
+            scope: RowScope.number(fields.scope))
+        titleChanges?.append(TitleChange(row: row, namespace: memory.namespace, text: text))
     }
 
     private func addText(row: Int64, _ memory: Memory, tagsText: String) throws(StoreError) {
-        writtenTexts?.append((row, memory))
         textChanges.add(row: row, .init(title: memory.title, content: memory.content, tags: tagsText))
         if textChanges.isLarge { try flushTextIndex() }
     }

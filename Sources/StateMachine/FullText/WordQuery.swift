@@ -5,13 +5,13 @@
 /// does documents, so that `localhost:3000` matches as written.
 enum WordQuery {
     /// The query used when no words remain. It matches no row.
-    static let nothing = "\"\""
+    static let nothing = PhraseQuery(groups: [[""]])
 
     /// - Parameter isLoose: in scripts without spaces, makes each n-gram a separate phrase, like the words of other
     ///   scripts.
     static func make(
         _ text: String, join: FullTextQuery.Join, isLoose: Bool = false, _ segmenter: TextSegmenter
-    ) -> String {
+    ) -> PhraseQuery {
         var left = FullTextQuery.wordsMax
         var phrases: [String] = []
         // Remove duplicate phrases, because FTS5 would search for each one separately.
@@ -35,14 +35,13 @@ enum WordQuery {
         return joined(phrases, join)
     }
 
-    private static func joined(_ phrases: [String], _ join: FullTextQuery.Join) -> String {
-        if phrases.isEmpty { return nothing }
-        return phrases.map { "\"\($0)\"" }.joined(separator: join == .any ? " OR " : " ")
+    private static func joined(_ phrases: [String], _ join: FullTextQuery.Join) -> PhraseQuery {
+        phrases.isEmpty ? nothing : PhraseQuery(groups: phrases.map { [$0] }, join: join)
     }
 
     /// Splits the text into words. The operators AND, OR, NOT and NEAR are dropped, as in ai-memory v0.6.3, unless the
     /// query has no other words.
-    private static func phrases(_ text: String) -> [String] {
+    static func phrases(_ text: String) -> [String] {
         let words = text.unicodeScalars.split { $0.properties.isWhitespace }.map { word in
             word.reduce(into: "") { $0.unicodeScalars.append($1 == "\"" || $1 == "\0" ? " " : $1) }
         }

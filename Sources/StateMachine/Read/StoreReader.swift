@@ -24,11 +24,10 @@ public struct StoreReader {
     /// The tokenizer of the full-text index; nil while the store still uses the old (unicode61) index.
     let segmenter: TextSegmenter?
     let index: RecallIndex
+    /// Tests turn this off to compare the plans for few rows with the general ones.
+    var plansForFewRows = true
     /// nil when this state cannot be pinned.
     var loan: ReaderPool.Loan?
-    /// Rows that were acknowledged but not yet committed. It is set only by `readHintIfIdle`, because every other read
-    /// commits them first.
-    var uncommitted: UncommittedTexts?
 
     /// Maximum number of ids listed for an ambiguous prefix.
     public static let ambiguousIDsMax = 100
@@ -42,6 +41,7 @@ public struct StoreReader {
         self.appliedIndex = meta.applied.index
         self.allocatedRowCount = meta.nextRow - 1
         database.schemaVersion = meta.schemaVersion
+        database.expireTextTail()
         self.hasChanges = meta.hasChangeStream
         self.hasRules = meta.hasLevel4Rules
         self.hasKeys = meta.hasKeys
@@ -133,7 +133,7 @@ public struct StoreReader {
         if try row.step() { _ = MemoryRow(row) }
         let text = try database.statement("SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?1 LIMIT 1")
         defer { text.reset() }
-        try text.bind(1, FullTextQuery.fallback)
+        try text.bind(1, FullTextQuery.fallback.expression)
         _ = try text.step()
     }
 
@@ -141,8 +141,8 @@ public struct StoreReader {
     /// same for commands.
     func storedSpelling(_ namespace: String) -> String { index.storedSpelling(namespace) }
 
-    /// Converts free text to an FTS5 query for the store's current full-text index.
-    func fullTextQuery(_ text: String, join: FullTextQuery.Join, isLoose: Bool = false) -> String {
+    /// Converts free text to a query for the store's current full-text index.
+    func fullTextQuery(_ text: String, join: FullTextQuery.Join, isLoose: Bool = false) -> PhraseQuery {
         guard let segmenter else { return FullTextQuery.make(text, join: join) }
         return WordQuery.make(text, join: join, isLoose: isLoose, segmenter)
     }

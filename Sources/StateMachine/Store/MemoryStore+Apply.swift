@@ -22,23 +22,26 @@ extension MemoryStore {
         if batch.isEmpty { return [] }
         return try writerLock.withLock { () throws(StoreError) in
             try withWriter("apply") { (writer) throws(StoreError) in
-                let light = mayStayOpen ? lightCommands(of: batch, writer) : []
+                let light = mayStayOpen ? lightCommands(of: batch) : []
                 let isLight = light.count == batch.count
                 // Commit acknowledged entries first, so that a large batch can neither delay them nor roll them back.
                 if !isLight || !writer.isInTransaction { try commitAcknowledged(writer) }
+                if !writer.isInTransaction { try mergeAfterMassRemoval(writer) }
                 let context = writer.context
-                context.writtenTexts = isLight && (writer.isInTransaction || hasAmpleDiskSpace) ? [] : nil
+                let canStayOpen = isLight && (writer.isInTransaction || hasAmpleDiskSpace)
+                context.titleChanges = []
                 let outcomes = try writer.apply(batch, decoded: light, mayEndEarly: mayEndEarly)
-                let texts = context.writtenTexts.take()
-                if !writerLock.takeWasRead(), let texts, !writer.isTransactionLarge,
+                let titleChanges = context.titleChanges.take() ?? []
+                if !writerLock.takeWasRead(), canStayOpen, !writer.isTransactionLarge,
                     uncommitted.count + outcomes.count < options.openEntriesMax
                 {
                     uncommitted += batch.prefix(outcomes.count)
-                    uncommittedTexts.withLock { $0 }.add(texts, writer.database.segmenter)
                 } else {
                     try commit(writer)
                     try checkpointIfDue(writer)
                 }
+                titleLookups.apply(
+                    titleChanges, isCommitted: uncommitted.isEmpty, allocatedRowCount: context.meta.nextRow - 1)
                 rewrite?.record(batch.prefix(outcomes.count), bytesMax: options.rewriteBacklogBytesMax)
                 publish(writer)
                 return outcomes
@@ -115,7 +118,7 @@ extension MemoryStore {
     func recordCommit(through index: UInt64) {
         if !uncommitted.isEmpty {
             uncommitted.removeAll(keepingCapacity: true)
-            uncommittedTexts.withLock { $0 = UncommittedTexts() }
+            titleLookups.recordCommit()
         }
         writerLock.recordCommit(index)
     }
@@ -136,9 +139,8 @@ extension MemoryStore {
 
     /// Decodes the leading commands of the batch that may stay in an open transaction. It stops at the first command
     /// that must be committed immediately.
-    private func lightCommands(of batch: [LogCommand], _ writer: Writer) -> [CommandEnvelope] {
+    private func lightCommands(of batch: [LogCommand]) -> [CommandEnvelope] {
         guard batch.count < options.openEntriesMax else { return [] }
-        let hasManyRows = writer.context.meta.nextRow - 1 > options.eagerRowsMax
         var light: [CommandEnvelope] = []
         for entry in batch {
             guard entry.kind == .command, (1...Self.lightCommandBytesMax).contains(entry.command.count),
@@ -146,10 +148,9 @@ extension MemoryStore {
                 let envelope = try? CommandCodec.decode(entry.command)
             else { break }
             switch envelope.command {
-            case .setRegister: break
+            case .setRegister, .store, .update, .link: break
             case .writeRecords(let command): guard !command.hasRanges else { return light }
-            case .store, .update, .link: guard hasManyRows else { return light }
-            case .governed(let command): guard hasManyRows, case .store = command.action else { return light }
+            case .governed(let command): guard case .store = command.action else { return light }
             default: return light
             }
             light.append(envelope)
@@ -173,8 +174,8 @@ extension MemoryStore {
 
     /// Commits the transaction. The recall index is updated before the commit is announced, so that readers never see
     /// rows that the index lacks.
-    private func commit(_ writer: Writer) throws(StoreError) {
-        try writer.commit()
+    func commit(_ writer: Writer, flushesText: Bool = false) throws(StoreError) {
+        try writer.commit(flushesText: flushesText)
         let applied = writer.context.meta.applied.index
         index.apply(writer.context.takeChanges(), appliedIndex: applied, durableIndex: writer.durableIndex)
         recordCommit(through: applied)

@@ -27,18 +27,12 @@ extension MemoryStore {
         return try read(with: loan, until: nil, body)
     }
 
-    /// Like `readIfIdle`, but leaves an open transaction uncommitted. Only `StoreReader.similarTitles` sees the
-    /// uncommitted rows, and only if the reader does not check visibility scopes (see `StoreReader.viewed(from:)`).
-    public func readHintIfIdle<Result>(
+    /// Like `readIfIdle`, but leaves an open transaction uncommitted, and so may not see the latest entries.
+    public func readCommittedIfIdle<Result>(
         _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result? {
-        let texts = uncommittedTexts.withLock { $0 }
         guard let loan = try pool.borrowIdle() else { return nil }
-        return try read(with: loan, until: nil) { (committed) throws(StoreError) in
-            var reader = committed
-            reader.uncommitted = texts
-            return try body(reader)
-        }
+        return try read(with: loan, until: nil, body)
     }
 
     private func read<Result>(

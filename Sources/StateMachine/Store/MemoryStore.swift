@@ -33,7 +33,7 @@ public final class MemoryStore: @unchecked Sendable {
     /// Entries that were acknowledged but are not yet committed to SQLite. They are reapplied after a disk-full
     /// rollback.
     var uncommitted: [LogCommand] = []
-    let uncommittedTexts = Mutex(UncommittedTexts())
+    let titleLookups: TitleLookups
     /// The error that stopped the store during a commit by a reader. It is saved for the apply queue to report.
     var failure: StoreError?
     var rewrite: Rewrite?
@@ -56,6 +56,7 @@ public final class MemoryStore: @unchecked Sendable {
         self.directory = directory
         self.options = options
         self.writer = writer
+        self.titleLookups = TitleLookups(allocatedRowCount: writer.context.meta.nextRow - 1)
         self.writerLock = WriterLock(committedIndex: writer.context.meta.applied.index)
         self.pool = ReaderPool(generation: writer.generation, index: index, options: options)
         self.appliedState = Mutex(writer.context.meta.applied)
@@ -324,6 +325,7 @@ public final class MemoryStore: @unchecked Sendable {
             // Switch the database and the recall index together, so that a reader gets both from the same generation.
             old.generation.markReplaced()
             pool.replace(fresh.generation, index)
+            titleLookups.reset(allocatedRowCount: fresh.context.meta.nextRow - 1)
         } catch {
             // The database has the new state but the recall index does not, so the store must be reopened.
             writer = nil

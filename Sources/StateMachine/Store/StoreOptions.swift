@@ -26,17 +26,16 @@ public struct StoreOptions: Hashable, Sendable {
     /// Maximum number of entries acknowledged in one transaction before it is committed; 0 commits every batch. A
     /// reader that needs those entries waits for the commit, which takes about 20 µs per entry.
     public var openEntriesMax = 512
-    /// Every batch that writes a memory is committed immediately until the store has held more memories than this. In
-    /// such small stores the similar-title lookup uses only the full-text index, so a lower value makes it miss the
-    /// newest rows.
-    public var eagerRowsMax = StoreReader.exactRowsMax
+    /// The full-text index is written once this many texts have changed; 0 writes it at every commit. Until then, reads
+    /// search those texts in memory.
+    public var textTailEntriesMax = 2_048
     /// An idle store merges its full-text index once a fifth of its memories, and at least this many, have been
     /// removed.
     public var mergeRowsMin: Int64 = 1_000
     /// An idle store runs `VACUUM` when at least this fraction of the database file is free.
     public var vacuumFreeFraction = 0.5
     /// `VACUUM` runs only if at least the lower bound of bytes is free and at most the upper bound is in use, because
-    /// it blocks writes and builds its copy in memory.
+    /// it blocks writes and builds its copy in memory. A larger store is rewritten in the background instead.
     public var vacuumBytes: ClosedRange<Int64> = (16 << 20)...(128 << 20)
     /// A rewrite of the database after an erasure is abandoned once it is this many bytes of commands behind.
     public var rewriteBacklogBytesMax = 256 << 20

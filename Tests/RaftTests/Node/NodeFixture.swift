@@ -41,6 +41,7 @@ final class NodeFixture: @unchecked Sendable {
     let time = VirtualTime()
     let initialConfiguration: Configuration
     var core = CoreOptions(heartbeatTicks: 2, electionTimeoutTicks: 10)
+    var nodeOptions = NodeOptions()
     var cut: Set<NodeID> = []
     private(set) var sentCount = 0
     private(set) var hosts: [NodeID: Host] = [:]
@@ -63,7 +64,7 @@ final class NodeFixture: @unchecked Sendable {
         let node = RaftNode(
             started: started, nodeID: host.id, configuration: initialConfiguration ?? self.initialConfiguration,
             coreOptions: options,
-            options: NodeOptions(),
+            options: nodeOptions,
             queues: RaftNode.Queues(core: makeQueue(), log: makeQueue(), apply: makeQueue(), background: makeQueue()),
             clock: VirtualClock(time: time, node: host.id), transport: FixtureTransport(fixture: self),
             machine: machine,

@@ -107,6 +107,7 @@ extension Plan {
             cluster.core.leaderLeaseReads = true
             cluster.core.clockDriftPerThousand = 10
         }
+        cluster.node.holdsUnawaitedWork = !shouldVary()
     }
 
     private mutating func drawNetwork(_ random: inout SplitMix64) {

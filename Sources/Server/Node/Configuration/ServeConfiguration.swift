@@ -180,6 +180,7 @@ public struct ServeConfiguration: Sendable {
     var nodeOptions: NodeOptions {
         var options = NodeOptions()
         options.tickNanoseconds = tickMilliseconds * 1_000_000
+        options.holdsUnawaitedWork = true
         options.checkpointBytes = checkpointBytes
         options.compactionKeepEntries = compactionKeepEntries
         return options

@@ -241,16 +241,10 @@ final class ReplicatedMemoryService: MemoryService {
         _ turn: ReadContext, in pinned: PinnedRead?,
         _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
     ) async throws(ServiceError) -> Result {
-        do {
-            return try await readers.run(turn) { [store] interruption in
-                if let pinned { return try pinned.read(until: interruption, body) }
-                if turn.skipsOpenTransaction { return try store.readCommitted(until: interruption, body) }
-                return try store.read(until: interruption, body)
-            }
-        } catch let refusal as ServiceError {
-            throw refusal
-        } catch {
-            throw failure(ofRead: error)
+        try await schedule(turn) { [store] interruption in
+            if let pinned { return try pinned.read(until: interruption, body) }
+            if turn.skipsOpenTransaction { return try store.readCommitted(until: interruption, body) }
+            return try store.read(until: interruption, body)
         }
     }
 
@@ -260,10 +254,21 @@ final class ReplicatedMemoryService: MemoryService {
         do throws(StoreError) { return try store.readIfIdle(body) } catch { throw failure(ofRead: error) }
     }
 
-    func readHintIfIdle<Result: Sendable>(
-        _ body: @Sendable (StoreReader) throws(StoreError) -> Result
-    ) throws(ServiceError) -> Result? {
-        do throws(StoreError) { return try store.readHintIfIdle(body) } catch { throw failure(ofRead: error) }
+    func similarTitles(_ query: SimilarTitlesQuery, _ turn: ReadContext) async throws(ServiceError) -> [String] {
+        if let ids = store.similarTitles(query) { return ids }
+        return try await schedule(turn) { [store] in try store.loadSimilarTitles(query, until: $0) }
+    }
+
+    private func schedule<Result: Sendable>(
+        _ turn: ReadContext, _ read: @escaping @Sendable (ReadInterruption) throws -> Result
+    ) async throws(ServiceError) -> Result {
+        do {
+            return try await readers.run(turn, read)
+        } catch let refusal as ServiceError {
+            throw refusal
+        } catch {
+            throw failure(ofRead: error)
+        }
     }
 
     private func failure(ofRead error: any Error) -> ServiceError {

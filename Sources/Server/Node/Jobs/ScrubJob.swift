@@ -8,10 +8,13 @@ import Synchronization
 /// Removes erased text from this node's files, and reports its progress through the log.
 ///
 /// It runs on every node. It derives what is left to do from the replicated state and the files, so it also resumes
-/// after a crash and starts after a snapshot was installed. One pass covers all erasures that preceded it.
+/// after a crash and starts after a snapshot was installed. One pass covers all erasures that preceded it. It also
+/// rewrites a large database that is mostly free space.
 final class ScrubJob: Sendable {
     private static let pause = Duration.milliseconds(250)
     private static let setAsideInterval = Duration.seconds(10)
+    private static let shrinkInterval = Duration.seconds(10)
+    private static let shrinkRetryInterval = Duration.seconds(600)
 
     private let node: RaftNode
     private let service: ReplicatedMemoryService
@@ -34,8 +37,13 @@ final class ScrubJob: Sendable {
     func run() async {
         await withTaskCancellationHandler {
             var setAsideDue = ContinuousClock.now
+            var shrinkDue = ContinuousClock.now + Self.shrinkInterval
             while !Task.isCancelled {
                 do { try await Task.sleep(for: Self.pause) } catch { return }
+                if ContinuousClock.now >= shrinkDue {
+                    let isCompact = await blocking { [self] in shrinkStore() }
+                    shrinkDue = .now + (isCompact ? Self.shrinkInterval : Self.shrinkRetryInterval)
+                }
                 guard let (erasure, report) = replicatedState(), erasure > 0 else { continue }
                 if report.finished < erasure || store.needsRewrite(for: erasure) {
                     await scrub(erasure, after: report)
@@ -55,7 +63,7 @@ final class ScrubJob: Sendable {
         do {
             // Erasures and scrub reports are committed to SQLite at once, so this read sees them without forcing a
             // commit.
-            return try store.readHintIfIdle { (reader) throws(StoreError) in
+            return try store.readCommittedIfIdle { (reader) throws(StoreError) in
                 (try reader.erasures(limit: 1).first?.index ?? 0, try reader.scrubReport(of: service.context.nodeID))
             }
         } catch {
@@ -110,15 +118,33 @@ final class ScrubJob: Sendable {
             return try store.scrubStage(ofOtherFilesFor: erasure)
         } catch {
             guard !isCancelled.load(ordering: .relaxed) else { return .failed }
-            if error.isCorruption {
-                service.context.stopSignal.exitImmediately(
-                    "the database is damaged: \(error). mneme recover --from-peers rebuilds this node")
-            }
-            if !store.isUsable { service.context.stopSignal.exitImmediately("the store failed: \(error)") }
+            exitIfFatal(error)
             if error.isDiskFull { return .awaitingDiskSpace }
             logger.warning("cannot remove erased text from this node's files: \(error)")
             return .failed
         }
+    }
+
+    /// Returns the database's free space to the file system, if the store asks for that.
+    /// - Returns: false if the attempt failed.
+    private func shrinkStore() -> Bool {
+        guard service.featureLevel() >= FeatureLevel.history, store.wantsRewrite else { return true }
+        do throws(StoreError) {
+            return try store.rewriteDatabase { [self] in isCancelled.load(ordering: .relaxed) }
+        } catch {
+            guard !isCancelled.load(ordering: .relaxed) else { return false }
+            exitIfFatal(error)
+            logger.warning("cannot shrink the database, and will try again later: \(error)")
+            return false
+        }
+    }
+
+    private func exitIfFatal(_ error: StoreError) {
+        if error.isCorruption {
+            service.context.stopSignal.exitImmediately(
+                "the database is damaged: \(error). mneme recover --from-peers rebuilds this node")
+        }
+        if !store.isUsable { service.context.stopSignal.exitImmediately("the store failed: \(error)") }
     }
 
     /// Proposes a new report if it differs from `report`.

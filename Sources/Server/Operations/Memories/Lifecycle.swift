@@ -86,7 +86,7 @@ extension MemoryOperations {
             throw .invalid(
                 "q is limited to \(Self.archiveWordsMax) words and \(Self.archiveSearchBytesMax) bytes: shorten it")
         }
-        return try await pagedQuery("archive", caller) { [query] (reader, _) throws(StoreError) in
+        return try await pagedQuery("archive", caller, limit: query.limit) { [query] (reader, _) throws(StoreError) in
             try reader.page(reader.select(query), limit: query.limit)
         }
     }

@@ -44,20 +44,36 @@ extension MemoryOperations {
         }
         // This node has applied the write and all earlier ones, so the lookup also sees recent writes made through
         // other nodes.
-        let needsRow = readsAuthor && !isNew
-        let found = await readIfPossible("similar titles", caller, isBrief: true, isHint: !needsRow) {
-            (reader) throws(StoreError) -> (similar: [String], row: Memory?) in
-            let similar = try reader.similarTitles(
-                title: input.title, namespace: input.namespace, limit: Self.similarTitlesMax + 1)
-            return (similar, needsRow ? try reader.memory(id: id) : nil)
+        let similar = await similarTitles(to: input, caller)
+        var row: Memory?
+        if readsAuthor, !isNew {
+            let found = await readIfPossible("merged row", caller, isBrief: true) { (reader) throws(StoreError) in
+                try reader.memory(id: id)
+            }
+            row = found ?? nil
         }
         // A new row matches itself and is filtered out. A row that was merged into stays in the list, as in v0.6.3.
-        let others = found.map { Array($0.similar.filter { !isNew || $0 != id }.prefix(Self.similarTitlesMax)) }
+        let others = similar.map { Array($0.filter { !isNew || $0 != id }.prefix(Self.similarTitlesMax)) }
         let stored = StoredMemory(
             id: id, version: version, agentID: agentID, isNew: isNew,
-            authorID: isNew ? agentID : found?.row?.metadataObject["agent_id"]?.stringValue, tier: found?.row?.tier,
+            authorID: isNew ? agentID : row?.metadataObject["agent_id"]?.stringValue, tier: row?.tier,
             similarIDs: others, quorum: committed.quorum)
         return committed.with(.done(stored))
+    }
+
+    /// Returns the ids of the memories that are similar to a stored one, or nil if the lookup fails.
+    private func similarTitles(to input: CreateInput, _ caller: Caller) async -> [String]? {
+        var query = SimilarTitlesQuery(title: input.title, namespace: input.namespace, limit: Self.similarTitlesMax + 1)
+        query.viewingNamespace = caller.asAgent
+        query.namespaces = caller.readableNamespaces
+        do throws(ServiceError) {
+            let ids = try await service.similarTitles(query, readContext("similar titles", caller, isSmall: true))
+            // The caller may have been authenticated against an older state than the one just read.
+            return isAuthenticated(caller) ? ids : nil
+        } catch {
+            _ = failure(error, during: "similar titles")
+            return nil
+        }
     }
 
     /// Submits a store, and throws if its condition does not hold.

@@ -74,7 +74,7 @@ extension MemoryOperations {
         let namespace = MessageRow.inbox(of: owner)
         var query = ListQuery(namespace: namespace, limit: min(limit ?? Self.inboxDefault, Self.inboxMax))
         query.isUnreadOnly = isUnreadOnly
-        return try await pagedQuery("inbox", caller) { [query] (reader, now) throws(StoreError) in
+        return try await pagedQuery("inbox", caller, limit: query.limit) { [query] (reader, now) throws(StoreError) in
             // An inbox is selected by its owner's id, so the viewing namespace is ignored.
             let selection = try reader.viewed(from: nil).select(query, now: now.text).map(MessageRow.asSent)
             return try reader.page(selection, limit: query.limit).map { (owner, namespace, $0) }

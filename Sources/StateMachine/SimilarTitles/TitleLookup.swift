@@ -1,0 +1,104 @@
+// The question that every store asks afterwards: which memories share words with this title, and may contradict it?
+
+/// A request for the memories of one namespace that share words with a title, including expired ones.
+public struct SimilarTitlesQuery: Sendable {
+    var title: String
+    var namespace: String
+    var limit: Int
+    /// The namespace from which the caller views the store, or nil if the memories' scopes are not checked.
+    public var viewingNamespace: String?
+    /// The namespaces to which the caller's API key is restricted, or nil for all.
+    public var namespaces: NamespaceSet?
+
+    public init(title: String, namespace: String, limit: Int = 5) {
+        self.title = title
+        self.namespace = namespace
+        self.limit = limit
+    }
+
+    var isReadable: Bool { namespaces?.contains(namespace) ?? true }
+
+    /// The scopes that the caller sees, one bit for each `RowScope`.
+    var scopes: UInt8 { viewingNamespace.map { Visibility(from: $0).scopes(in: namespace) } ?? .max }
+
+    /// The namespace whose lookup answers the query, or nil for `SmallStoreLookup`. That one's ranks depend on other
+    /// namespaces, which a restricted key must not learn about.
+    func lookupNamespace(allocatedRowCount: Int64) -> String? {
+        namespaces == nil && allocatedRowCount <= SmallStoreLookup.rowsMax ? nil : namespace
+    }
+}
+
+/// A row that was written to a namespace, or that left it.
+struct TitleChange {
+    struct Text {
+        var id: String
+        var title: String
+        var content: String
+        var tags: String
+        /// The number of the row's `RowScope`.
+        var scope: UInt8
+    }
+
+    var row: Int64
+    var namespace: String
+    /// Nil if the row left the namespace.
+    var text: Text?
+}
+
+/// Answers `SimilarTitlesQuery` from memory. Applying a change that it already contains is harmless, provided that the
+/// later changes follow.
+protocol TitleLookup: AnyObject {
+    var rowCount: Int { get }
+    /// Whether removed rows take so much memory that the lookup should be loaded anew.
+    var isWasteful: Bool { get }
+    func apply(_ change: TitleChange, _ segmenter: TextSegmenter)
+    /// Returns the ids of the best matches, best first.
+    func ids(for query: SimilarTitlesQuery, _ segmenter: TextSegmenter) -> [String]
+}
+
+extension StoreReader {
+    /// Answers a query from this reader's state alone. A node uses `MemoryStore.similarTitles`, which keeps the lookup.
+    public func similarTitles(_ query: SimilarTitlesQuery) throws(StoreError) -> [String] {
+        var query = query
+        query.namespace = storedSpelling(query.namespace)
+        query.viewingNamespace = query.viewingNamespace.map(storedSpelling)
+        guard query.isReadable else { return [] }
+        return try titleLookup(of: query.lookupNamespace(allocatedRowCount: allocatedRowCount))
+            .ids(for: query, database.segmenter)
+    }
+
+    /// Loads the lookup of a namespace, or of a whole small store.
+    func titleLookup(of namespace: String?) throws(StoreError) -> any TitleLookup {
+        guard let namespace else {
+            let lookup = SmallStoreLookup()
+            for row in 1...SmallStoreLookup.rowsMax where row <= allocatedRowCount {
+                if let change = try titleChange(row: row, hasText: true) { lookup.apply(change, database.segmenter) }
+            }
+            return lookup
+        }
+        let lookup = NamespaceLookup()
+        let all = try rows(database.statement("SELECT row FROM memories WHERE namespace = ?"), [.text(namespace)])
+        let newest = all.sorted().suffix(NamespaceLookup.loadedRowsMax)
+        for (position, row) in newest.enumerated() {
+            let hasText = newest.count - position <= NamespaceLookup.textsMax
+            guard let text = try titleChange(row: row, hasText: hasText)?.text else { continue }
+            lookup.append(row: row, text, hasText: hasText, database.segmenter)
+        }
+        return lookup
+    }
+
+    /// - Parameter hasText: Whether to read the content and the tags.
+    private func titleChange(row: Int64, hasText: Bool) throws(StoreError) -> TitleChange? {
+        let statement = try database.statement(
+            hasText
+                ? "SELECT namespace, id, title, scope, content, tags FROM memories WHERE row = ?1"
+                : "SELECT '', id, title, scope, '', '' FROM memories WHERE row = ?1")
+        defer { statement.reset() }
+        try statement.bind(1, row)
+        guard try statement.step() else { return nil }
+        let text = TitleChange.Text(
+            id: statement.text(1), title: statement.text(2), content: statement.text(4), tags: statement.text(5),
+            scope: RowScope.number(statement.text(3)))
+        return TitleChange(row: row, namespace: statement.text(0), text: text)
+    }
+}
