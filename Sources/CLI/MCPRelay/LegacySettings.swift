@@ -107,12 +107,14 @@ public struct LegacySettings: Sendable {
         return PersonalDirectory.home(environment) + path.dropFirst()
     }
 
-    /// Returns the Ollama model for ai-memory's feature tiers `smart` and `autonomous`, or nil for any other tier.
+    /// Returns the language model for ai-memory's feature tiers `smart` and `autonomous`, or nil for any other tier.
     public func languageModel(for tier: ServerCapabilities.FeatureTier?) -> LanguageModel? {
         guard tier == .smart || tier == .autonomous else { return nil }
+        let ollama = environment["MNEME_OLLAMA_URL"] ?? text("ollama_url") ?? "http://localhost:11434"
         return LanguageModel(
-            url: environment["MNEME_OLLAMA_URL"] ?? text("ollama_url") ?? "http://localhost:11434",
-            name: environment["MNEME_LLM_MODEL"] ?? text("llm_model") ?? (tier == .smart ? "gemma4:e2b" : "gemma4:e4b")
+            environment["MNEME_LLM_URL"].map { .openAI($0) } ?? .ollama(ollama),
+            name: environment["MNEME_LLM_MODEL"] ?? text("llm_model") ?? (tier == .smart ? "gemma4:e2b" : "gemma4:e4b"),
+            environment: environment
         )
     }
 }

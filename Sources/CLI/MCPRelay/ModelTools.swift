@@ -1,52 +1,6 @@
-import Client
 import JSON
 import MCP
-import NIOPosix
 import Operations
-import TextFormats
-
-/// A language model served by Ollama's `/api/chat` endpoint.
-public struct LanguageModel: Sendable {
-    private static let timeoutMilliseconds: Int64 = 30_000
-
-    let url: String
-    let name: String
-
-    /// Sends `task` as the system prompt and `text` as the user message, and returns the model's reply.
-    /// - Parameter purpose: The prefix of the error message if the request fails.
-    func complete(_ task: String, about text: String, purpose: String) async throws(CallFailure) -> String {
-        let messages: JSONValue = [
-            ["content": .string(task), "role": "system"], ["content": .string(text), "role": "user"],
-        ]
-        // Without these options, Ollama silently drops input that does not fit into the model's context window.
-        let body: JSONValue = [
-            "messages": messages, "model": .string(name), "shift": false, "stream": false, "truncate": false,
-        ]
-        let reply: JSONValue
-        do {
-            let endpoint = try Endpoint(parsing: url)
-            let connection = KeptConnection(
-                to: endpoint, security: nil, responseBytesMax: 1 << 20, on: MultiThreadedEventLoopGroup.singleton.next()
-            )
-            let request = try ClientRequest(method: "POST", target: "/api/chat", body: body.encoded()).prepared(
-                for: endpoint)
-            let response = try await connection.exchange(request, timeoutMilliseconds: Self.timeoutMilliseconds)
-            await connection.close()
-            guard response.status == 200 else {
-                throw CallFailure("HTTP status \(response.status): \(response.bodyText.prefix(200))")
-            }
-            reply = try JSONValue.parse(response.bodyBytes)
-        } catch {
-            throw CallFailure(
-                "\(purpose): Ollama at \(url) must be running and have the model (ollama pull \(name)): \(error)")
-        }
-        let content = WrittenText.trimmed(reply["message"]?["content"]?.stringValue ?? "")
-        guard reply["done_reason"] != "length", !content.isEmpty else {
-            throw CallFailure("the model's response is incomplete; give it less text, or raise OLLAMA_CONTEXT_LENGTH")
-        }
-        return content
-    }
-}
 
 /// The prompts that the MCP tools and the curator use on memories.
 extension LanguageModel {
@@ -73,10 +27,14 @@ extension LanguageModel {
 
     /// Asks the model to merge several memories into one paragraph.
     package func summary(of memories: [JSONValue]) async throws -> String {
-        try await complete(
+        let reply = try await complete(
             "Merge the numbered notes into one paragraph. Keep every fact, and add none.",
             about: Self.numbered(memories),
             purpose: "LLM summarization failed")
+        guard let paragraph = ModelReply(reply).paragraph else {
+            throw CallFailure("the model wrote no paragraph; retry, or use another model: \(reply.prefix(200))")
+        }
+        return paragraph
     }
 
     private static func numbered(_ memories: [JSONValue]) -> String {

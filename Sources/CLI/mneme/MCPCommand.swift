@@ -29,7 +29,7 @@ struct MCPCommand: ParsableCommand {
         @Option(help: MCPCommand.profileHelp) var profile = ServerCapabilities.Profile.full
         @Option(help: "Default namespace of the agent profile. (default: name of the project)")
         var namespace: String?
-        @Option(help: "keyword matches words only; smart and autonomous also use a language model through Ollama.")
+        @Option(help: "keyword matches words only; smart and autonomous add a language model: Ollama or MNEME_LLM_URL.")
         var tier: String?
         @Option(help: "An ai-memory v0.6.3 database to import once; the file is not changed. (env AI_MEMORY_DB)")
         var db: String?

@@ -8,11 +8,13 @@ enum InfoTools {
         let stats = try await call.operations.stats(call.caller).value
         let tiers = stats.byTier.map { row -> JSONValue in ["count": .count(row.count), "tier": .string(row.tier.name)]
         }
-        return [
-            "by_namespace": .array(stats.byNamespace.map(\.json)), "by_tier": .array(tiers),
+        let namespaces = JSONValue.leading(stats.byNamespace) { $0.json }
+        let result: JSONValue = [
+            "by_namespace": .array(namespaces), "by_tier": .array(tiers),
             "db_size_bytes": .number(stats.databaseSizeBytes), "expiring_soon": .count(stats.expiringSoon),
             "links_count": .count(stats.linksCount), "total": .count(stats.total),
         ]
+        return result.markingCut(to: namespaces.count, of: stats.byNamespace.count, as: "total_namespaces")
     }
 
     static let capabilities = Tool("capabilities", .reads, "Show which features and models this server has.") { call in
@@ -38,6 +40,7 @@ enum InfoTools {
     ) { _ in throw withoutModel("contradiction detection") }
 
     private static func withoutModel(_ feature: String) -> CallFailure {
-        CallFailure("\(feature) requires smart or autonomous tier (mneme mcp --tier smart, with Ollama)")
+        CallFailure(
+            "\(feature) requires smart or autonomous tier (mneme mcp --tier smart, with Ollama or MNEME_LLM_URL)")
     }
 }
